@@ -283,8 +283,6 @@ export class MaelstromNode {
   }
 
   #call(handler: Handler, { src, body }: MaelstromMessage, replyTo: ReturnAddress | null): void {
-    // Also when the reply cannot be written.
-    const fail = (error: unknown): void => this.#replyError(replyTo, this.#asRpcError(error));
     try {
       const result = handler(body, { src, wantsReply: replyTo !== null });
       // Most messages between servers are answered at once, or not at all.
@@ -292,13 +290,14 @@ export class MaelstromNode {
       this.#runningHandlers++;
       void result
         .then((reply) => this.#reply(replyTo, reply))
-        .catch(fail)
+        // Also when the reply cannot be written.
+        .catch((error) => this.#replyError(replyTo, this.#asRpcError(error)))
         .then(() => {
           this.#runningHandlers--;
           this.#noteIdle();
         });
     } catch (error) {
-      fail(error);
+      this.#replyError(replyTo, this.#asRpcError(error));
     }
   }
 

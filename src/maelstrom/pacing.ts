@@ -66,9 +66,11 @@ const patienceOf: { readonly [K in PeerMessageKind]: Patience } = {
   forwardRequest: 'wave',
 };
 
+const doNothing = (): void => {};
+
 /** The messages that wait for one node. */
 interface Queue<Command, Result> {
-  readonly messages: PeerMessage<Command, Result>[];
+  messages: PeerMessage<Command, Result>[];
   /** Whether the next wave sends it. */
   isInWave: boolean;
   /** When it is sent if no wave comes before. */
@@ -92,15 +94,16 @@ export class Pacing<Command, Result> {
 
   /** Sends a message at once, or when it is efficient. */
   send(message: PeerMessage<Command, Result>): void {
-    const queue = this.#queueTo(message.to);
+    const { kind, to } = message;
+    const queue = this.#queueTo(to);
     add(queue.messages, message);
-    const patience = patienceOf[message.kind];
+    const patience = patienceOf[kind];
     this.#count();
     const hasMuchToSay = this.#inHand < burst / 2;
     const companyMs = hasMuchToSay ? lingerShare * this.#spacingMs : 0;
     if (patience === 'none') this.#sendWithin(queue, 0);
     else if (patience === 'company') this.#sendWithin(queue, companyMs);
-    else if (hasMuchToSay && this.#isSpare(message)) this.#sendWithin(queue, this.#spacingMs);
+    else if (hasMuchToSay && this.#isSpare(kind, to)) this.#sendWithin(queue, this.#spacingMs);
     else {
       queue.isInWave = true;
       this.#scheduleWave(companyMs);
@@ -108,17 +111,27 @@ export class Pacing<Command, Result> {
   }
 
   /** Whether the leader can expect a majority without this follower. */
-  #isSpare({ kind, to }: PeerMessage<Command, Result>): boolean {
+  #isSpare(kind: PeerMessageKind, to: NodeId): boolean {
     if (kind !== 'appendRequest' && kind !== 'heartbeatRequest') return false;
     const { peers, reaches } = this.#options;
-    const needed = Math.ceil(peers.length / 2);
-    return !peers.filter(reaches).slice(0, needed).includes(to);
+    let needed = Math.ceil(peers.length / 2);
+    for (const peer of peers) {
+      if (!reaches(peer)) continue;
+      if (peer === to) return false;
+      if (--needed === 0) break;
+    }
+    return true;
   }
 
   #queueTo(node: NodeId): Queue<Command, Result> {
     const known = this.#queues.get(node);
     if (known !== undefined) return known;
-    const queue = { messages: [], isInWave: false, dueMs: Number.POSITIVE_INFINITY, cancel() {} };
+    const queue = {
+      messages: [],
+      isInWave: false,
+      dueMs: Number.POSITIVE_INFINITY,
+      cancel: doNothing,
+    };
     this.#queues.set(node, queue);
     return queue;
   }
@@ -158,14 +171,16 @@ export class Pacing<Command, Result> {
     const { clock } = this.#options;
     if (waitMs > 0) return clock.after(waitMs, action);
     clock.defer(action);
-    return () => {};
+    return doNothing;
   }
 
   #leave(queue: Queue<Command, Result>): void {
     queue.cancel();
     queue.dueMs = Number.POSITIVE_INFINITY;
     queue.isInWave = false;
-    for (const message of queue.messages.splice(0)) this.#options.send(message);
+    const { messages } = queue;
+    queue.messages = [];
+    for (const message of messages) this.#options.send(message);
   }
 }
 
@@ -175,7 +190,7 @@ function add<Command, Result>(
   message: PeerMessage<Command, Result>,
 ): void {
   const at = messages.findLastIndex(({ kind }) => kind === message.kind);
-  const last = messages[at];
+  const last = at === -1 ? undefined : messages[at];
   if (last !== undefined && isOutdated(last, message)) messages[at] = message;
   else messages.push(message);
 }

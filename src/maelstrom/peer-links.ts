@@ -3,6 +3,7 @@
  * message.
  */
 
+import type { Fields } from '../raft/fields.ts';
 import type { Clock } from '../replica/index.ts';
 import type { Body } from './message.ts';
 import { bundleBody } from './peer-packets.ts';
@@ -63,11 +64,17 @@ export class PeerLinks {
 function weigh(value: unknown, limit: number): number {
   if (typeof value === 'string') return value.length + 2;
   if (typeof value !== 'object' || value === null) return 8;
-  // An entry contains the size of its command.
-  if ('bytes' in value && typeof value.bytes === 'number') return 100 + value.bytes;
   let bytes = 2;
-  for (const name in value) {
-    bytes += name.length + 4 + weigh((value as { readonly [name: string]: unknown })[name], limit);
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length && bytes <= limit; at++)
+      bytes += 1 + weigh(value[at], limit);
+    return bytes;
+  }
+  const fields = value as Fields;
+  // An entry contains the size of its command.
+  if (typeof fields['bytes'] === 'number') return 100 + fields['bytes'];
+  for (const name in fields) {
+    bytes += name.length + 4 + weigh(fields[name], limit);
     if (bytes > limit) break;
   }
   return bytes;

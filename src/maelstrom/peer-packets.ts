@@ -42,8 +42,8 @@ export class BundledBodies {
 
 /** Combines bodies into one message. A single one stays as it is, unless it has many entries. */
 export function bundleBody(bodies: readonly Body[]): Body {
-  const [only, ...more] = bodies;
-  if (only !== undefined && more.length === 0 && !hasManyEntries(only)) return only;
+  const only = bodies[0];
+  if (only !== undefined && bodies.length === 1 && !hasManyEntries(only)) return only;
   return { type: 'bundle', parts: new BundledBodies(bodies) as unknown as Json };
 }
 

@@ -7,12 +7,12 @@ import {
   type PeerMessage,
   type PeerMessageKind,
   parsePeerMessage,
-  peerMessageFields,
   peerMessageKinds,
   RelayingTransport,
   type Transport,
   type WireFormat,
 } from '../replica/index.ts';
+import { jsonFieldsOf } from '../replica/message-fields.ts';
 import { packetFields } from '../replica/relaying/packet-fields.ts';
 import { malformed } from './errors.ts';
 import type { Body } from './message.ts';
@@ -53,7 +53,7 @@ export function createPeerTransport<Command, Result>(
       // Maelstrom stops reading from a node that writes to an unknown name.
       if (node.nodeIds.includes(to)) links.send(to, packetFields(packet) as Body);
     },
-    encode: encodeMessage,
+    encode: (message) => jsonFieldsOf(message) as Body,
     decode(from, body) {
       try {
         return parsePeerMessage(asKind(body.type), from, node.id, body, format);
@@ -101,10 +101,6 @@ export function receivePeers(
       return undefined;
     });
   }
-}
-
-function encodeMessage(message: PeerMessage<unknown, unknown>): Body {
-  return { type: message.kind, ...peerMessageFields(message) } as Body;
 }
 
 function asKind(type: string): PeerMessageKind {

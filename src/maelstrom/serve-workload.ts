@@ -257,7 +257,7 @@ async function startReplica<C, Q, R, M>(
     transport,
     clock,
     observer,
-    settings: { ...settingsOf(options), leaseReads },
+    settings: Object.assign({}, settingsOf(options), { leaseReads }),
     readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
     ...(tickMs === undefined ? {} : { tickMs }),
   }).catch((error: Error) => {

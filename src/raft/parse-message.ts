@@ -65,39 +65,46 @@ export function parseOrThrow<Command>(
   fields: Fields,
   format: MessageFormat<Command>,
 ): Message<Command> {
-  const currentTerm = term(fields, 'term');
-  const head = { from, to, term: currentTerm };
+  const term = termIn(fields, 'term');
   switch (kind) {
     case 'preVoteRequest':
-      return { kind, ...head, round: count(fields, 'round'), ...lastEntry(fields, head.term) };
+      return { kind, from, to, term, round: count(fields, 'round'), ...lastEntry(fields, term) };
     case 'preVoteResponse':
-      return { kind, ...head, round: count(fields, 'round'), granted: flag(fields, 'granted') };
-    case 'voteRequest':
-      return {
-        kind,
-        ...head,
-        ...lastEntry(fields, head.term),
-        isTransfer: flag(fields, 'isTransfer'),
-      };
-    case 'voteResponse':
-      return { kind, ...head, granted: flag(fields, 'granted'), ...logEnd(fields, head.term) };
-    case 'newerTerm':
-      return { kind, ...head };
-    // The next four kinds are the most frequent, so their fields are written out instead of spread.
-    case 'appendRequest': {
-      const prevIndex = index(fields, 'prevIndex');
-      const prevTerm = term(fields, 'prevTerm');
-      check((prevIndex === 0) === (prevTerm === 0), 'prevIndex and prevTerm are zero together');
-      check(prevTerm <= head.term, 'prevTerm is a later term than its leader');
       return {
         kind,
         from,
         to,
-        term: currentTerm,
+        term,
+        round: count(fields, 'round'),
+        granted: flag(fields, 'granted'),
+      };
+    case 'voteRequest':
+      return {
+        kind,
+        from,
+        to,
+        term,
+        ...lastEntry(fields, term),
+        isTransfer: flag(fields, 'isTransfer'),
+      };
+    case 'voteResponse':
+      return { kind, from, to, term, granted: flag(fields, 'granted'), ...logEnd(fields, term) };
+    case 'newerTerm':
+      return { kind, from, to, term };
+    case 'appendRequest': {
+      const prevIndex = indexIn(fields, 'prevIndex');
+      const prevTerm = termIn(fields, 'prevTerm');
+      check((prevIndex === 0) === (prevTerm === 0), 'prevIndex and prevTerm are zero together');
+      check(prevTerm <= term, 'prevTerm is a later term than its leader');
+      return {
+        kind,
+        from,
+        to,
+        term,
         prevIndex,
         prevTerm,
-        entries: entries(fields['entries'], prevIndex, prevTerm, currentTerm, format),
-        commitIndex: index(fields, 'commitIndex'),
+        entries: entries(fields['entries'], prevIndex, prevTerm, term, format),
+        commitIndex: indexIn(fields, 'commitIndex'),
         round: count(fields, 'round'),
         electionTicks: count(fields, 'electionTicks'),
       };
@@ -107,7 +114,7 @@ export function parseOrThrow<Command>(
         kind,
         from,
         to,
-        term: currentTerm,
+        term,
         round: count(fields, 'round'),
         result: appendResult(object(fields['result'], 'result')),
       };
@@ -116,8 +123,8 @@ export function parseOrThrow<Command>(
         kind,
         from,
         to,
-        term: currentTerm,
-        commitIndex: index(fields, 'commitIndex'),
+        term,
+        commitIndex: indexIn(fields, 'commitIndex'),
         round: count(fields, 'round'),
         electionTicks: count(fields, 'electionTicks'),
       };
@@ -126,24 +133,28 @@ export function parseOrThrow<Command>(
         kind,
         from,
         to,
-        term: currentTerm,
+        term,
         round: count(fields, 'round'),
-        matchIndex: index(fields, 'matchIndex'),
+        matchIndex: indexIn(fields, 'matchIndex'),
         priority: count(fields, 'priority'),
       };
     case 'commitHint':
       return {
         kind,
-        ...head,
-        commitIndex: index(fields, 'commitIndex'),
+        from,
+        to,
+        term,
+        commitIndex: indexIn(fields, 'commitIndex'),
         electionTicks: count(fields, 'electionTicks'),
       };
     case 'snapshotRequest':
       return {
         kind,
-        ...head,
+        from,
+        to,
+        term,
         round: count(fields, 'round'),
-        snapshot: snapshotMeta(object(fields['snapshot'], 'snapshot'), head.term),
+        snapshot: snapshotMeta(object(fields['snapshot'], 'snapshot'), term),
         offset: count(fields, 'offset'),
         data: opaque('data', () => format.parseSnapshotData(fields['data'])),
         isLast: flag(fields, 'isLast'),
@@ -151,31 +162,33 @@ export function parseOrThrow<Command>(
     case 'snapshotResponse':
       return {
         kind,
-        ...head,
+        from,
+        to,
+        term,
         round: count(fields, 'round'),
-        snapshotIndex: index(fields, 'snapshotIndex'),
+        snapshotIndex: indexIn(fields, 'snapshotIndex'),
         offset: count(fields, 'offset'),
         result: snapshotResult(object(fields['result'], 'result')),
       };
     case 'readIndexRequest':
-      return { kind, ...head, sequence: count(fields, 'sequence') };
+      return { kind, from, to, term, sequence: count(fields, 'sequence') };
     case 'readIndexResponse': {
       const isRefused = fields['index'] === null;
-      const answer = isRefused ? null : index(fields, 'index');
-      return { kind, ...head, sequence: count(fields, 'sequence'), index: answer };
+      const answer = isRefused ? null : indexIn(fields, 'index');
+      return { kind, from, to, term, sequence: count(fields, 'sequence'), index: answer };
     }
     case 'timeoutNow':
-      return { kind, ...head };
+      return { kind, from, to, term };
   }
 }
 
 function snapshotMeta(fields: Fields, leaderTerm: Term): SnapshotMeta {
   const at = object(fields['membership'], 'membership');
   const meta = {
-    index: index(fields, 'index'),
-    term: term(fields, 'term'),
+    index: indexIn(fields, 'index'),
+    term: termIn(fields, 'term'),
     membership: {
-      index: index(at, 'index'),
+      index: indexIn(at, 'index'),
       membership: membership(object(at['membership'], 'membership')),
     },
   };
@@ -234,8 +247,8 @@ function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
 
 /** The sender of a response may already have entries of the current term. */
 function logEnd(fields: Fields, currentTerm: Term): LogEnd {
-  const lastLogIndex = index(fields, 'lastLogIndex');
-  const lastLogTerm = term(fields, 'lastLogTerm');
+  const lastLogIndex = indexIn(fields, 'lastLogIndex');
+  const lastLogTerm = termIn(fields, 'lastLogTerm');
   check((lastLogIndex === 0) === (lastLogTerm === 0), 'an empty log has no last term');
   check(lastLogTerm <= currentTerm, 'the log is of a later term than its node');
   return { lastLogIndex, lastLogTerm };
@@ -244,13 +257,13 @@ function logEnd(fields: Fields, currentTerm: Term): LogEnd {
 function appendResult(fields: Fields): AppendResult {
   switch (fields['kind']) {
     case 'accepted':
-      return { kind: 'accepted', matchIndex: index(fields, 'matchIndex') };
+      return { kind: 'accepted', matchIndex: indexIn(fields, 'matchIndex') };
     case 'inconsistent':
       return {
         kind: 'inconsistent',
-        prevIndex: index(fields, 'prevIndex'),
-        hintIndex: index(fields, 'hintIndex'),
-        hintTerm: term(fields, 'hintTerm'),
+        prevIndex: indexIn(fields, 'prevIndex'),
+        hintIndex: indexIn(fields, 'hintIndex'),
+        hintTerm: termIn(fields, 'hintTerm'),
       };
     default:
       throw new FieldFault(`result has an unknown kind: ${shown(fields['kind'])}`);
@@ -268,8 +281,8 @@ function entries<Command>(
   let lastTerm = prevTerm;
   return value.map((item: unknown, offset) => {
     const fields = object(item, 'an entry');
-    const at = index(fields, 'index');
-    const of = term(fields, 'term');
+    const at = indexIn(fields, 'index');
+    const of = termIn(fields, 'term');
     check(at === prevIndex + 1 + offset, 'entries leave a gap');
     check(of >= lastTerm && of > 0, 'terms of entries decrease');
     check(of <= leaderTerm, 'an entry is of a later term than its leader');
@@ -300,10 +313,10 @@ function opaque<T>(name: string, parseValue: () => T): T {
   }
 }
 
-function index(fields: Fields, name: string): LogIndex {
+function indexIn(fields: Fields, name: string): LogIndex {
   return asLogIndex(count(fields, name));
 }
 
-function term(fields: Fields, name: string): Term {
+function termIn(fields: Fields, name: string): Term {
   return asTerm(count(fields, name));
 }

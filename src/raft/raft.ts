@@ -158,7 +158,9 @@ export class Raft<Command> {
     if (committed !== null) effects.push(committed);
     if (snapshot !== null) effects.push(snapshot);
     if (state.outbox.readsReady.length > 0) {
-      for (const read of takeReadsReady(state)) effects.push({ kind: 'readReady', ...read });
+      for (const { requestId, index } of takeReadsReady(state)) {
+        effects.push({ kind: 'readReady', requestId, index });
+      }
     }
     checkStep(state, this.#marks);
     return effects;

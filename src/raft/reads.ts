@@ -131,18 +131,17 @@ export function confirmReads(state: RaftState<unknown>, leader: Leader): void {
   const { reads } = leader;
   if (reads.length === 0) return;
   const knownIndex = knowsCommitted(state, leader) ? state.commitIndex : null;
-  const rounds = new Map<NodeId | null, number>();
+  const ownRound = confirmedRound(state, leader, null);
   let waiting = 0;
   for (const read of reads) {
     const asker = askerOf(read);
-    const round = rounds.get(asker) ?? confirmedRound(state, leader, asker);
-    rounds.set(asker, round);
+    const round = asker === null ? ownRound : confirmedRound(state, leader, asker);
     // The read arrived before this leader had committed an entry of its own.
     read.index ??= knownIndex;
     if (read.index !== null && read.round <= round) completeRead(state, leader, read, read.index);
     else reads[waiting++] = read;
   }
-  reads.length = waiting;
+  while (reads.length > waiting) reads.pop();
 }
 
 function completeRead(
@@ -200,6 +199,7 @@ export function takeReadsReady(
   if (readsReady.length === 0) return [];
   const isReady = ({ index }: { readonly index: LogIndex }): boolean =>
     index <= state.applyingIndex;
+  if (readsReady.every(isReady)) return readsReady.splice(0);
   const ready = readsReady.filter(isReady);
   const waiting = readsReady.filter((read) => !isReady(read));
   readsReady.splice(0, readsReady.length, ...waiting);

@@ -103,7 +103,7 @@ export function checkSettings(settings: Settings): void {
   for (const [name, value] of Object.entries({ leaseReads, promptCommits })) {
     assert(typeof value === 'boolean', `${name} must be true or false: ${value}`);
   }
-  for (const [name, value] of Object.entries({ ...numbers, min, max })) {
+  for (const [name, value] of Object.entries({ min, max, ...numbers })) {
     assert(
       Number.isSafeInteger(value) && value > 0,
       `${name} must be a positive integer: ${value}`,

@@ -50,7 +50,7 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly read: (query: Query, answer: Answer<Result>) => void;
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
   /** See `ReplicaOptions`. */
-  readonly isLargeResult?: (result: Result) => boolean;
+  readonly isLargeResult?: ((result: Result) => boolean) | undefined;
 }
 
 /** The time before a retry grows to at most this many times its first value. */

@@ -20,7 +20,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
   /** See `ReplicaOptions`. */
-  readonly isLargeResult?: (result: Result) => boolean;
+  readonly isLargeResult?: ((result: Result) => boolean) | undefined;
   /** Proposes a command of this size to the own core. */
   readonly propose: (
     command: SessionCommand<Command>,

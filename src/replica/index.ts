@@ -49,12 +49,12 @@ export type {
 export { type Cancel, type Clock, realClock } from './clock.ts';
 export type { ControlOutcome } from './controls.ts';
 export { joinObservers } from './join-observers.ts';
+export { peerMessageFields } from './message-fields.ts';
 export type { Beginning, Observer } from './observer.ts';
 export type { Operation, Outcome, RefusedReason, UnknownReason } from './operation.ts';
 export {
   type PeerMessageKind,
   parsePeerMessage,
-  peerMessageFields,
   peerMessageKinds,
   type WireFormat,
 } from './parse-peer-message.ts';

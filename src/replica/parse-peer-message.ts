@@ -14,20 +14,6 @@ export interface WireFormat<Command, Result> {
   parseResult(value: unknown): Result;
 }
 
-/** A message's fields without its kind and envelope, as JSON carries them. */
-export function peerMessageFields(message: PeerMessage<unknown, unknown>): Fields {
-  const fields: { [name: string]: unknown } = {};
-  // Twice as fast as a rest pattern.
-  for (const name in message) {
-    if (name !== 'kind' && name !== 'from' && name !== 'to')
-      fields[name] = (message as unknown as Fields)[name];
-  }
-  if (message.kind === 'snapshotRequest') {
-    fields['data'] = Buffer.from(message.data).toString('base64');
-  }
-  return fields;
-}
-
 function parseSnapshotData(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
   check(typeof value === 'string', 'snapshot data is no text');
@@ -99,19 +85,17 @@ interface Envelope {
 }
 
 function parseForwardRequest<Command>(
-  envelope: Envelope,
+  { from, to }: Envelope,
   fields: Fields,
   format: WireFormat<Command, unknown>,
 ): ForwardRequest<Command> {
-  return {
-    kind: 'forwardRequest',
-    ...envelope,
-    id: count(fields, 'id'),
-    attempt: count(fields, 'attempt'),
-    command: format.parseCommand(fields['command']),
-    timeoutMs: parseTimeout(fields),
-    ...(fields['bytes'] === undefined ? {} : { bytes: parseCommandBytes(fields) }),
-  };
+  const kind = 'forwardRequest';
+  const id = count(fields, 'id');
+  const attempt = count(fields, 'attempt');
+  const command = format.parseCommand(fields['command']);
+  const timeoutMs = parseTimeout(fields);
+  if (fields['bytes'] === undefined) return { kind, from, to, id, attempt, command, timeoutMs };
+  return { kind, from, to, id, attempt, command, timeoutMs, bytes: parseCommandBytes(fields) };
 }
 
 /** Sizes are added up: no sum may exceed what a number holds exactly. */
@@ -123,10 +107,11 @@ function parseCommandBytes(fields: Fields): number {
   return bytes;
 }
 
-function parseForwardQuestion(envelope: Envelope, fields: Fields): ForwardQuestion {
+function parseForwardQuestion({ from, to }: Envelope, fields: Fields): ForwardQuestion {
   return {
     kind: 'forwardQuestion',
-    ...envelope,
+    from,
+    to,
     id: count(fields, 'id'),
     attempt: count(fields, 'attempt'),
     session: count(fields, 'session'),
@@ -142,13 +127,14 @@ function parseTimeout({ timeoutMs }: Fields): number {
 }
 
 function parseForwardResponse<Result>(
-  envelope: Envelope,
+  { from, to }: Envelope,
   fields: Fields,
   format: WireFormat<unknown, Result>,
 ): ForwardResponse<Result> {
   return {
     kind: 'forwardResponse',
-    ...envelope,
+    from,
+    to,
     id: count(fields, 'id'),
     attempt: count(fields, 'attempt'),
     outcome: parseOutcome(object(fields['outcome'], 'outcome'), format),

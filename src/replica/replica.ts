@@ -60,12 +60,14 @@ export class Replica<Command, Query, Result> {
     options: ReplicaOptions<Command, Query, Result>,
     core: Raft<SessionCommand<Command>>,
   ) {
-    const { id, clock, seed, tickMs = defaultTickMs } = options;
+    const { id, clock, seed, sizeOf, isLargeResult, tickMs = defaultTickMs } = options;
     this.#options = options;
     this.#core = core;
     this.#applier = new Applier(options, (error) => this.#halt(reasonOf(error)));
     this.#dispatcher = new Dispatcher({
-      ...options,
+      id,
+      clock,
+      isLargeResult,
       life: drawLife(createRandom(seed)),
       // After this time without an answer, the followers have not heard the leader either.
       patienceMs: () => core.view.electionTicks * tickMs,
@@ -76,7 +78,9 @@ export class Replica<Command, Query, Result> {
       onForwarded: (outcome) => options.observer?.onForwarded?.(outcome),
     });
     this.#forwarded = new ForwardedRequests({
-      ...options,
+      id,
+      sizeOf,
+      isLargeResult,
       send: (message) => this.#send(message),
       propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
     });
@@ -174,10 +178,9 @@ export class Replica<Command, Query, Result> {
 
   /** Whether this node can reach enough voters to commit an entry as leader. */
   #reachesQuorum(): boolean {
-    const { id } = this.#options;
     const membership = this.#core.view.memberships.at(-1)?.membership;
     if (membership === undefined) return false;
-    return hasQuorum(membership, (voter) => voter === id || this.#reaches(voter));
+    return hasQuorum(membership, (voter) => voter === this.#options.id || this.#reaches(voter));
   }
 
   #control(
@@ -333,10 +336,9 @@ export class Replica<Command, Query, Result> {
   }
 
   #restore(snapshot: SnapshotMeta): void {
-    const { index } = snapshot;
     this.#applier.restore(snapshot, (isRestored) => {
-      if (isRestored) this.#step({ kind: 'applied', index });
-      else this.#halt(`the store has lost the snapshot at ${index}`);
+      if (isRestored) this.#step({ kind: 'applied', index: snapshot.index });
+      else this.#halt(`the store has lost the snapshot at ${snapshot.index}`);
     });
   }
 
@@ -348,10 +350,8 @@ export class Replica<Command, Query, Result> {
     });
   }
 
-  #apply({
-    entries,
-    requestIds,
-  }: Extract<Effect<SessionCommand<Command>>, { kind: 'apply' }>): void {
+  #apply(effect: Extract<Effect<SessionCommand<Command>>, { kind: 'apply' }>): void {
+    const { entries, requestIds } = effect;
     const firstIndex = entries[0]?.index ?? 0;
     this.#applier.apply(
       entries,

@@ -35,10 +35,10 @@ export async function load<Command>({
 }: Loading<Command>): Promise<StoredLog<Command>> {
   if (store.loadLog === undefined || machine.restoreParts === undefined) {
     const { snapshot, ...log } = await store.load();
-    if (snapshot === null) return { ...log, snapshot };
+    if (snapshot === null) return { snapshot, ...log };
     observer.onSnapshotLoaded?.(snapshot.data.length);
     machine.restore(snapshot.data);
-    return { ...log, snapshot: snapshot.meta };
+    return { snapshot: snapshot.meta, ...log };
   }
   const log = await store.loadLog();
   if (log.snapshot === null) return log;

@@ -1,12 +1,13 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
-import { check, type Fields } from '../raft/fields.ts';
+import { check } from '../raft/fields.ts';
 import {
   type Packet,
   type PeerMessage,
   parsePeerMessage,
   peerMessageKinds,
 } from '../replica/index.ts';
+import { fieldsOf } from '../replica/message-fields.ts';
 import {
   packetFields,
   parsePacket,
@@ -45,25 +46,20 @@ export function messageFields<Command, Result>(
   message: PeerMessage<Command, Result>,
   { command, result }: BinaryFormat<Command, Result>,
 ): TypedFields {
-  const { from: _from, to: _to, kind: type, ...rest } = message;
-  const fields: Fields = rest;
-  switch (message.kind) {
-    case 'appendRequest': {
-      const entries = message.entries.map((entry) =>
-        entry.kind === 'command' ? { ...entry, command: command.encode(entry.command) } : entry,
-      );
-      return { type, ...fields, entries };
-    }
-    case 'forwardRequest':
-      return { type, ...fields, command: command.encode(message.command) };
-    case 'forwardResponse': {
-      const { outcome } = message;
-      if (outcome.kind !== 'done') return { type, ...fields };
-      return { type, ...fields, outcome: { ...outcome, result: result.encode(outcome.result) } };
-    }
-    default:
-      return { type, ...fields };
+  const fields = fieldsOf(message);
+  if (message.kind === 'appendRequest') {
+    fields['entries'] = message.entries.map((entry) => {
+      if (entry.kind !== 'command') return entry;
+      const { kind, index, term, bytes } = entry;
+      return { kind, index, term, command: command.encode(entry.command), bytes };
+    });
+  } else if (message.kind === 'forwardRequest') {
+    fields['command'] = command.encode(message.command);
+  } else if (message.kind === 'forwardResponse' && message.outcome.kind === 'done') {
+    const { kind, index } = message.outcome;
+    fields['outcome'] = { kind, result: result.encode(message.outcome.result), index };
   }
+  return fields;
 }
 
 /** @throws Error saying what is wrong */

@@ -9,7 +9,7 @@
  * ```
  */
 
-import { check, count, FieldFault, type Fields } from '../../raft/fields.ts';
+import { count, FieldFault, type Fields } from '../../raft/fields.ts';
 import { asNodeId, type NodeId } from '../../raft/index.ts';
 import type { Packet } from './packet.ts';
 import type { SurveyWord } from './survey.ts';
@@ -28,7 +28,7 @@ export function packetFields(packet: Packet<TypedFields>): TypedFields {
       return { type: 'relay', origin, number, path, message: payload };
     }
     case 'survey':
-      return { type: 'survey', ...packet.word };
+      return { type: 'survey', number: packet.word.number, heard: packet.word.heard };
   }
 }
 
@@ -61,7 +61,7 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
 /** @throws FieldFault unless the value is an object with a `type` */
 export function typedFields(value: unknown, what: string): TypedFields {
   const fields = plainObject(value, what);
-  check(typeof fields['type'] === 'string', `${what} has no type`);
+  if (typeof fields['type'] !== 'string') throw new FieldFault(`${what} has no type`);
   return fields as TypedFields;
 }
 
@@ -76,12 +76,12 @@ function plainObject(value: unknown, what: string): Fields {
 }
 
 function name(value: unknown, what: string): NodeId {
-  check(typeof value === 'string' && value !== '', `${what} is not a name`);
+  if (typeof value !== 'string' || value === '') throw new FieldFault(`${what} is not a name`);
   return asNodeId(value);
 }
 
 function names(value: unknown, what: string): readonly NodeId[] {
-  check(Array.isArray(value), `${what} is not an array`);
+  if (!Array.isArray(value)) throw new FieldFault(`${what} is not an array`);
   for (const item of value) name(item, what);
   return value as readonly NodeId[];
 }

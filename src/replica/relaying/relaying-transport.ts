@@ -140,9 +140,10 @@ export class RelayingTransport<Message extends Addressed, Payload> {
    * already have links to it.
    */
   send(message: Message): void {
-    if (this.#isStopped || message.to === this.#options.id) return;
-    this.add(message.to);
-    const peer = this.#peers.get(message.to);
+    const { to } = message;
+    if (this.#isStopped || to === this.#options.id) return;
+    if (!this.#peers.has(to)) this.add(to);
+    const peer = this.#peers.get(to);
     if (peer === undefined) return;
     const { clock, encode } = this.#options;
     if (peer.conversation.noteSent(message.kind, clock.now())) this.#watch();
@@ -157,7 +158,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   #sendAlong(wholePath: readonly NodeId[], payload: Payload): void {
     const { id, sendOver } = this.#options;
-    const [next] = wholePath;
+    const next = wholePath[0];
     if (next === undefined) return;
     if (wholePath.length === 1) return sendOver(next, { kind: 'direct', payload });
     const path = wholePath.slice(1);
@@ -192,7 +193,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
     // The sender has chosen the path. One that passes each node once cannot be longer than this.
     if (next !== origin && this.#peers.has(next) && path.length < this.#peers.size - 1) {
-      this.#options.sendOver(next, { ...packet, path });
+      this.#options.sendOver(next, { kind: 'relayed', origin, number, path, payload });
     }
   }
 
@@ -304,9 +305,11 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   /** Sends what is known to the nodes that may not know it. */
   #sendSurvey(): void {
-    const word = this.#survey.word();
+    let word: SurveyWord | undefined;
     for (const peer of this.#peers.keys()) {
-      if (!this.#survey.hasNoNewsFor(peer)) this.#options.sendOver(peer, { kind: 'survey', word });
+      if (this.#survey.hasNoNewsFor(peer)) continue;
+      word ??= this.#survey.word();
+      this.#options.sendOver(peer, { kind: 'survey', word });
     }
   }
 
@@ -362,7 +365,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     for (const peer of this.#peers.values()) {
       const path = this.#survey.path(this.#options.id, peer.id);
       const isKept = path === null || peer.conversation.isHeldUp(nowMs);
-      const isAnother = !isKept && path.join() !== peer.path.join();
+      const isAnother = !isKept && !isSamePath(path, peer.path);
       if (isAnother) peer.path = path;
       const isFound = peer.isDoubted && this.#isReachable(peer);
       if (isFound) this.#trust(peer);
@@ -381,4 +384,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     conversation.forgetQuestions();
     this.#options.onLost(id);
   }
+}
+
+function isSamePath(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+  return a.length === b.length && a.every((node, at) => node === b[at]);
 }

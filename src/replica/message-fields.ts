@@ -1,0 +1,72 @@
+/** Turns messages between replicas into the fields that JSON and CBOR carry. */
+
+import type { Fields } from '../raft/fields.ts';
+import type { PeerMessage } from './transport.ts';
+
+/** The fields of a message that is about to be sent. Its sender may still change them. */
+interface OutgoingFields {
+  readonly type: string;
+  [name: string]: unknown;
+}
+
+/**
+ * A message without its envelope, and with its kind as `type`. The frequent kinds are written out,
+ * because that is many times faster than to copy fields by their names.
+ */
+export function fieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields {
+  const { kind: type } = message;
+  switch (type) {
+    case 'appendRequest': {
+      const { term, prevIndex, prevTerm, entries, commitIndex, round, electionTicks } = message;
+      return { type, term, prevIndex, prevTerm, entries, commitIndex, round, electionTicks };
+    }
+    case 'appendResponse':
+      return { type, term: message.term, round: message.round, result: message.result };
+    case 'heartbeatRequest': {
+      const { term, commitIndex, round, electionTicks } = message;
+      return { type, term, commitIndex, round, electionTicks };
+    }
+    case 'heartbeatResponse': {
+      const { term, round, matchIndex, priority } = message;
+      return { type, term, round, matchIndex, priority };
+    }
+    case 'commitHint': {
+      const { term, commitIndex, electionTicks } = message;
+      return { type, term, commitIndex, electionTicks };
+    }
+    case 'readIndexRequest':
+      return { type, term: message.term, sequence: message.sequence };
+    case 'readIndexResponse':
+      return { type, term: message.term, sequence: message.sequence, index: message.index };
+    case 'forwardRequest': {
+      const { id, attempt, command, timeoutMs, bytes } = message;
+      if (bytes === undefined) return { type, id, attempt, command, timeoutMs };
+      return { type, id, attempt, command, timeoutMs, bytes };
+    }
+    case 'forwardResponse':
+      return { type, id: message.id, attempt: message.attempt, outcome: message.outcome };
+    default: {
+      const fields: OutgoingFields = { type };
+      for (const name in message) {
+        if (name !== 'kind' && name !== 'from' && name !== 'to')
+          fields[name] = (message as unknown as Fields)[name];
+      }
+      return fields;
+    }
+  }
+}
+
+/** The same for JSON, which has no bytes. */
+export function jsonFieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields {
+  const fields = fieldsOf(message);
+  if (message.kind === 'snapshotRequest') {
+    fields['data'] = Buffer.from(message.data).toString('base64');
+  }
+  return fields;
+}
+
+/** A message's fields without its kind and envelope, as JSON carries them. */
+export function peerMessageFields(message: PeerMessage<unknown, unknown>): Fields {
+  const { type: _type, ...fields } = jsonFieldsOf(message);
+  return fields;
+}

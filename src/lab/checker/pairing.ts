@@ -78,8 +78,8 @@ export class Pairing {
   add(event: HistoryEvent): void {
     const { rank } = this;
     this.rank += 1;
-    const { line, index, timeNs } = event;
-    this.order.add({ ...event, time: timeNs });
+    const { line, type, process, index, timeNs } = event;
+    this.order.add({ line, type, process, index, time: timeNs });
     const moment: Moment = { rank, line, index, timeNs };
     if (event.type === 'invoke') this.invoke(event, moment);
     else this.complete(event, moment, event.type);

@@ -391,7 +391,7 @@ export class ClusterInvariants {
     return node;
   }
 
-  #expect(holds: boolean, rule: string, node: NodeWatch, detail: () => string = () => ''): void {
-    if (!holds) this.#onBroken(rule, node.name, detail());
+  #expect(holds: boolean, rule: string, node: NodeWatch, detail?: () => string): void {
+    if (!holds) this.#onBroken(rule, node.name, detail?.() ?? '');
   }
 }

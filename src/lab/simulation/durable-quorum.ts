@@ -16,9 +16,14 @@ export function durableIndexOf(
   diskOf: (name: string) => DurableLog | undefined,
 ): number {
   const majorityIndex = (names: readonly string[]): number => {
-    const matches = names.map((name) => agreedIndex(leader, diskOf(name)));
-    matches.sort((a, b) => b - a);
-    return matches[Math.floor(names.length / 2)] ?? 0;
+    const matches: number[] = [];
+    for (const name of names) matches.push(agreedIndex(leader, diskOf(name)));
+    let highest = 0;
+    for (const index of matches) {
+      const holders = matches.reduce((sum, match) => sum + (match >= index ? 1 : 0), 0);
+      if (2 * holders > names.length) highest = Math.max(highest, index);
+    }
+    return highest;
   };
   const ofVoters = majorityIndex(voters);
   return outgoing.length === 0 ? ofVoters : Math.min(ofVoters, majorityIndex(outgoing));

@@ -39,6 +39,7 @@ class LinKvProcess implements NodeProcess<Body> {
 
   constructor(context: NodeContext<LoggedCommand, Body>) {
     const { name, nodes, plan, clock, onFault } = context;
+    const { maxSessions, maxResults, maxResultBytes } = plan;
     this.#node = new MaelstromNode({
       sink: {
         bufferedBytes: 0,
@@ -56,17 +57,17 @@ class LinKvProcess implements NodeProcess<Body> {
       requestTimeoutMs: plan.requestTimeoutMs,
       clock,
       settings: settingsOf(plan, nodes.indexOf(name)),
-      sessionLimits: plan,
+      sessionLimits: { maxSessions, maxResults, maxResultBytes },
       tickMs: plan.tickMs,
       wrapMachine: (machine) => new WitnessedMachine(machine, context.onApplied),
       observer: {
-        ...context.observer,
         onStart: (replica, machine, sessions) => {
           this.#replica = replica;
           this.#machine = machine;
           this.#sessions = sessions;
         },
         onMalformedPeerMessage: (_from, fault) => onFault('nodes understand each other', fault),
+        ...context.observer,
       },
     });
     const body = { type: 'init', msg_id: 1, node_id: name, node_ids: nodes };

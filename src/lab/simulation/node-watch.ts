@@ -61,7 +61,7 @@ export class NodeWatch {
     const isSame =
       baseIndex === this.#baseIndex &&
       entries.length === known.length &&
-      entries[entries.length - 1] === known[known.length - 1];
+      entries.at(-1) === known.at(-1);
     if (isSame) return noChange;
     if (baseIndex > this.#baseIndex) {
       known.splice(0, Math.min(known.length, baseIndex - this.#baseIndex));
@@ -71,8 +71,8 @@ export class NodeWatch {
     while (common > 0 && known[common - 1] !== entries[common - 1]) common--;
     const removed = known[common] ?? null;
     const added = entries.slice(common);
-    known.length = common;
-    known.push(...added);
+    if (removed !== null) known.length = common;
+    for (const entry of added) known.push(entry);
     return { removed, added };
   }
 
@@ -85,7 +85,7 @@ export class NodeWatch {
   }
 
   entryAt(index: number): LogEntry | undefined {
-    return this.#entries[index - this.#baseIndex - 1];
+    return index > this.#baseIndex ? this.#entries[index - this.#baseIndex - 1] : undefined;
   }
 
   /** Whether the log has, or had before compaction, this entry. */

@@ -85,7 +85,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const wantsLeases = chance(0.2);
   const { settings: givenSettings, faults: givenFaults, ...given } = changes;
   const fileFaults = drawFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
-  const allFaults = { ...faults, ...fileFaults, ...givenFaults };
+  const allFaults = Object.assign(faults, fileFaults, givenFaults);
   const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
   // Nodes still defer their work after the faults have ended, so a shorter timeout could never be

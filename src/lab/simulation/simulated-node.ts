@@ -123,7 +123,8 @@ export class SimulatedNode<Command, B extends AnyBody> {
 
   receive(message: NetworkMessage<B>): void {
     const life = this.#life;
-    life?.clock.perform(() => life.process?.receive(message));
+    if (life?.clock.isPaused) life.clock.perform(() => life.process?.receive(message));
+    else life?.process?.receive(message);
   }
 
   pause(): void {

@@ -40,6 +40,8 @@ export type { SimulationCounts, SimulationOptions, SimulationResult };
  */
 const reactionTurns = 8;
 
+const resolved = Promise.resolve();
+
 /** A node with more drains than this at one moment is in an endless loop. */
 const maxDrainsAtOnce = 10_000;
 
@@ -251,12 +253,20 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         this.#isTurnDue = false;
         await this.#react();
       }
-      if (!this.#clock.runNext(untilMs) || isDone()) return;
+      if (!this.#runEvents(untilMs, isDone)) return;
     }
   }
 
+  /** Runs events until promises need a turn. False when the run is to go no further. */
+  #runEvents(untilMs: number, isDone: () => boolean): boolean {
+    do {
+      if (!this.#clock.runNext(untilMs) || isDone()) return false;
+    } while (!this.#isTurnDue && this.#violation === null);
+    return true;
+  }
+
   async #react(): Promise<void> {
-    for (let turn = 0; turn < reactionTurns; turn++) await null;
+    for (let turn = 0; turn < reactionTurns; turn++) await resolved;
   }
 
   #send(node: SimulatedNode<Command, B>, message: NetworkMessage<B>): void {

@@ -25,6 +25,7 @@ export class TraceHash {
   addValue(value: unknown): void {
     if (typeof value === 'number' && Number.isInteger(value)) this.add(value);
     else if (typeof value !== 'object' || value === null) this.addText(String(value));
+    else if (Array.isArray(value)) for (const member of value) this.addValue(member);
     else for (const member of Object.values(value)) this.addValue(member);
   }
 

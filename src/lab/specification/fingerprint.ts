@@ -156,8 +156,8 @@ export function fingerprintOfData(data: Uint8Array): number {
 export function fingerprintOfMessage(message: MessageView): number {
   const mixer = new Mixer();
   mixer.name(message.kind);
-  mixer.name(message.from);
-  mixer.name(message.to);
+  mixer.text(message.from);
+  mixer.text(message.to);
   mixer.number(message.term);
   mixContent(mixer, message);
   return mixer.digest;
@@ -214,6 +214,7 @@ function mixContent(mixer: Mixer, message: MessageView): void {
       return mixer.value(message.index);
     case 'appendResponse':
       mixer.number(message.round);
+      if (message.result.kind === 'accepted') return mixer.number(message.result.matchIndex);
       return mixer.value(message.result);
     case 'snapshotResponse':
       mixer.number(message.round);

@@ -27,6 +27,7 @@ export class Log {
   }
 
   entryAt(index: number): EntryView | null {
+    if (index <= this.baseIndex || index > this.lastIndex) return null;
     return this.#entries[index - this.baseIndex - 1] ?? null;
   }
 

@@ -75,7 +75,7 @@ export interface Leading {
   /** The nodes that were asked to campaign. */
   readonly told: Set<string>;
   /** Unconfirmed reads of this node and questions of followers, in order of arrival. */
-  readonly unconfirmed: Read[];
+  unconfirmed: Read[];
   /** Questions of followers, by sender and number. */
   readonly questions: Map<string, Read>;
 }
@@ -212,15 +212,19 @@ export function createNode(
 /** Starts a new window after a drain. Continuing campaigns and leaderships are kept. */
 export function beginWindow({ window, leading, role, log }: Node): void {
   const { leftTerms, campaigns, preCampaigns, preVotes, parts, chunks } = window;
-  leftTerms.length = 0;
-  preVotes.length = 0;
-  parts.length = 0;
-  chunks.length = 0;
-  campaigns.splice(0, campaigns.length - (role === 'candidate' ? 1 : 0));
-  preCampaigns.splice(0, preCampaigns.length - (role === 'preCandidate' ? 1 : 0));
+  keepLast(leftTerms, 0);
+  keepLast(preVotes, 0);
+  keepLast(parts, 0);
+  keepLast(chunks, 0);
+  keepLast(campaigns, role === 'candidate' ? 1 : 0);
+  keepLast(preCampaigns, role === 'preCandidate' ? 1 : 0);
   window.led = leading;
   window.keptUpTo = Number.POSITIVE_INFINITY;
   window.lastIndexBefore = log.lastIndex;
+}
+
+function keepLast(items: unknown[], count: number): void {
+  if (items.length > count) items.splice(0, items.length - count);
 }
 
 /** The membership in effect: the last one in the log. (Dissertation 4.1) */

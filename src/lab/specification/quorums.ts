@@ -11,7 +11,9 @@ export function isQuorum(
 }
 
 function isMajority(group: readonly string[], saysYes: (voter: string) => boolean): boolean {
-  return 2 * group.filter(saysYes).length > group.length;
+  let yes = 0;
+  for (const voter of group) if (saysYes(voter)) yes++;
+  return 2 * yes > group.length;
 }
 
 export function isVoter({ voters, outgoing }: MembershipView, node: string): boolean {

@@ -162,8 +162,7 @@ export function confirmReads(node: Node): void {
       voter === id || voter === read.asker || (acked.get(voter) ?? 0) > before;
     read.isConfirmed = isQuorum(membershipOf(node), isHeard);
   }
-  const waiting = unconfirmed.filter((read) => !read.isConfirmed);
-  unconfirmed.splice(0, unconfirmed.length, ...waiting);
+  leading.unconfirmed = unconfirmed.filter((read) => !read.isConfirmed);
 }
 
 /**

@@ -191,7 +191,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
    */
   send(message: NetworkMessage<B>, text = ''): void {
     const sender = this.#endpoint(message.src);
-    const explain = this.#gone.get(message.dest);
+    const explain = this.#gone.size === 0 ? undefined : this.#gone.get(message.dest);
     if (explain !== undefined) throw new ReceiverGone(explain(message));
     const receiver = this.#endpoint(message.dest);
     const envelope = { id: this.#nextId++, message, text };
@@ -289,5 +289,6 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
 function insertByDue<B extends AnyBody>(queue: Queued<B>[], item: Queued<B>): void {
   let at = queue.length;
   while (at > 0 && (queue[at - 1]?.dueMs ?? 0) > item.dueMs) at--;
-  queue.splice(at, 0, item);
+  if (at === queue.length) queue.push(item);
+  else queue.splice(at, 0, item);
 }

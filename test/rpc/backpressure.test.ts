@@ -56,6 +56,8 @@ test('nothing is read from a client that does not take its answer, until it does
   answering(socket);
   assert.equal(socket.isPaused, true);
   socket.drain();
+  assert.equal(socket.isPaused, true, 'most of the answer still waits');
+  for (let parts = 0; parts < 100; parts++) socket.drain();
   assert.equal(socket.isPaused, false);
 });
 
@@ -113,6 +115,28 @@ test('a long answer does not hold up a short one, when the connection takes litt
   long?.end();
   send();
   assert.equal(long?.isLocalClosed, true);
+});
+
+test('a long answer leaves room for a short one, when the client is slow', () => {
+  const socket = new FakeSocket();
+  socket.isSlow = true;
+  const connection = new Connection(socket as unknown as Socket, {
+    isServer: true,
+    onStream(stream) {
+      stream.sendData(Buffer.alloc(10_000_000));
+      stream.end();
+      return null;
+    },
+  });
+  connection.receive(request());
+  connection.output.flush();
+  assert.ok(socket.writableLength < 500_000, `${socket.writableLength} bytes come first`);
+  for (let parts = 0; socket.writableLength > 0; parts++) {
+    assert.ok(parts < 100);
+    socket.drain();
+    connection.output.flush();
+  }
+  assert.ok(Buffer.concat(socket.written).length > 10_000_000);
 });
 
 test('others have their turn after each part of what a client sends', async () => {

@@ -23,6 +23,7 @@ import {
   maxCancelled,
   maxIdleFrames,
   maxStreams,
+  maxUnreadBytes,
   streamWindowBytes,
 } from './limits.ts';
 import {
@@ -57,7 +58,7 @@ export class Connection implements StreamConnection {
   readonly #decoder = new HeaderDecoder();
   readonly #encoder = new HeaderEncoder();
   readonly #streams = new TransientMap<number, Stream>();
-  readonly sendWindow: SendWindow = new SendWindow();
+  readonly sendWindow: SendWindow = new SendWindow(() => this.output.isBusy);
   readonly ids: StreamIds;
   readonly #reader: FrameReader;
   readonly #intake: Intake;
@@ -75,7 +76,9 @@ export class Connection implements StreamConnection {
     this.#options = options;
     this.ids = new StreamIds(options.isServer);
     this.output = new FrameWriter(socket);
-    this.#intake = new Intake(socket, options.isServer ? this.output : null);
+    // Before the intake looks whether the socket is still busy.
+    socket.on('drain', () => this.sendWindow.pump());
+    this.#intake = new Intake(socket, () => this.#isFull);
     this.#reader = new FrameReader(options.isServer);
     if (!options.isServer) this.output.bytes(Buffer.from(preface));
     this.output.settings([
@@ -92,6 +95,13 @@ export class Connection implements StreamConnection {
 
   get isOpen(): boolean {
     return !this.#isEnded && !this.#isClosing && !this.#socket.destroyed;
+  }
+
+  /** Whether a client does not read its answers. What waits for credit does not count: that must be read. */
+  get #isFull(): boolean {
+    // If both sides waited for each other, it could be for ever.
+    if (!this.#options.isServer || !this.output.isBusy) return false;
+    return this.output.waitingBytes + this.sendWindow.waitingBytes > maxUnreadBytes;
   }
 
   /** Opens a stream to a server. */

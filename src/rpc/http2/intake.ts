@@ -1,24 +1,23 @@
 /** Decides when a connection reads on from the other side. */
 
 import type { Socket } from 'node:net';
-import { maxTurnBytes, maxUnreadBytes } from './limits.ts';
-import type { Output } from './output.ts';
+import { maxTurnBytes } from './limits.ts';
 
 export class Intake {
   readonly #socket: Socket;
-  readonly #answers: Output | null;
+  readonly #isFull: () => boolean;
   /** What has come since other work had its last turn. */
   #turnBytes = 0;
 
-  /** @param answers null for a client. If both sides waited for each other, it could be for ever */
-  constructor(socket: Socket, answers: Output | null) {
+  /** @param isFull whether the other side must first read what is sent to it. Then `drain` will come */
+  constructor(socket: Socket, isFull: () => boolean) {
     this.#socket = socket;
-    this.#answers = answers;
-    socket.on('drain', () => socket.resume());
+    this.#isFull = isFull;
+    socket.on('drain', () => this.#resume());
   }
 
-  get #isFull(): boolean {
-    return this.#answers?.isFull(maxUnreadBytes) === true;
+  #resume(): void {
+    if (!this.#isFull()) this.#socket.resume();
   }
 
   /**
@@ -27,13 +26,11 @@ export class Intake {
    */
   handled(chunk: Buffer): void {
     this.#turnBytes += chunk.length;
-    if (this.#isFull) this.#socket.pause();
+    if (this.#isFull()) this.#socket.pause();
     else if (this.#turnBytes >= maxTurnBytes) {
       this.#turnBytes = 0;
       this.#socket.pause();
-      setImmediate(() => {
-        if (!this.#isFull) this.#socket.resume();
-      });
+      setImmediate(() => this.#resume());
     }
   }
 }

@@ -7,6 +7,12 @@ export const maxStreams: number = 50_000;
 export const streamWindowBytes: number = 1024 * 1024;
 export const connectionWindowBytes: number = 16 * 1024 * 1024;
 
+/**
+ * While the socket has more than this to send, in bytes, it gets no more of long answers. Short ones only wait
+ * for what it has.
+ */
+export const maxQueuedBytes: number = 256 * 1024;
+
 /** If this many bytes wait for a client to read them, nothing more is read from it. */
 export const maxUnreadBytes: number = 4 * 1024 * 1024;
 

@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
+import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
 
 const firstBytes = 2048;
@@ -28,12 +29,12 @@ export class Output {
     return this.#socket.writableLength + this.#at;
   }
 
-  /** Whether more than this waits for the other side, so that the socket will emit `drain`. */
-  isFull(mostBytes: number): boolean {
-    if (this.waitingBytes <= mostBytes) return false;
+  /** Whether the socket has enough to send. It will emit `drain` when it has sent that. */
+  get isBusy(): boolean {
+    if (this.waitingBytes <= maxQueuedBytes) return false;
     // There is no `drain` after a write that the system takes at once. So only what is left counts.
     this.flush();
-    return this.#socket.writableLength > mostBytes;
+    return this.#socket.writableLength > maxQueuedBytes;
   }
 
   /** Writes a frame's header. Exactly `length` bytes must follow. */

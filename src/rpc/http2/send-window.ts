@@ -23,9 +23,17 @@ export class SendWindow {
   left: number = defaultWindowBytes;
   /** What each new stream begins with. */
   streamBytes: number = defaultWindowBytes;
+  /** How much data waits, in bytes. */
+  waitingBytes = 0;
   readonly #waiting = new Set<Sender>();
+  readonly #isBusy: () => boolean;
 
-  /** A stream has data that no window takes now. */
+  /** @param isBusy whether the socket takes nothing now */
+  constructor(isBusy: () => boolean = () => false) {
+    this.#isBusy = isBusy;
+  }
+
+  /** A stream has data that cannot be sent now. */
   wait(stream: Sender): void {
     this.#waiting.add(stream);
   }
@@ -56,7 +64,7 @@ export class SendWindow {
     /** How many in a row still wait and could send nothing, because of their own windows. */
     let stuck = 0;
     for (const stream of this.#waiting) {
-      if (this.left <= 0 || stuck >= this.#waiting.size) return;
+      if (this.left <= 0 || stuck >= this.#waiting.size || this.#isBusy()) return;
       const { left } = this;
       // If it has more to send, it comes last.
       this.#waiting.delete(stream);

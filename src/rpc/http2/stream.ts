@@ -42,7 +42,7 @@ export class Stream {
   resetsWhenDone = false;
   /** What `content-length` has announced, less what has come; null without one. */
   expectedBytes: number | null = null;
-  /** Data that waits for the window. */
+  /** Data that waits for the windows, or for the socket. */
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #trailers: Headers | null = null;
@@ -90,7 +90,7 @@ export class Stream {
   sendData(bytes: Uint8Array): void {
     if (this.isLocalClosed || this.#isEnding || bytes.length === 0) return;
     this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.length;
+    this.#countWaiting(bytes.length);
     this.pump();
   }
 
@@ -102,7 +102,7 @@ export class Stream {
     this.pump();
   }
 
-  /** Sends what the windows allow, and not much more than `mostBytes`. */
+  /** Sends what the windows and the socket allow, and not much more than `mostBytes`. */
   pump(mostBytes: number = Number.POSITIVE_INFINITY): void {
     const connection = this.#connection;
     if (!this.#sendWaiting(mostBytes)) return connection.sendWindow.wait(this);
@@ -120,12 +120,12 @@ export class Stream {
     for (let bytes = 0; sent < waiting.length && bytes < mostBytes; ) {
       const next = waiting[sent] as Uint8Array;
       const most = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
-      if (most <= 0) break;
+      if (most <= 0 || output.isBusy) break;
       const part = next.length <= most ? next : next.subarray(0, most);
       if (part === next) sent++;
       else waiting[sent] = next.subarray(most);
       bytes += part.length;
-      this.#waitingBytes -= part.length;
+      this.#countWaiting(-part.length);
       this.sendWindow -= part.length;
       sendWindow.left -= part.length;
       const isLast = this.#isEnding && this.#trailers === null && sent === waiting.length;
@@ -137,6 +137,11 @@ export class Stream {
     // All at once, because each removal from a long array moves everything behind.
     if (sent > 0) waiting.splice(0, sent);
     return waiting.length === 0;
+  }
+
+  #countWaiting(bytes: number): void {
+    this.#waitingBytes += bytes;
+    this.#connection.sendWindow.waitingBytes += bytes;
   }
 
   /** @throws StreamFault when the window becomes too large */
@@ -158,7 +163,7 @@ export class Stream {
   /** Drops what waits, because the stream has ended. */
   drop(): void {
     this.#waiting = [];
-    this.#waitingBytes = 0;
+    this.#countWaiting(-this.#waitingBytes);
     this.isLocalClosed = true;
     this.isRemoteClosed = true;
   }

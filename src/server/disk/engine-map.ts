@@ -18,7 +18,7 @@ import {
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { type CountChange, KeyCounts } from './key-counts.ts';
-import type { RecordFormat } from './records.ts';
+import { type RecordFormat, writeLatin1 } from './records.ts';
 
 /** How many entries `parts` reads at a time. */
 const partEntries = 1000;
@@ -47,7 +47,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   keyOf(key: string): Uint8Array {
     const bytes = Buffer.allocUnsafe(1 + key.length);
     bytes[0] = this.#prefix;
-    bytes.write(key, 1, 'latin1');
+    writeLatin1(bytes, 1, key);
     return bytes;
   }
 

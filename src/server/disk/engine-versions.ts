@@ -7,8 +7,10 @@ import { CountedMap, EngineMap, type SharedEngine } from './engine-map.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import { changeFormat, newestFormat, oldFormat, type RecordFormat } from './records.ts';
 
+const noValue = Buffer.alloc(0);
+
 /** There are only keys. */
-const keyFormat: RecordFormat<true> = { encode: () => new Uint8Array(0), decode: () => true };
+const keyFormat: RecordFormat<true> = { encode: () => noValue, decode: () => true };
 
 export class EngineVersions implements Versions, SharedEngine {
   /** The keys of `live`. */

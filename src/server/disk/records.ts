@@ -17,8 +17,6 @@ export interface RecordFormat<Value> {
 const hasLease = 1;
 const isDeleted = 1;
 const hasHidden = 2;
-/** Flags, and three numbers of up to 8 bytes. */
-const headBytes = 25;
 
 export const newestFormat: RecordFormat<KeyValue> = {
   encode: encodeVersion,
@@ -38,13 +36,14 @@ export const oldFormat: RecordFormat<KeyValue> = {
 export const changeFormat: RecordFormat<ChangeRecord> = {
   encode({ key, replaced, isDeletion, hidden }) {
     const after = hidden === undefined ? null : encodeVersion(hidden);
+    const headBytes = 1 + numberBytes(replaced) + numberBytes(key.length);
     const bytes = Buffer.allocUnsafe(headBytes + key.length + (after?.length ?? 0));
     bytes[0] = (isDeletion ? isDeleted : 0) + (after === null ? 0 : hasHidden);
     let at = writeNumber(bytes, 1, replaced);
     at = writeNumber(bytes, at, key.length);
-    at += bytes.write(key, at, 'latin1');
-    if (after !== null) bytes.set(after, at);
-    return bytes.subarray(0, at + (after?.length ?? 0));
+    writeLatin1(bytes, at, key);
+    if (after !== null) bytes.set(after, at + key.length);
+    return bytes;
   },
   decode(_, given) {
     const bytes = asBuffer(given);
@@ -61,14 +60,15 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
 };
 
 function encodeVersion({ value, createRevision, modRevision, version, lease }: KeyValue): Buffer {
-  const bytes = Buffer.allocUnsafe(headBytes + 8 + value.length);
+  const numbers = numberBytes(createRevision) + numberBytes(modRevision) + numberBytes(version);
+  const bytes = Buffer.allocUnsafe(1 + numbers + (lease === 0n ? 0 : 8) + value.length);
   bytes[0] = lease === 0n ? 0 : hasLease;
   let at = writeNumber(bytes, 1, createRevision);
   at = writeNumber(bytes, at, modRevision);
   at = writeNumber(bytes, at, version);
   if (lease !== 0n) at = bytes.writeBigInt64LE(lease, at);
-  at += bytes.write(value, at, 'latin1');
-  return bytes.subarray(0, at);
+  writeLatin1(bytes, at, value);
+  return bytes;
 }
 
 function decodeVersion(key: string, bytes: Buffer, start: number): KeyValue {
@@ -101,4 +101,17 @@ function readNumber(reader: { readonly bytes: Buffer; at: number }): number {
     number += (byte & 127) * factor;
     if (byte < 128) return number;
   }
+}
+
+/** How many bytes `writeNumber` writes. */
+function numberBytes(number: number): number {
+  let bytes = 1;
+  for (let rest = number; rest > 127; rest = Math.floor(rest / 128)) bytes++;
+  return bytes;
+}
+
+/** For short texts, a loop is faster than the call into Node.js. */
+export function writeLatin1(bytes: Buffer, start: number, text: string): void {
+  if (text.length > 40) bytes.write(text, start, 'latin1');
+  else for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
 }

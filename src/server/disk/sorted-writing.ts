@@ -27,39 +27,34 @@ export async function writeSorted(
 ): Promise<void> {
   const count = Math.max(changes.length, leased.length, live.length, old.length);
   for (let from = 0; from < count; from += maxSorted) {
-    const to = from + maxSorted;
-    const newest = live.slice(from, to);
-    const steps = [
-      sort(target.changes, changes.slice(from, to)),
-      sort(target.leased, leased.slice(from, to)),
-      sort(target.keys, target.live.keyChanges(newest, known)),
-      sort(target.live, newest),
-      sort(target.old, old.slice(from, to)),
-    ];
-    const sorted: Iterable<StoredChange>[] = [];
-    for (const map of steps) sorted.push(await stepByStep(map, pause));
-    await target.writeSorted(sorted);
+    const sorted = <Value>(all: readonly Change<Value>[]): Promise<readonly Change<Value>[]> =>
+      stepByStep(sort(all.slice(from, from + maxSorted)), pause);
+    const newest = await sorted(live);
+    await target.writeSorted([
+      stored(target.changes, await sorted(changes)),
+      stored(target.leased, await sorted(leased)),
+      stored(target.keys, target.live.keyChanges(newest, known)),
+      stored(target.live, newest),
+      stored(target.old, await sorted(old)),
+    ]);
   }
 }
 
+const byKey = (one: Change<unknown>, other: Change<unknown>): number =>
+  one[0] < other[0] ? -1 : one[0] === other[0] ? 0 : 1;
+
 /** The last change of each key, in the order of the keys. */
-function* sort<Value>(
-  map: EngineMap<Value>,
-  changes: readonly Change<Value>[],
-): Steps<Iterable<StoredChange>> {
+function* sort<Value>(changes: readonly Change<Value>[]): Steps<readonly Change<Value>[]> {
   // Revisions are sorted already, unless some were compacted meanwhile.
-  if (yield* areSorted(changes)) return stored(map, changes);
-  const last = new Map<string, Change<Value>>();
-  for (const [at, change] of changes.entries()) {
-    last.set(change[0], change);
+  if (yield* areSorted(changes)) return changes;
+  const sorted = yield* sortSteps(changes, byKey);
+  const last: Change<Value>[] = [];
+  for (let at = 0; at < sorted.length; at++) {
+    const change = sorted[at] as Change<Value>;
+    if (change[0] !== sorted[at + 1]?.[0]) last.push(change);
     if (at % stepChanges === 0) yield;
   }
-  const sorted: Change<Value>[] = [];
-  for (const key of yield* sortSteps([...last.keys()])) {
-    sorted.push(last.get(key) as Change<Value>);
-    if (sorted.length % stepChanges === 0) yield;
-  }
-  return stored(map, sorted);
+  return last;
 }
 
 function* areSorted(changes: readonly Change<unknown>[]): Steps<boolean> {

@@ -107,7 +107,7 @@ export class SessionMachine<Command, Query, Result>
     if (carryOut) this.applyInSteps = (command) => this.#applyInSteps(command, carryOut);
     if (prepare) {
       this.prepare = (commands) =>
-        prepare(commands.flatMap((it) => (it.kind === 'command' ? [it.command] : [])));
+        prepare(commands.filter((it) => it.kind === 'command').map((it) => it.command));
     }
   }
 

@@ -121,11 +121,12 @@ export class KeyValueStore {
 
   /** What has happened until now, for `readHistory`: to be read at once, or later. */
   get history(): HistoryState {
-    return this.#before ?? { ...this.#versions, compactRevision: this.#compactRevision };
+    const { live, old, changes } = this.#versions;
+    return this.#before ?? { live, old, changes, compactRevision: this.#compactRevision };
   }
 
   historyView(): HistoryState {
-    return this.#before ?? { ...this.view(), changes: this.#versions.changes.view() };
+    return this.#before ?? { changes: this.#versions.changes.view(), ...this.view() };
   }
 
   /** @throws RefusedRequest */
@@ -190,7 +191,7 @@ export class KeyValueStore {
    * @param pause is called between two steps, and may wait
    */
   inSteps<Result>(steps: Steps<Result>, pause: () => Promise<void> | null): Promise<Result> {
-    this.#before = { ...this.view(), changes: this.#versions.changes.view() };
+    this.#before = { changes: this.#versions.changes.view(), ...this.view() };
     return stepByStep(steps, pause).finally(() => {
       this.#before = null;
     });
@@ -256,7 +257,7 @@ export class KeyValueStore {
   #endRevision(): void {
     if (this.#changes > 0) this.#revision++;
     this.#changes = 0;
-    this.#puts.clear();
+    if (this.#puts.size > 0) this.#puts.clear();
   }
 
   #put({ key: given, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): PutResult {

@@ -90,7 +90,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     const { keys, values, children } = node;
     if (children === null) {
       const at = firstFrom(keys, key);
-      if (keys[at] === key) {
+      if (at < keys.length && keys[at] === key) {
         (values as Value[])[at] = value;
         return null;
       }
@@ -103,7 +103,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       children[at] = child;
       const sizeBefore = child.size;
       const added = this.#insert(child, key, value);
-      if (key < (keys[at] as string)) keys[at] = key;
+      if (at === 0 && key < (keys[0] as string)) keys[0] = key;
       node.size += child.size - sizeBefore + (added?.size ?? 0);
       if (added !== null) {
         insertAt(keys, at + 1, added.keys[0] as string);
@@ -218,7 +218,7 @@ function firstFrom(keys: readonly string[], key: string): number {
 /** The child below which a key is, or would be. */
 function childAt(keys: readonly string[], key: string): number {
   const at = firstFrom(keys, key);
-  return keys[at] === key ? at : Math.max(0, at - 1);
+  return at < keys.length && keys[at] === key ? at : Math.max(0, at - 1);
 }
 
 /** The leaf that has a key, or would have it. */

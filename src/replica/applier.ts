@@ -113,9 +113,9 @@ export class Applier<Command, Query, Result> {
 
   #prepare(entries: readonly Entry<Command>[]): Promise<void> | null {
     if (this.#machine.prepare === undefined) return null;
-    return this.#machine.prepare(
-      entries.flatMap((entry) => (entry.kind === 'command' ? [entry.command] : [])),
-    );
+    const commands: Command[] = [];
+    for (const entry of entries) if (entry.kind === 'command') commands.push(entry.command);
+    return this.#machine.prepare(commands);
   }
 
   #applyNow(
@@ -128,8 +128,9 @@ export class Applier<Command, Query, Result> {
     const end = (applied: number): void => {
       if (isTimed) this.#observer.onApplied?.(applied, this.#clock.now() - startMs);
     };
-    for (const [position, entry] of entries.entries()) {
-      if (entry.kind !== 'command') continue;
+    for (let position = 0; position < entries.length; position++) {
+      const entry = entries[position];
+      if (entry?.kind !== 'command') continue;
       const machine = this.#machine;
       const result =
         machine.applyInSteps === undefined

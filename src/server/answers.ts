@@ -34,14 +34,14 @@ function toResponseOp(answer: OperationResult): ResponseOp {
   const op: Partial<ResponseOp> = (() => {
     switch (answer.kind) {
       case 'range':
-        return { responseRange: { ...answer.result, header } };
+        return { responseRange: { header, ...answer.result } };
       case 'put':
         return { responsePut: { header, prevKv: answer.result.prevKv } };
       case 'delete':
-        return { responseDeleteRange: { ...answer.result, header } };
+        return { responseDeleteRange: { header, ...answer.result } };
       case 'txn': {
-        const response = toTxnResponse(answer.result) as TxnResponse;
-        return { responseTxn: { ...response, header: {} as ResponseHeader } };
+        const response = toTxnResponse(answer.result);
+        return { responseTxn: { header: {}, ...response } as TxnResponse };
       }
     }
   })();

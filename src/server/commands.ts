@@ -9,6 +9,8 @@ import { decodeUserCommand } from './auth/user-command.ts';
 import { parseLevelRise, parseMemberChange, parsePublication } from './cluster/roster.ts';
 import { clientKinds, commandKinds, leaseExpiry } from './store-machine.ts';
 
+const knownKinds: ReadonlySet<unknown> = new Set(Object.values(commandKinds));
+
 /**
  * Checks a command that another member has forwarded.
  *
@@ -20,8 +22,7 @@ export function checkCommand(command: Uint8Array): void {
     if (!clientKinds.includes(inner[0] ?? 0)) throw new Error('this is no command of a client');
     return checkCommand(inner);
   }
-  const isKnown = Object.values(commandKinds).some((kind) => kind === command[0]);
-  if (!isKnown) throw new Error(`a command has the unknown kind ${command[0]}`);
+  if (!knownKinds.has(command[0])) throw new Error(`a command has the unknown kind ${command[0]}`);
   operationOf(command);
   if (command[0] === commandKinds.access)
     accessChangeOf(command.subarray(1)).check(command.subarray(2));
@@ -38,19 +39,13 @@ export function checkCommand(command: Uint8Array): void {
 
 /** The operation in a command; none for commands that read nothing. */
 export function operationOf(command: Uint8Array): Operation[] {
-  const none = { requestRange: undefined, requestPut: undefined };
-  const more = { requestDeleteRange: undefined, requestTxn: undefined };
+  const kind = command[0];
   const request = command.subarray(1);
-  switch (command[0]) {
-    case commandKinds.put:
-      return [{ ...none, ...more, requestPut: putRequest.decode(request) }];
-    case commandKinds.delete:
-      return [{ ...none, ...more, requestDeleteRange: deleteRangeRequest.decode(request) }];
-    case commandKinds.txn:
-      return [{ ...none, ...more, requestTxn: txnRequest.decode(request) }];
-    case commandKinds.asUser:
-      return operationOf(decodeUserCommand(request).command);
-    default:
-      return [];
-  }
+  if (kind === commandKinds.asUser) return operationOf(decodeUserCommand(request).command);
+  const requestPut = kind === commandKinds.put ? putRequest.decode(request) : undefined;
+  const requestDeleteRange =
+    kind === commandKinds.delete ? deleteRangeRequest.decode(request) : undefined;
+  const requestTxn = kind === commandKinds.txn ? txnRequest.decode(request) : undefined;
+  if (!requestPut && !requestDeleteRange && !requestTxn) return [];
+  return [{ requestRange: undefined, requestPut, requestDeleteRange, requestTxn }];
 }

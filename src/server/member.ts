@@ -69,6 +69,8 @@ export class Member {
   readonly #neededLevels: ReadonlyMap<CommandKind, number>;
   /** Reads that wait until this member's copy has what it has acknowledged. */
   readonly #ownReads = new Set<() => void>();
+  /** The beginning of each header. */
+  readonly #ids: Uint8Array;
   /** The last header. */
   #header = { revision: -1, raftTerm: -1, bytes: new Uint8Array(0) as Uint8Array };
 
@@ -79,6 +81,7 @@ export class Member {
     this.node = node;
     this.clusterId = idOf(cluster);
     this.id = idOf(cluster, node);
+    this.#ids = responseHeader.encode({ clusterId: this.clusterId, memberId: this.id });
     this.replica = replica;
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
@@ -111,10 +114,12 @@ export class Member {
     const known = this.#header;
     // Many answers tell the same revision.
     if (known.revision === revision && known.raftTerm === raftTerm) return known.bytes;
-    const { id: memberId, clusterId } = this;
-    const writer = new Writer();
+    const writer = new Writer(Buffer.allocUnsafe(64));
     writer.varint(0x0a);
-    writer.sized(() => responseHeader.write(writer, { clusterId, memberId, revision, raftTerm }));
+    writer.sized(() => {
+      writer.encoded(this.#ids);
+      responseHeader.write(writer, { revision, raftTerm });
+    });
     const bytes = writer.finish();
     this.#header = { revision, raftTerm, bytes };
     return bytes;

@@ -23,7 +23,7 @@ function encodeHead(status: number, revision: number, bodyBytes: number): Buffer
 
 export function encodeResult(revision: number, body: Uint8Array): Uint8Array {
   const bytes = encodeHead(0, revision, body.length);
-  bytes.set(body, headBytes);
+  if (body.length > 0) bytes.set(body, headBytes);
   return bytes;
 }
 
@@ -48,7 +48,7 @@ export const encodeRefusal = (refusal: Refusal, revision: number): Uint8Array =>
 
 /** @throws TypeError when the bytes are not a result */
 export function decodeResult(bytes: Uint8Array): StoreResult {
-  const [status = 0] = bytes;
+  const status = bytes[0] ?? 0;
   if (bytes.length < headBytes || status > refusals.length)
     throw new TypeError('this is no result');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

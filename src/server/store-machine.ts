@@ -174,7 +174,10 @@ export class StoreMachine
   apply(command: Uint8Array): Uint8Array {
     this.#disk?.enter();
     try {
-      const result = atOnce(this.#carryOut(this.#permitted(command)));
+      const permitted = this.#permitted(command);
+      // The most frequent command needs no steps.
+      const isPut = permitted[0] === commandKinds.put;
+      const result = isPut ? this.#put(permitted) : atOnce(this.#carryOut(permitted));
       this.onChanged();
       return result;
     } catch (error) {
@@ -196,6 +199,12 @@ export class StoreMachine
     } catch (error) {
       return this.#refusalOf(error);
     }
+  }
+
+  #put(command: Uint8Array): Uint8Array {
+    const { revision, prevKv } = this.#store.put(putRequest.decode(command, 1));
+    this.counts.puts++;
+    return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
   }
 
   /** @throws the error itself, if it is no refusal */
@@ -226,11 +235,8 @@ export class StoreMachine
     const store = this.#store;
     const request = command.subarray(1);
     switch (command[0]) {
-      case commandKinds.put: {
-        const { revision, prevKv } = store.put(putRequest.decode(request));
-        this.counts.puts++;
-        return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
-      }
+      case commandKinds.put:
+        return this.#put(command);
       case commandKinds.delete: {
         const result = yield* store.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;

@@ -25,7 +25,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
 
 /** Reads `length` bytes, or fewer at the end of the file. */
 function readAt(file: number, position: number, length: number): Buffer {
-  const bytes = Buffer.alloc(length);
+  const bytes = Buffer.allocUnsafe(length);
   let done = 0;
   while (done < length) {
     const count = readSync(file, bytes, done, length - done, position + done);

@@ -53,7 +53,11 @@ class CborWriter {
     this.#at = 0;
     this.value(value);
     const bytes = this.#buffer.subarray(0, this.#at);
-    if (this.#buffer.length === keptBytes) return Buffer.from(bytes);
+    if (this.#buffer.length === keptBytes) {
+      const copy = Buffer.allocUnsafe(bytes.length);
+      copy.set(bytes);
+      return copy;
+    }
     this.#buffer = Buffer.allocUnsafe(keptBytes);
     return bytes;
   }
@@ -156,8 +160,9 @@ class CborReader {
   readonly #buffer: Buffer;
   at = 0;
 
-  constructor({ buffer, byteOffset, byteLength }: Uint8Array) {
-    this.#buffer = Buffer.from(buffer, byteOffset, byteLength);
+  constructor(bytes: Uint8Array) {
+    this.#buffer =
+      bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** Moves on, and returns where the next `bytes` bytes begin. */

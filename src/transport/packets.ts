@@ -1,6 +1,6 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
-import { check } from '../raft/fields.ts';
+import { check, FieldFault } from '../raft/fields.ts';
 import {
   type Packet,
   type PeerMessage,
@@ -78,6 +78,6 @@ export function parseMessageFields<Command, Result>(
 }
 
 export function bytesOf(value: unknown, what: string): Uint8Array {
-  check(value instanceof Uint8Array, `${what} has no bytes`);
+  if (!(value instanceof Uint8Array)) throw new FieldFault(`${what} has no bytes`);
   return value;
 }

@@ -52,7 +52,7 @@ class LongCommands<Command> {
   #bytes = 0;
 
   get(command: Command): Uint8Array | undefined {
-    return this.#known.get(command);
+    return this.#bytes === 0 ? undefined : this.#known.get(command);
   }
 
   note(command: Command, encoded: Uint8Array): Uint8Array {
@@ -89,7 +89,7 @@ function encodeCommand<Command>(
   }
   header.push(0);
   const bytes = Buffer.allocUnsafe(header.length + rest.length);
-  bytes.set(header);
+  for (let at = 0; at < header.length; at++) bytes[at] = header[at] as number;
   bytes.set(rest, header.length);
   return bytes;
 }
@@ -104,11 +104,12 @@ function addField(header: number[], field: number, value: number): void {
   header.push(rest);
 }
 
+const wrong = (what: string): TypeError => new TypeError(`a command ${what}`);
+
 function decodeCommand<Command>(
   bytes: Uint8Array,
   format: BinaryFormat<Command, unknown>,
 ): SessionCommand<Command> {
-  const wrong = (what: string): TypeError => new TypeError(`a command ${what}`);
   if (!isBinaryCommand(bytes)) throw wrong('is of an unknown form');
   const values: number[] = [];
   let at = 1;

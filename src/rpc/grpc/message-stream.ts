@@ -8,6 +8,8 @@ const prefixBytes = 5;
 
 const prefix = Buffer.alloc(prefixBytes);
 
+const nothing = Buffer.alloc(0);
+
 /**
  * Sends a message, which may come in several parts. The caller must not change them.
  *
@@ -111,7 +113,7 @@ export class MessageStream {
       if (rest.length < this.#needs) return rest;
       const message = rest.subarray(prefixBytes, this.#needs);
       const flag = rest[0];
-      rest = rest.subarray(this.#needs);
+      rest = rest.length === this.#needs ? nothing : rest.subarray(this.#needs);
       this.#needs = 0;
       if (flag === 0) this.#options.onMessage(message);
       else this.#inflate(flag as number, message);

@@ -23,7 +23,7 @@ export class FrameWriter extends Output {
   /** A block of header fields, in as many frames as it needs. */
   headers(id: number, block: Uint8Array, isEnd: boolean): void {
     for (let at = 0; at === 0 || at < block.length; at += maxFrameBytes) {
-      const part = block.subarray(at, at + maxFrameBytes);
+      const part = block.length <= maxFrameBytes ? block : block.subarray(at, at + maxFrameBytes);
       const isLast = at + maxFrameBytes >= block.length;
       const end = at === 0 && isEnd ? flags.endStream : 0;
       const type = at === 0 ? frames.headers : frames.continuation;

@@ -39,6 +39,8 @@ interface NamedField extends Field {
   /** As in the .proto file. */
   readonly protoName: string;
   readonly tag: number;
+  /** Its value in a message that leaves it out. */
+  readonly empty: Value;
 }
 
 const wireTypeOf = (kind: Field['kind']): number =>
@@ -64,15 +66,16 @@ export class MessageType<T extends object> {
     spelling: Spelling = 'snake_case',
   ) {
     this.fields = Object.entries<Field>(table).map(([name, field]) => ({
-      ...field,
       name,
       protoName:
         spelling === 'as here' ? name : name.replace(/[A-Z]/g, (it) => `_${it.toLowerCase()}`),
       tag: field.number * 8 + wireTypeOf(field.kind),
+      empty: defaultOf(field),
+      ...field,
     }));
     for (const field of this.fields) {
       this.#byNumber[field.number] = field;
-      this.#empty[field.name] = defaultOf(field);
+      this.#empty[field.name] = field.empty;
     }
   }
 
@@ -82,8 +85,9 @@ export class MessageType<T extends object> {
   }
 
   /** @throws ProtobufFault when the bytes are not such a message */
-  decode(bytes: Uint8Array): T {
+  decode(bytes: Uint8Array, start = 0): T {
     const reader = new Reader(bytes);
+    reader.at = start;
     return this.read(reader, bytes.length, 0);
   }
 
@@ -123,7 +127,7 @@ export class MessageType<T extends object> {
       const value = values[field.name];
       if (field.isRepeated) {
         for (const item of (value ?? nothing) as readonly Value[]) writeField(writer, field, item);
-      } else if (value !== undefined && (field.isOptional || value !== this.#empty[field.name])) {
+      } else if (value !== undefined && (field.isOptional || value !== field.empty)) {
         writeField(writer, field, value);
       }
     }

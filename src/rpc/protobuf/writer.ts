@@ -66,6 +66,13 @@ export class Writer {
     this.#at += value.length;
   }
 
+  /** Fields that are encoded already. */
+  encoded(fields: Uint8Array): void {
+    this.#reserve(fields.length);
+    this.#buffer.set(fields, this.#at);
+    this.#at += fields.length;
+  }
+
   /** A text in UTF-8, after its length. */
   text(value: string): void {
     const bytes = Buffer.byteLength(value);

@@ -33,7 +33,7 @@ export class Loading {
     const others: Uint8Array[] = [];
     for (const command of commands) {
       // Most commands are puts, and their values do not matter here.
-      if (command[0] === commandKinds.put) keys.push(keyOnly.decode(command.subarray(1)).key);
+      if (command[0] === commandKinds.put) keys.push(keyOnly.decode(command, 1).key);
       else others.push(command);
     }
     const areLong = others.map((command) => isLong(store, command, this.#shortKeys));

@@ -54,13 +54,31 @@ export const maxFrameBytes: number = 256 * 1024 * 1024;
 /** The header of a frame. */
 export function frameHeader(kind: FrameKind, bodyBytes: number): Uint8Array {
   const header = Buffer.alloc(headerBytes);
-  header.writeUInt32BE(bodyBytes + 1);
-  header[lengthBytes] = letters[kind].charCodeAt(0);
+  writeHeader(header, 0, kind, bodyBytes);
   return header;
 }
 
+function writeHeader(bytes: Buffer, at: number, kind: FrameKind, bodyBytes: number): void {
+  bytes.writeUInt32BE(bodyBytes + 1, at);
+  bytes[at + lengthBytes] = letters[kind].charCodeAt(0);
+}
+
+/** A frame for each body, one after the other. */
+export function frames(kind: FrameKind, bodies: readonly Uint8Array[]): Uint8Array {
+  const bytes = Buffer.allocUnsafe(
+    bodies.reduce((sum, { length }) => sum + headerBytes + length, 0),
+  );
+  let at = 0;
+  for (const body of bodies) {
+    writeHeader(bytes, at, kind, body.length);
+    bytes.set(body, at + headerBytes);
+    at += headerBytes + body.length;
+  }
+  return bytes;
+}
+
 export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Uint8Array {
-  return Buffer.concat([frameHeader(kind, body.length), body]);
+  return frames(kind, [body]);
 }
 
 /** The other side has broken the protocol, so the connection cannot be used any more. */
@@ -94,14 +112,14 @@ export class FrameReader {
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     for (let at = 0; at < chunk.length; ) {
-      const rest = chunk.subarray(at);
-      const length = this.#bytes > 0 || rest.length < headerBytes ? null : this.#lengthOf(rest);
-      if (length !== null && length <= rest.length) {
+      const left = chunk.length - at;
+      const length = this.#bytes > 0 || left < headerBytes ? null : this.#lengthOf(chunk, at);
+      if (length !== null && length <= left) {
         at += length;
-        onFrame(frameIn(rest.subarray(0, length)));
+        onFrame(frameIn(chunk, at - length, at));
       } else {
-        at += this.#add(rest);
-        if (this.#bytes === headerBytes) this.#wholeBytes = this.#lengthOf(this.#begun);
+        at += this.#add(chunk.subarray(at));
+        if (this.#bytes === headerBytes) this.#wholeBytes = this.#lengthOf(this.#begun, 0);
         if (this.#bytes === this.#wholeBytes) onFrame(this.#finish());
       }
     }
@@ -123,7 +141,7 @@ export class FrameReader {
   }
 
   #finish(): Frame {
-    const whole = frameIn(this.#begun.subarray(0, this.#bytes));
+    const whole = frameIn(this.#begun, 0, this.#bytes);
     this.#begun = Buffer.alloc(0);
     this.#bytes = 0;
     this.#wholeBytes = headerBytes;
@@ -131,9 +149,9 @@ export class FrameReader {
   }
 
   /** The length of the frame that begins with this header. */
-  #lengthOf(header: Buffer): number {
-    const bodyBytes = header.readUInt32BE() - 1;
-    if (!kindOf.has(header[lengthBytes] ?? 0) || bodyBytes < 0) {
+  #lengthOf(bytes: Buffer, at: number): number {
+    const bodyBytes = bytes.readUInt32BE(at) - 1;
+    if (!kindOf.has(bytes[at + lengthBytes] ?? 0) || bodyBytes < 0) {
       throw new FrameFault('this is no frame');
     }
     if (bodyBytes > this.maxBodyBytes) {
@@ -143,7 +161,7 @@ export class FrameReader {
   }
 }
 
-function frameIn(whole: Buffer): Frame {
-  const kind = kindOf.get(whole[lengthBytes] ?? 0) as FrameKind;
-  return { kind, body: whole.subarray(headerBytes) };
+function frameIn(bytes: Buffer, start: number, end: number): Frame {
+  const kind = kindOf.get(bytes[start + lengthBytes] ?? 0) as FrameKind;
+  return { kind, body: bytes.subarray(start + headerBytes, end) };
 }

@@ -10,7 +10,7 @@ import type { Socket } from 'node:net';
 import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
-import { type Frame, FrameReader, frame, frameHeader, headerBytes } from './frames.ts';
+import { type Frame, FrameReader, frame, frameHeader, frames, headerBytes } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import {
   closingMs,
@@ -82,7 +82,7 @@ export class OutgoingLink {
       return observer.onMessageLost?.(to, 'waiting');
     }
     if (this.#unsent.length === 0) process.nextTick(() => this.#flush(socket));
-    this.#unsent.push(frameHeader('message', message.length), message);
+    this.#unsent.push(message);
     this.#unsentBytes += headerBytes + message.length;
   }
 
@@ -90,14 +90,17 @@ export class OutgoingLink {
   #flush(socket: Socket): void {
     // What was for an earlier connection is lost.
     if (this.#socket !== socket || this.#unsent.length === 0) return;
-    const parts = this.#unsent;
+    const messages = this.#unsent;
     this.#unsent = [];
     const isShort = this.#unsentBytes <= maxJoinedBytes;
     this.#unsentBytes = 0;
-    if (isShort) socket.write(Buffer.concat(parts));
+    if (isShort) socket.write(frames('message', messages));
     else {
       socket.cork();
-      for (const part of parts) socket.write(part);
+      for (const message of messages) {
+        socket.write(frameHeader('message', message.length));
+        socket.write(message);
+      }
       socket.uncork();
     }
     // There is no `drain` after a write that the system takes at once.

@@ -3,20 +3,20 @@
  * neighbouring bits, and misses one in four billion of the others. (Castagnoli and others, 1993;
  * RFC 3720, appendix B.4)
  *
- * It processes several bytes at a time, with a table for each: "slicing". (Kounavis and Berry,
- * 2005) Long data is read sixteen bytes at a time, as words. For short data, preparing that costs
- * more than it saves.
+ * The checksum is the remainder of a division of polynomials. Long data is first folded to shorter
+ * data with the same remainder. Tables then give the remainder.
+ *
+ * Both steps keep their arrays in a closure, where V8 treats them as constants. At the top of a
+ * bundle they would be variables, and the loops would take 1.7 times as long.
  */
 
 const polynomial = 0x82f63b78;
 
-/** Table k holds the contribution of a byte that is followed by k others. */
-const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, t10, t11, t12, t13, t14, t15] = createTables();
+/** From this length on, in bytes, folding is faster. */
+const longBytes = 3072;
 
-/** From this length on, in bytes, reading words is faster. */
-const longBytes = 512;
-
-const isLittleEndian = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
+const divide = createDivision();
+const fold = createFolding();
 
 /**
  * The checksum of `data` from `start` to `end`.
@@ -30,84 +30,86 @@ export function crc32c(
   end: number = data.length,
   before: number = 0,
 ): number {
-  let crc = ~before;
-  let at = start;
-  if (end - start >= longBytes && isLittleEndian) {
-    for (; (data.byteOffset + at) % 4 !== 0; at++) crc = oneByte(crc, byte(data, at));
-    const length = end - at - ((end - at) % 16); // & would take it for 32 bits
-    crc = sixteenAtATime(new Int32Array(data.buffer, data.byteOffset + at, length / 4), crc);
-    at += length;
-  }
-  for (const last = end - 7; at < last; at += 8) {
-    crc ^= byte(data, at) | (byte(data, at + 1) << 8) | (byte(data, at + 2) << 16);
-    crc ^= byte(data, at + 3) << 24;
-    crc =
-      entry(t7, crc) ^
-      entry(t6, crc >>> 8) ^
-      entry(t5, crc >>> 16) ^
-      entry(t4, crc >>> 24) ^
-      entry(t3, byte(data, at + 4)) ^
-      entry(t2, byte(data, at + 5)) ^
-      entry(t1, byte(data, at + 6)) ^
-      entry(t0, byte(data, at + 7));
-  }
-  for (; at < end; at++) crc = oneByte(crc, byte(data, at));
-  return ~crc >>> 0;
+  if (end - start < longBytes) return ~divide(data, start, end, ~before) >>> 0;
+  const wordsEnd = end - ((end - start) % 8);
+  const folded = fold(data, start, wordsEnd, ~before);
+  return ~divide(data, wordsEnd, end, divide(folded, 0, folded.length, 0)) >>> 0;
 }
 
-/** Written out, because with a function for four bytes it takes half as long again. */
-function sixteenAtATime(words: Int32Array, before: number): number {
-  let crc = before;
-  for (let at = 0; at < words.length; at += 4) {
-    const a = crc ^ (words[at] as number);
-    const b = words[at + 1] as number;
-    const c = words[at + 2] as number;
-    const d = words[at + 3] as number;
-    crc =
-      entry(t15, a) ^
-      entry(t14, a >>> 8) ^
-      entry(t13, a >>> 16) ^
-      entry(t12, a >>> 24) ^
-      entry(t11, b) ^
-      entry(t10, b >>> 8) ^
-      entry(t9, b >>> 16) ^
-      entry(t8, b >>> 24) ^
-      entry(t7, c) ^
-      entry(t6, c >>> 8) ^
-      entry(t5, c >>> 16) ^
-      entry(t4, c >>> 24) ^
-      entry(t3, d) ^
-      entry(t2, d >>> 8) ^
-      entry(t1, d >>> 16) ^
-      entry(t0, d >>> 24);
-  }
-  return crc;
-}
+/** Takes the data from `start` to `end`, and the remainder of what came before it. */
+type Step<Result> = (data: Uint8Array, start: number, end: number, before: number) => Result;
 
-function oneByte(crc: number, next: number): number {
-  return entry(t0, crc ^ next) ^ (crc >>> 8);
-}
-
-function entry(table: Int32Array, value: number): number {
-  return table[value & 0xff] as number;
-}
-
-function byte(data: Uint8Array, index: number): number {
-  return data[index] as number;
-}
-
-type Four = readonly [Int32Array, Int32Array, Int32Array, Int32Array];
-type Tables = readonly [...Four, ...Four, ...Four, ...Four];
-
-function createTables(): Tables {
-  const first = Int32Array.from({ length: 256 }, (_, value) => {
-    let crc = value;
+/** Divides eight bytes at a time, with a table for each: "slicing". (Kounavis and Berry, 2005) */
+function createDivision(): Step<number> {
+  /** At 256 k + b, the contribution of a byte b that is followed by k others. */
+  const tables = new Int32Array(8 * 256);
+  const entry = (k: number, byte: number): number => tables[256 * k + (byte & 0xff)] as number;
+  for (let at = 0; at < tables.length; at++) {
+    let crc = at < 256 ? at : (tables[at - 256] as number);
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
-    return crc;
-  });
-  const tables = [first];
-  for (let last = first; tables.length < 16; tables.push(last)) {
-    last = last.map((crc) => (crc >>> 8) ^ (first[crc & 0xff] as number));
+    tables[at] = crc;
   }
-  return tables as unknown as Tables;
+  return (data, start, end, before) => {
+    let crc = before | 0;
+    let at = start;
+    for (; at + 8 <= end; at += 8) {
+      crc =
+        entry(0, data[at + 7] as number) ^
+        entry(1, data[at + 6] as number) ^
+        entry(2, data[at + 5] as number) ^
+        entry(3, data[at + 4] as number) ^
+        entry(4, (data[at + 3] as number) ^ (crc >>> 24)) ^
+        entry(5, (data[at + 2] as number) ^ (crc >>> 16)) ^
+        entry(6, (data[at + 1] as number) ^ (crc >>> 8)) ^
+        entry(7, (data[at] as number) ^ crc);
+    }
+    for (; at < end; at++) crc = entry(0, (data[at] as number) ^ crc) ^ (crc >>> 8);
+    return crc;
+  };
+}
+
+/**
+ * Folds more than 209 words of eight bytes to 209. The result is valid until the next call.
+ *
+ * x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial. So is its 64th power, which
+ * has the same terms in words instead of bits. So the remainder stays the same if a word is set to
+ * zero, and added to those that follow 65, 155, 170, 195 and 209 words later. That needs no table.
+ */
+function createFolding(): Step<Uint8Array> {
+  const span = 209;
+  const partBytes = 16 * 1024;
+  /** The last `span` words that were moved, and then the part of the data that is being folded. */
+  const words = new BigInt64Array(span + partBytes / 8);
+  const bytes = new Uint8Array(words.buffer);
+  const word = (at: number): bigint => words[at] as bigint;
+  /** Adds to `count` words from `first` on what earlier words pass to the part's first `count`. */
+  const add = (first: number, count: number): void => {
+    for (let at = 0; at < count; at++) {
+      words[first + at] =
+        word(first + at) ^
+        word(at + 144) ^
+        word(at + 54) ^
+        word(at + 39) ^
+        word(at + 14) ^
+        word(at);
+    }
+  };
+  const view = new DataView(words.buffer);
+  const folded = bytes.subarray(16 * span, 24 * span);
+  return (data, start, end, before) => {
+    const last = end - 8 * span;
+    bytes.fill(0, 0, 8 * span);
+    for (let at = start; at < last; at += partBytes) {
+      const length = Math.min(partBytes, last - at);
+      bytes.set(data.subarray(at, at + length), 8 * span);
+      if (at === start) view.setInt32(8 * span, view.getInt32(8 * span, true) ^ before, true);
+      add(span, length / 8);
+      bytes.copyWithin(0, length, length + 8 * span);
+    }
+    // The last words stay. They pass nothing on, so zeros take their place as the part.
+    bytes.fill(0, 8 * span, 16 * span);
+    folded.set(data.subarray(last, end));
+    add(2 * span, span);
+    return folded;
+  };
 }

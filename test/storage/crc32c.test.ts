@@ -10,13 +10,25 @@ test('the checksums that RFC 3720 gives as examples', () => {
   assert.equal(crc32c(Buffer.from('123456789')), 0xe3069283);
 });
 
-test('long data has the checksum of its parts, wherever it begins and ends', () => {
-  const data = Buffer.from(Array.from({ length: 1200 }, (_, at) => (at * at * 31) % 251));
-  for (let start = 0; start < 40; start++) {
-    const end = data.length - ((start * 7) % 40);
-    let byBytes = 0;
-    for (let at = start; at < end; at++) byBytes = crc32c(data, at, at + 1, byBytes);
-    assert.equal(crc32c(data, start, end), byBytes);
+/** The definition: a division bit by bit. */
+function byBits(data: Uint8Array, before: number): number {
+  let crc = ~before;
+  for (const byte of data) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+  }
+  return ~crc >>> 0;
+}
+
+test('data of any length has the checksum of the definition, wherever it begins', () => {
+  const data = Buffer.alloc(100_100).map((_, at) => Math.imul(at * at, 0x9e3779b1) >>> 24);
+  // Around the lengths at which folding begins, and at which it needs one more part.
+  for (const middle of [20, 1200, 3072, 2 * 1672, 1672 + 16_384, 1672 + 32_768, 100_000]) {
+    for (let start = 0; start < 40; start++) {
+      const end = start + (middle - 20 + start);
+      const before = Math.imul(start, 0x85ebca6b) >>> 0;
+      assert.equal(crc32c(data, start, end, before), byBits(data.subarray(start, end), before));
+    }
   }
 });
 

@@ -1,11 +1,13 @@
 /**
  * Cores and a network that a test controls completely: nothing moves by itself.
  *
- * The test also controls the disks. A node's writes wait in `unsynced` until `sync` makes them
+ * The test also controls the disks. A node's writes wait until `sync` makes them
  * durable, unless the disk is instant (the default). A crash loses unsynced writes.
  */
 
 import assert from 'node:assert/strict';
+import { Disk } from '../../src/lab/scenario/disk.ts';
+import { Driver } from '../../src/lab/scenario/driver.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -21,13 +23,10 @@ import {
   type PreVoteResponse,
   Raft,
   type Settings,
-  type SnapshotMeta,
   type VoteResponse,
 } from '../../src/raft/index.ts';
-import { StoredContents } from '../../src/storage/stored-contents.ts';
 
 export type Command = string;
-type PersistOf = Extract<Effect<Command>, { kind: 'persist' }>;
 
 /** One tick heartbeats and short timeouts keep the stories short. */
 export const testSettings: Settings = {
@@ -66,10 +65,8 @@ export class TestNode {
   instantDisk: boolean;
   raft: Raft<Command>;
   /** What the disk would give back after a crash. */
-  readonly durable: StoredContents<Command> = new StoredContents();
-  /** Snapshots that were asked for wait here until `saveSnapshots`, unless the disk is instant. */
-  readonly unsaved: { meta: SnapshotMeta; data: Uint8Array }[] = [];
-  readonly unsynced: PersistOf[] = [];
+  readonly durable: Disk;
+  readonly #driver: Driver<Command>;
   /** All effects since the last `take`, in order; `send`s of gated messages appear when synced. */
   readonly effects: Effect<Command>[] = [];
   /** Messages that have left this node and are not delivered. */
@@ -88,11 +85,24 @@ export class TestNode {
     this.instantDisk = options.instantDisk ?? true;
     this.#seed = options.seed ?? 1 + voters.indexOf(id);
     const { term, votedFor } = options.hardState ?? { term: 0 };
-    this.durable.hardState = {
+    const hardState = {
       currentTerm: asTerm(term),
       votedFor: votedFor === undefined ? null : asNodeId(votedFor),
     };
-    this.durable.entries = entriesOf(options.log ?? []);
+    this.durable = new Disk(hardState, entriesOf(options.log ?? []), null, () => {});
+    this.#driver = new Driver({
+      disk: this.durable,
+      step: (input) => this.raft.step(input),
+      drain: () => this.raft.drain(),
+      // An instant disk syncs when all effects of a drain are carried out.
+      isInstant: (work) => work === 'readSnapshot' || (work === 'takeSnapshot' && this.instantDisk),
+      send: (message) => {
+        this.effects.push({ kind: 'send', message });
+        this.outgoing.push(message);
+      },
+      onEffect: (effect) => this.#note(effect),
+      snapshot: () => new TextEncoder().encode(JSON.stringify(this.applied)),
+    });
     this.#learners = (options.learners ?? []).map(asNodeId);
     this.raft = this.#boot();
   }
@@ -112,10 +122,8 @@ export class TestNode {
   /** Loses everything that is not on disk, and starts again. */
   crash(): void {
     this.#restarts++;
-    this.unsynced.length = 0;
     this.outgoing.length = 0;
     this.effects.length = 0;
-    this.unsaved.length = 0;
     this.durable.restart();
     this.applied = this.#restored();
     this.raft = this.#boot();
@@ -177,41 +185,26 @@ export class TestNode {
   }
 
   drain(): void {
-    for (let round = 0; ; round++) {
-      const effects = this.raft.drain();
-      if (effects.length === 0) return;
+    for (let round = 0; this.#driver.drainOnce(); round++) {
       assert.ok(round < 10_000, `${this.id} never comes to rest`);
-      for (const effect of effects) this.#carryOut(effect);
-      if (this.instantDisk) this.#syncAll();
+      while (this.instantDisk && this.durable.pending.length > 0) this.#driver.sync();
     }
   }
 
-  #carryOut(effect: Effect<Command>): void {
+  #note(effect: Effect<Command>): void {
     this.effects.push(effect);
-    if (effect.kind === 'send') this.outgoing.push(effect.message);
-    if (effect.kind === 'persist') this.unsynced.push(effect);
     if (effect.kind === 'apply') {
       for (const entry of effect.entries) {
         assert.equal(entry.index, (this.applied.at(-1)?.index ?? 0) + 1, 'applied in order');
         const command = entry.kind === 'command' ? entry.command : null;
         this.applied.push({ index: entry.index, command });
       }
-      const last = effect.entries.at(-1);
-      assert.ok(last !== undefined, 'an apply effect has entries');
-      this.raft.step({ kind: 'applied', index: last.index });
+      assert.ok(effect.entries.length > 0, 'an apply effect has entries');
     }
     if (effect.kind === 'restore') {
       assert.deepEqual(this.durable.snapshot?.meta, effect.snapshot, 'restored when durable');
       this.applied = this.#restored();
-      this.raft.step({ kind: 'applied', index: effect.snapshot.index });
     }
-    if (effect.kind === 'takeSnapshot') {
-      const data = new TextEncoder().encode(JSON.stringify(this.applied));
-      this.unsaved.push({ meta: effect.snapshot, data });
-      if (this.instantDisk) this.saveSnapshots();
-    }
-    if (effect.kind === 'readSnapshot') this.#readSnapshot(effect);
-    if (effect.kind === 'compact') this.durable.compact(effect.index);
   }
 
   #restored(): typeof this.applied {
@@ -219,46 +212,9 @@ export class TestNode {
     return snapshot === null ? [] : JSON.parse(new TextDecoder().decode(snapshot.data));
   }
 
-  /** Snapshots that the core has asked for become durable. */
-  saveSnapshots(): void {
-    for (const { meta, data } of this.unsaved.splice(0)) {
-      this.durable.saveSnapshot(meta, data);
-      this.raft.step({ kind: 'snapshotTaken', index: meta.index });
-    }
-  }
-
-  #readSnapshot(wanted: Extract<Effect<Command>, { kind: 'readSnapshot' }>): void {
-    const { peer, snapshotIndex, offset, maxBytes } = wanted;
-    const part = this.durable.readSnapshot(snapshotIndex, offset, maxBytes);
-    if (part === null) this.raft.step({ kind: 'snapshotLost', peer, snapshotIndex });
-    else this.raft.step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
-  }
-
-  #syncOne(): void {
-    const write = this.unsynced.shift();
-    if (write === undefined) return;
-    const { snapshotChunk, truncateFrom, entries } = write;
-    if (snapshotChunk !== null && snapshotChunk.offset > 0) {
-      assert.equal(this.durable.receivedBytes, snapshotChunk.offset, 'no part is missing');
-    }
-    if (snapshotChunk === null && truncateFrom === null && entries[0] !== undefined) {
-      assert.equal(entries[0].index, this.durable.lastIndex + 1, 'a write leaves no gap');
-    }
-    this.durable.write(write);
-    for (const message of write.messages) {
-      this.effects.push({ kind: 'send', message });
-      this.outgoing.push(message);
-    }
-    this.raft.step({ kind: 'persisted', token: write.token });
-  }
-
-  #syncAll(): void {
-    while (this.unsynced.length > 0) this.#syncOne();
-  }
-
   /** The disk completes its oldest writes. */
   sync(count: number = Number.POSITIVE_INFINITY): void {
-    for (let i = 0; i < count && this.unsynced.length > 0; i++) this.#syncOne();
+    for (let i = 0; i < count && this.durable.pending.length > 0; i++) this.#driver.sync();
     this.drain();
   }
 

@@ -1,6 +1,8 @@
-/** The content of a node's disk that survives a crash, and how writes change it. */
+/** The content of a node's disk that survives a crash. */
 
-import type { Effect, Entry, HardState, SnapshotMeta } from '../../raft/index.ts';
+import type { Effect, Entry, HardState, LogIndex, SnapshotMeta } from '../../raft/index.ts';
+import type { SnapshotPart } from '../../storage/store.ts';
+import { DrivenDisk } from '../scenario/driver.ts';
 
 export type Persist = Extract<Effect<number>, { kind: 'persist' }>;
 
@@ -10,18 +12,29 @@ export interface Disk {
   readonly entries: readonly Entry<number>[];
 }
 
-/** The disk after a write. */
-export function written(disk: Disk, write: Persist): Disk {
-  const { truncateFrom, snapshotChunk } = write;
-  const isInstalled = snapshotChunk?.isLast === true;
-  const kept = isInstalled
-    ? []
-    : disk.entries.filter(({ index }) => truncateFrom === null || index < truncateFrom);
-  return {
-    hardState: write.hardState ?? disk.hardState,
-    snapshot: isInstalled ? snapshotChunk.snapshot : disk.snapshot,
-    entries: [...kept, ...write.entries],
-  };
+/** States have no bytes of snapshots. */
+export const noBytes = [] as unknown as Uint8Array;
+
+/** A disk during one step of its node. */
+export class OpenDisk extends DrivenDisk<number> {
+  constructor({ hardState, snapshot, entries }: Disk, writes: readonly Persist[]) {
+    super();
+    this.hardState = hardState;
+    this.snapshot = snapshot && { meta: snapshot, data: noBytes };
+    this.entries = [...entries];
+    this.pending.push(...writes);
+  }
+
+  get contents(): Disk {
+    const { hardState, snapshot, entries } = this;
+    return { hardState, snapshot: snapshot?.meta ?? null, entries };
+  }
+
+  /** A snapshot has two parts of one byte each. */
+  override readSnapshot(index: LogIndex, offset: number): SnapshotPart | null {
+    if (this.snapshot?.meta.index !== index) return null;
+    return { data: new Uint8Array(1), isLast: offset >= 1 };
+  }
 }
 
 export function lastOnDisk(disk: Disk): number {

@@ -10,11 +10,11 @@ import {
   asRequestId,
   type Effect,
   type Input,
-  type LogIndex,
   type NodeId,
   Raft,
   type RaftState,
 } from '../../raft/index.ts';
+import { Driver } from '../scenario/driver.ts';
 import {
   type AbstractCore,
   abstractCore,
@@ -25,7 +25,7 @@ import {
   renumbered,
 } from './abstraction.ts';
 import { canonical } from './canonical.ts';
-import { type Disk, type Persist, written } from './disk.ts';
+import { type Disk, noBytes, OpenDisk, type Persist } from './disk.ts';
 import { type EntryKey, entryKey } from './entry-key.ts';
 import type { LocalInput, SmallMessage } from './local-input.ts';
 import { BrokenRule, checkDisk, checkPromise, type Promised } from './promises.ts';
@@ -111,17 +111,16 @@ class NodeRun {
   readonly #raft: Raft<number>;
   readonly #life: number;
   readonly #isInstant: boolean;
-  #disk: Disk;
+  readonly #disk: OpenDisk;
+  readonly #driver: Driver<number>;
   #promised: Promised | null;
-  readonly #writes: Persist[];
   readonly #sent: SmallMessage[] = [];
   readonly #events: NodeEvent[] = [];
 
   constructor(world: World, memory: NodeMemory, kind: LocalInput['kind']) {
     const { core, disk, writes, promised, life } = memory;
     this.#world = world;
-    this.#disk = disk;
-    this.#writes = [...writes];
+    this.#disk = new OpenDisk(disk, writes);
     this.#promised = promised;
     this.#life = life;
     this.#isInstant = !world.slowDisks.includes(core.id);
@@ -130,11 +129,23 @@ class NodeRun {
     if (kind === 'resend') expireAppends(core, world.settings);
     if (kind === 'abandon') expireTransfer(core, world.settings);
     this.#raft = Raft.load<number>({ ...core, settings: world.settings } as RaftState<number>);
+    // Only the core remembers a snapshot that an earlier step has begun.
+    const { taking } = this.#raft.view.snapshots;
+    if (taking !== null) this.#disk.saving.push({ meta: taking, data: noBytes });
+    this.#driver = new Driver({
+      disk: this.#disk,
+      step: (input) => this.#raft.step(input),
+      drain: () => this.#raft.drain(),
+      isInstant: (work) => work === 'readSnapshot',
+      send: (message) => this.#send(message),
+      onEffect: (effect) => this.#note(effect),
+      snapshot: () => noBytes,
+    });
   }
 
   take(input: Exclude<LocalInput, { readonly kind: 'crash' }>): void {
-    if (input.kind === 'sync') this.#syncOldest();
-    else if (input.kind === 'saveSnapshot') this.#saveSnapshot();
+    if (input.kind === 'sync') this.#driver.sync();
+    else if (input.kind === 'saveSnapshot') this.#driver.save();
     else this.#raft.step(inputOf(input));
     if (input.kind === 'timeout' && this.#world.preVotes === 'granted') this.#grantPreVotes();
     this.#settle();
@@ -155,31 +166,23 @@ class NodeRun {
   }
 
   #settle(): void {
-    for (let round = 0; ; round++) {
-      const effects = this.#raft.drain();
-      if (effects.length === 0 && (!this.#isInstant || this.#writes.length === 0)) break;
+    for (let round = 0; this.#driver.drainOnce(); round++) {
       if (round === 10_000) throw new Error(`${this.#raft.view.id} never comes to rest`);
-      for (const effect of effects) this.#carryOut(effect);
-      while (this.#isInstant && this.#writes.length > 0) this.#syncOldest();
+      while (this.#isInstant && this.#disk.pending.length > 0) this.#driver.sync();
     }
   }
 
-  #carryOut(effect: Effect<number>): void {
+  #note(effect: Effect<number>): void {
     switch (effect.kind) {
-      case 'send':
-        return this.#send(effect.message);
-      case 'persist':
-        this.#writes.push(withoutBytes(effect));
-        return;
       case 'apply':
         for (const entry of effect.entries) {
           this.#events.push({ kind: 'applied', index: entry.index, entry: entryKey(entry) });
         }
-        return this.#applied(effect.entries.at(-1)?.index);
+        return;
       case 'restore': {
         const { index, term } = effect.snapshot;
         this.#events.push({ kind: 'restored', index, term });
-        return this.#applied(index);
+        return;
       }
       case 'readReady':
         this.#events.push({ kind: 'readReady', request: effect.requestId, index: effect.index });
@@ -189,61 +192,17 @@ class NodeRun {
         this.#events.push({ kind: 'refused', request, isDefinite: refusal.definite });
         return;
       }
-      case 'compact': {
-        const { index } = effect;
-        const entries = this.#disk.entries.filter((entry) => entry.index > index);
-        this.#disk = { ...this.#disk, entries };
-        return;
-      }
-      case 'readSnapshot':
-        return this.#readSnapshot(effect);
-      case 'takeSnapshot':
-        // The core remembers this request, and `saveSnapshot` completes it.
-        return;
       case 'halt':
         throw new BrokenRule('a node goes on', effect.reason);
-      case 'transferred':
-      case 'roleChange':
-      case 'drop':
+      default:
         return;
     }
-  }
-
-  #applied(index: LogIndex | undefined): void {
-    if (index !== undefined) this.#raft.step({ kind: 'applied', index });
-  }
-
-  /** A snapshot has two parts of one byte each. */
-  #readSnapshot(effect: Extract<Effect<number>, { kind: 'readSnapshot' }>): void {
-    const { peer, offset, snapshotIndex } = effect;
-    if (this.#disk.snapshot?.index !== snapshotIndex) {
-      return this.#raft.step({ kind: 'snapshotLost', peer, snapshotIndex });
-    }
-    const part = { snapshotIndex, offset, data: new Uint8Array(1), isLast: offset >= 1 };
-    this.#raft.step({ kind: 'snapshotRead', peer, chunk: part });
-  }
-
-  #saveSnapshot(): void {
-    const { taking } = this.#raft.view.snapshots;
-    if (taking === null) return;
-    // A snapshot received in the meantime may cover more.
-    const isNewest = taking.index > (this.#disk.snapshot?.index ?? 0);
-    if (isNewest) this.#disk = { ...this.#disk, snapshot: taking };
-    this.#raft.step({ kind: 'snapshotTaken', index: taking.index });
-  }
-
-  #syncOldest(): void {
-    const write = this.#writes.shift();
-    if (write === undefined) return;
-    this.#disk = written(this.#disk, write);
-    for (const message of write.messages) this.#send(message);
-    this.#raft.step({ kind: 'persisted', token: write.token });
   }
 
   #send(message: SmallMessage): void {
     const isPreVote = message.kind === 'preVoteRequest' || message.kind === 'preVoteResponse';
     if (isPreVote && this.#world.preVotes === 'granted') return;
-    this.#promised = checkPromise(message, this.#raft.view, this.#disk, this.#promised);
+    this.#promised = checkPromise(message, this.#raft.view, this.#disk.contents, this.#promised);
     if (this.#world.nodes.some(({ id }) => id === message.to)) {
       this.#sent.push(message.kind === 'snapshotRequest' ? { ...message, data: noBytes } : message);
     }
@@ -251,8 +210,9 @@ class NodeRun {
 
   outcome(): Outcome {
     const { view } = this.#raft;
-    checkDisk(view, this.#disk);
-    const { hardState } = this.#disk;
+    const disk = this.#disk.contents;
+    checkDisk(view, disk);
+    const { hardState } = disk;
     const isKept = this.#promised !== null && this.#promised.term >= hardState.currentTerm;
     const isShown =
       hardState.currentTerm === this.#promised?.term &&
@@ -260,8 +220,8 @@ class NodeRun {
     return {
       memory: {
         core: abstractCore(view) as AbstractCore,
-        disk: this.#disk,
-        writes: renumbered(this.#writes),
+        disk,
+        writes: renumbered(this.#disk.pending.map(withoutBytes)),
         promised: isKept && !isShown ? this.#promised : null,
         life: this.#life,
       },
@@ -270,8 +230,6 @@ class NodeRun {
     };
   }
 }
-
-const noBytes = [] as unknown as Uint8Array;
 
 function withoutBytes(write: Persist): Persist {
   const { snapshotChunk } = write;

@@ -6,16 +6,10 @@
  * may be on disk. Parts of an incomplete snapshot are useless after a crash.
  */
 
-import type {
-  Effect,
-  Entry,
-  HardState,
-  Input,
-  PersistEffect,
-  SnapshotMeta,
-} from '../../raft/index.ts';
+import type { Entry, HardState } from '../../raft/index.ts';
 import type { StoreWrite } from '../../storage/store.ts';
-import { partsOf, StoredContents } from '../../storage/stored-contents.ts';
+import { partsOf } from '../../storage/stored-contents.ts';
+import { type DiskWork, DrivenDisk, type StoredSnapshot } from './driver.ts';
 import { demand } from './fault.ts';
 import type { Command } from './notation.ts';
 
@@ -23,24 +17,8 @@ export type DiskMode = 'instant' | 'slow' | 'failing' | 'slowSnapshots';
 
 export const diskModes: readonly DiskMode[] = ['instant', 'slow', 'failing', 'slowSnapshots'];
 
-export interface StoredSnapshot {
-  readonly meta: SnapshotMeta;
-  readonly data: Uint8Array;
-}
-
-/** A part of a snapshot, as a driver passes it to its core. */
-export type SnapshotPart = Extract<Input<Command>, { kind: 'snapshotRead' }>['chunk'];
-
-export type SnapshotReading = Extract<Effect<Command>, { kind: 'readSnapshot' }>;
-
-export class Disk extends StoredContents<Command> {
+export class Disk extends DrivenDisk<Command> {
   mode: DiskMode = 'instant';
-  /** Writes that have started and are not durable, oldest first. */
-  readonly pending: PersistEffect<Command>[] = [];
-  /** Snapshots that were taken and are not durable. */
-  readonly saving: StoredSnapshot[] = [];
-  /** Requested parts of the snapshot that are not read yet. */
-  readonly reading: SnapshotReading[] = [];
   readonly #onDurable: (part: StoreWrite<Command>) => void;
 
   /** @param onDurable called for each part of a write that is on disk */
@@ -57,17 +35,14 @@ export class Disk extends StoredContents<Command> {
     this.snapshot = snapshot;
   }
 
-  /** Whether snapshots are taken and read without delay. */
-  get isQuickWithSnapshots(): boolean {
-    return this.mode === 'instant' || this.mode === 'failing';
+  /** Whether new work of this kind is done without delay. */
+  isInstant(work: DiskWork): boolean {
+    if (work !== 'persist') return this.mode === 'instant' || this.mode === 'failing';
+    return (this.mode === 'instant' || this.mode === 'slowSnapshots') && this.pending.length === 0;
   }
 
-  /** Completes the oldest write. */
-  complete(): PersistEffect<Command> {
-    const write = this.pending.shift();
-    demand(write !== undefined, 'the disk has nothing to write');
+  override write(write: StoreWrite<Command>): void {
     for (const part of partsOf(write)) this.#carryOut(part);
-    return write;
   }
 
   /** Loses the pending writes, except their first `kept` parts. */
@@ -75,23 +50,7 @@ export class Disk extends StoredContents<Command> {
     const parts = this.pending.splice(0).flatMap((write) => partsOf(write));
     demand(kept <= parts.length, `only ${parts.length} parts are being written`);
     for (const part of parts.slice(0, kept)) this.#carryOut(part);
-    this.saving.length = 0;
-    this.reading.length = 0;
     this.restart();
-  }
-
-  /** The oldest pending snapshot becomes durable, and replaces an older one. */
-  save(): StoredSnapshot {
-    const taken = this.saving.shift();
-    demand(taken !== undefined, 'no snapshot is being saved');
-    this.saveSnapshot(taken.meta, taken.data);
-    return taken;
-  }
-
-  /** A part of the snapshot, or null when a newer snapshot has replaced it. */
-  read({ snapshotIndex, offset, maxBytes }: SnapshotReading): SnapshotPart | null {
-    const part = this.readSnapshot(snapshotIndex, offset, maxBytes);
-    return part && { snapshotIndex, offset, ...part };
   }
 
   #carryOut(part: StoreWrite<Command>): void {
@@ -104,7 +63,7 @@ export class Disk extends StoredContents<Command> {
       const next = this.lastIndex + 1;
       demand(index === next, `the core writes entry ${index} where ${next} is next`);
     }
-    this.write(part);
+    super.write(part);
     this.#onDurable(part);
   }
 }

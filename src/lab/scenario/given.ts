@@ -7,7 +7,7 @@ import {
   type MembershipAt,
   type Settings,
 } from '../../raft/index.ts';
-import type { StoredSnapshot } from './disk.ts';
+import type { StoredSnapshot } from './driver.ts';
 import { demand } from './fault.ts';
 import { commandsIn, encodeCommands } from './machine.ts';
 import type { Command } from './notation.ts';

@@ -1,4 +1,4 @@
-/** One core with its disk and its state machine, driven according to the core's contract. */
+/** A node of a scenario: one core with its disk and its state machine. */
 
 import {
   asNodeId,
@@ -10,14 +10,14 @@ import {
   type Membership,
   type Message,
   type NodeId,
-  type PersistEffect,
   Raft,
   type RaftStatus,
   type Settings,
 } from '../../raft/index.ts';
 import type { StoreWrite } from '../../storage/store.ts';
 import { isSameValue } from '../simulation/same-value.ts';
-import { Disk, type StoredSnapshot } from './disk.ts';
+import { Disk } from './disk.ts';
+import { Driver, type StoredSnapshot } from './driver.ts';
 import type { Journal } from './events.ts';
 import { demand } from './fault.ts';
 import { type Given, snapshotOf } from './given.ts';
@@ -49,6 +49,7 @@ export class ScenarioNode {
   readonly #seed: number;
   #restarts = 0;
   #disk: Disk;
+  #driver: Driver<Command>;
   /** Null between a crash and a restart. */
   #raft: Raft<Command> | null;
   #hasRun = false;
@@ -67,6 +68,7 @@ export class ScenarioNode {
     this.#machine = new StateMachine(world.contents);
     this.#settings = world.settings;
     this.#disk = this.#createDisk({ currentTerm: asTerm(0), votedFor: null }, []);
+    this.#driver = this.#createDriver();
     this.#raft = this.#boot();
   }
 
@@ -95,6 +97,23 @@ export class ScenarioNode {
   ): Disk {
     const onDurable = (write: StoreWrite<Command>) => this.#world.judge.durable(this.id, write);
     return new Disk(hardState, entries, snapshot, onDurable);
+  }
+
+  #createDriver(): Driver<Command> {
+    const { judge } = this.#world;
+    return new Driver({
+      disk: this.#disk,
+      step: (input) => this.#take(input),
+      drain: () => {
+        const effects = judge.watch(this.id, () => this.raft.drain());
+        judge.drained(this.id, effects, this.raft.view);
+        return effects;
+      },
+      isInstant: (work) => this.#disk.isInstant(work),
+      send: (message) => this.#send(message),
+      onEffect: (effect) => this.#note(effect),
+      snapshot: () => this.#machine.snapshot(),
+    });
   }
 
   get settings(): Settings {
@@ -171,6 +190,7 @@ export class ScenarioNode {
     const currentTerm = asTerm(Math.max(given.term ?? hardState.currentTerm, lastTerm));
     const votedFor = vote === null ? null : asNodeId(vote);
     this.#disk = this.#createDisk({ currentTerm, votedFor }, entries, snapshot);
+    this.#driver = this.#createDriver();
     this.#settings = given.settings ?? this.#settings;
     this.#raft = this.#boot();
   }
@@ -211,25 +231,18 @@ export class ScenarioNode {
 
   /** Returns false when there are no effects. */
   #handOver(): boolean {
-    const { judge } = this.#world;
-    const effects = judge.watch(this.id, () => this.raft.drain());
-    judge.drained(this.id, effects, this.raft.view);
-    if (effects.length === 0) return false;
-    for (const effect of effects) this.#carryOut(effect);
+    if (!this.#driver.drainOnce()) return false;
     const isFailed = this.#disk.mode === 'failing' && this.#disk.pending.length > 0;
     if (isFailed) this.failDisk('the write failed');
     return true;
   }
 
-  #carryOut(effect: Effect<Command>): void {
+  #note(effect: Effect<Command>): void {
     const { journal } = this.#world;
-    switch (effect.kind) {
-      case 'send':
-        this.#send(effect.message);
-        return;
-      case 'persist':
-        this.#persist(effect);
-        return;
+    if (effect.kind === 'persist') {
+      const isDurable = this.#disk.isInstant(effect.kind);
+      journal.record({ kind: 'write', node: this.id, write: effect, isDurable });
+      return;
     }
     journal.record({ kind: 'effect', node: this.id, effect });
     switch (effect.kind) {
@@ -254,17 +267,6 @@ export class ScenarioNode {
       case 'transferred':
         this.#world.requests.settle(effect.requestId, { kind: 'transferred' });
         break;
-      default:
-        this.#carryOutWithSnapshot(effect);
-    }
-  }
-
-  #carryOutWithSnapshot(effect: Effect<Command>): void {
-    switch (effect.kind) {
-      case 'takeSnapshot':
-        this.#disk.saving.push({ meta: effect.snapshot, data: this.#machine.snapshot() });
-        if (this.#disk.isQuickWithSnapshots) this.#save();
-        break;
       case 'restore': {
         const { snapshot } = this.#disk;
         demand(
@@ -273,16 +275,8 @@ export class ScenarioNode {
         );
         const { index } = effect.snapshot;
         this.#machine.restore(snapshot === null ? null : { index, data: snapshot.data });
-        this.#take({ kind: 'applied', index });
         break;
       }
-      case 'compact':
-        this.#disk.compact(effect.index);
-        break;
-      case 'readSnapshot':
-        this.#disk.reading.push(effect);
-        if (this.#disk.isQuickWithSnapshots) this.#read(false);
-        break;
     }
   }
 
@@ -291,40 +285,21 @@ export class ScenarioNode {
     this.#machine.snapshotBytes = bytes;
   }
 
-  #save(): void {
-    const { index } = this.#disk.save().meta;
-    this.#take({ kind: 'snapshotTaken', index });
-  }
-
-  #read(isLost: boolean, meant: string | null = null): void {
-    const { reading } = this.#disk;
-    const at = meant === null ? 0 : reading.findIndex((it) => it.peer === meant);
-    const [wanted] = at < 0 ? [] : reading.splice(at, 1);
-    demand(wanted !== undefined, `${this.id} reads no snapshot`);
-    const { peer, snapshotIndex } = wanted;
-    const chunk = isLost ? null : this.#disk.read(wanted);
-    if (chunk === null) this.#take({ kind: 'snapshotLost', peer, snapshotIndex });
-    else this.#take({ kind: 'snapshotRead', peer, chunk });
-  }
-
   /** Completes the oldest pending snapshot, or lets it fail. */
   saveSnapshot(isFailing: boolean): void {
     const [taken] = this.#disk.saving;
     demand(taken !== undefined, `${this.id} saves no snapshot`);
     const how = isFailing ? 'cannot save' : 'saves';
     this.#world.journal.note('disk', `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`);
-    if (isFailing) {
-      this.#disk.saving.shift();
-      this.#take({ kind: 'snapshotFailed', index: taken.meta.index });
-    } else {
-      this.#save();
-    }
+    this.#driver.save(isFailing);
     if (!this.#isBatching) this.drain();
   }
 
   /** Reads the oldest requested part, or reports that the snapshot is gone. */
   loadPart(isLost: boolean, peer: string | null = null): void {
-    this.#read(isLost, peer);
+    const position = this.#disk.reading.findIndex((it) => peer === null || it.peer === peer);
+    demand(position >= 0, `${this.id} reads no snapshot`);
+    this.#driver.read(position, isLost);
     if (!this.#isBatching) this.drain();
   }
 
@@ -334,32 +309,14 @@ export class ScenarioNode {
     this.#world.send(message);
   }
 
-  #persist(write: PersistEffect<Command>): void {
-    const { journal } = this.#world;
-    this.#disk.pending.push(write);
-    const isWaiting = this.#disk.mode === 'slow' || this.#disk.mode === 'failing';
-    const isDurable = !isWaiting && this.#disk.pending.length === 1;
-    journal.record({ kind: 'write', node: this.id, write, isDurable });
-    if (isDurable) this.#complete();
-  }
-
-  #complete(): PersistEffect<Command> {
-    const write = this.#disk.complete();
-    for (const message of write.messages) this.#send(message);
-    this.#take({ kind: 'persisted', token: write.token });
-    return write;
-  }
-
   #apply(effect: EffectOf<'apply'>): void {
-    const last = effect.entries.at(-1);
-    demand(last !== undefined, 'the core applies no entries');
+    demand(effect.entries.length > 0, 'the core applies no entries');
     this.#machine.apply(effect.entries);
     effect.entries.forEach((entry, at) => {
       const requestId = effect.requestIds[at] ?? null;
       if (requestId === null) return;
       this.#world.requests.settle(requestId, { kind: 'applied', index: entry.index });
     });
-    this.#take({ kind: 'applied', index: last.index });
   }
 
   /** Completes the oldest pending write. */
@@ -368,7 +325,7 @@ export class ScenarioNode {
     demand(write !== undefined, `the disk of ${this.id} has nothing to write`);
     if (this.#disk.mode === 'failing') return this.failDisk('the write failed');
     this.#world.journal.enclose({ kind: 'synced', node: this.id, write }, () => {
-      this.#complete();
+      this.#driver.sync();
       if (!this.#isBatching) this.drain();
     });
   }

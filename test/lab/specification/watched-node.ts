@@ -3,6 +3,7 @@
  * step.
  */
 
+import { DrivenDisk, Driver, type StoredSnapshot } from '../../../src/lab/scenario/driver.ts';
 import type { Specification } from '../../../src/lab/specification/specification.ts';
 import {
   asNodeId,
@@ -12,12 +13,9 @@ import {
   type Input,
   type Message,
   membershipOf,
-  type PersistEffect,
   Raft,
   type Settings,
-  type SnapshotMeta,
 } from '../../../src/raft/index.ts';
-import { StoredContents } from '../../../src/storage/stored-contents.ts';
 
 export interface Command {
   readonly key: string;
@@ -36,12 +34,10 @@ export class WatchedNode {
   readonly options: WatchedNodeOptions;
   raft: Raft<Command>;
   /** What the disk would give back after a crash. */
-  readonly durable: StoredContents<Command> = new StoredContents();
-  /** Writes under way, oldest first. */
-  readonly unsynced: PersistEffect<Command>[] = [];
-  readonly #unsaved: { readonly meta: SnapshotMeta; readonly data: Uint8Array }[] = [];
+  readonly durable: DrivenDisk<Command> = new DrivenDisk();
+  readonly #driver: Driver<Command>;
   /** Nobody knows whether these are on the disk. */
-  readonly #failed: { readonly meta: SnapshotMeta; readonly data: Uint8Array }[] = [];
+  readonly #failed: StoredSnapshot[] = [];
   readonly outgoing: Message<Command>[] = [];
   readonly counts: Map<string, number> = new Map();
   #applied: Entry<Command>[] = [];
@@ -50,6 +46,18 @@ export class WatchedNode {
 
   constructor(options: WatchedNodeOptions) {
     this.options = options;
+    this.#driver = new Driver({
+      disk: this.durable,
+      step: (input) => this.step(input),
+      drain: () => this.#takeEffects(),
+      isInstant: (work) => work === 'readSnapshot',
+      send: (message) => void this.outgoing.push(message),
+      onEffect: (effect) => {
+        if (effect.kind === 'apply') this.#applied.push(...effect.entries);
+        if (effect.kind === 'restore') this.#applied = this.#restored();
+      },
+      snapshot: () => new TextEncoder().encode(JSON.stringify(this.#applied.slice(-3))),
+    });
     this.raft = this.#boot();
   }
 
@@ -82,9 +90,9 @@ export class WatchedNode {
 
   /** The oldest write fails, and with it all after it. */
   failStorage(): void {
-    if (this.unsynced.length === 0 && this.#unsaved.length === 0) return;
-    this.unsynced.length = 0;
-    for (const snapshot of this.#unsaved.splice(0)) {
+    if (this.durable.pending.length === 0 && this.durable.saving.length === 0) return;
+    this.durable.pending.length = 0;
+    for (const snapshot of this.durable.saving.splice(0)) {
       this.#failed.push(snapshot);
       this.step({ kind: 'snapshotFailed', index: snapshot.meta.index });
     }
@@ -100,13 +108,12 @@ export class WatchedNode {
     const isLucky = failed !== undefined && entriesOfNext > 0;
     if (isLucky) this.durable.saveSnapshot(failed.meta, failed.data);
     this.options.specification.crashed(this.id);
-    for (const write of this.unsynced.splice(0, writesDone)) this.durable.write(write);
-    const [torn] = this.unsynced.splice(0);
+    for (const write of this.durable.pending.splice(0, writesDone)) this.durable.write(write);
+    const [torn] = this.durable.pending.splice(0);
     if (torn !== undefined && entriesOfNext > 0) {
       const entries = torn.entries.slice(0, entriesOfNext);
       this.durable.write({ ...torn, snapshotChunk: null, entries });
     }
-    this.#unsaved.length = 0;
     this.outgoing.length = 0;
     this.durable.restart();
     this.#applied = this.#restored();
@@ -123,47 +130,14 @@ export class WatchedNode {
   }
 
   drain(): void {
-    for (;;) {
-      const effects = this.raft.drain();
-      if (effects.length === 0) return;
-      this.options.specification.drained(this.id, effects, this.raft.view);
-      for (const effect of effects) this.#carryOut(effect);
-    }
+    while (this.#driver.drainOnce());
   }
 
-  #carryOut(effect: Effect<Command>): void {
-    this.counts.set(effect.kind, (this.counts.get(effect.kind) ?? 0) + 1);
-    switch (effect.kind) {
-      case 'send':
-        this.outgoing.push(effect.message);
-        break;
-      case 'persist':
-        this.unsynced.push(effect);
-        break;
-      case 'apply': {
-        this.#applied.push(...effect.entries);
-        const last = effect.entries.at(-1);
-        if (last !== undefined) this.step({ kind: 'applied', index: last.index });
-        break;
-      }
-      case 'restore':
-        this.#applied = this.#restored();
-        this.step({ kind: 'applied', index: effect.snapshot.index });
-        break;
-      case 'takeSnapshot': {
-        const data = new TextEncoder().encode(JSON.stringify(this.#applied.slice(-3)));
-        this.#unsaved.push({ meta: effect.snapshot, data });
-        break;
-      }
-      case 'readSnapshot':
-        this.#readSnapshot(effect);
-        break;
-      case 'compact':
-        this.durable.compact(effect.index);
-        break;
-      default:
-        break;
-    }
+  #takeEffects(): readonly Effect<Command>[] {
+    const effects = this.raft.drain();
+    if (effects.length > 0) this.options.specification.drained(this.id, effects, this.raft.view);
+    for (const { kind } of effects) this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
+    return effects;
   }
 
   #restored(): Entry<Command>[] {
@@ -171,32 +145,18 @@ export class WatchedNode {
     return snapshot === null ? [] : JSON.parse(new TextDecoder().decode(snapshot.data));
   }
 
-  #readSnapshot(wanted: Extract<Effect<Command>, { kind: 'readSnapshot' }>): void {
-    const { peer, snapshotIndex, offset, maxBytes } = wanted;
-    const part = this.durable.readSnapshot(snapshotIndex, offset, maxBytes);
-    if (part === null) this.step({ kind: 'snapshotLost', peer, snapshotIndex });
-    else this.step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
-  }
-
   /** Whether a snapshot is being taken. */
   get isSaving(): boolean {
-    return this.#unsaved.length > 0;
+    return this.durable.saving.length > 0;
   }
 
   /** Snapshots that were asked for become durable. */
   save(): void {
-    for (const { meta, data } of this.#unsaved.splice(0)) {
-      this.durable.saveSnapshot(meta, data);
-      this.step({ kind: 'snapshotTaken', index: meta.index });
-    }
+    while (this.isSaving) this.#driver.save();
   }
 
   /** The oldest write is durable, and what waited for it leaves. */
   sync(): void {
-    const write = this.unsynced.shift();
-    if (write === undefined) return;
-    this.durable.write(write);
-    this.outgoing.push(...write.messages);
-    this.step({ kind: 'persisted', token: write.token });
+    this.#driver.sync();
   }
 }

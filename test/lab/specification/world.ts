@@ -139,7 +139,7 @@ export class World {
   }
 
   #crash(node: WatchedNode): void {
-    const done = nextInteger(this.random, 0, node.unsynced.length + 1);
+    const done = nextInteger(this.random, 0, node.durable.pending.length + 1);
     node.crash(done, this.chance(0.5) ? 0 : 1);
   }
 

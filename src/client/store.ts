@@ -26,8 +26,8 @@ import {
   type Operation,
 } from './commit.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
+import { isCompacted } from './errors.ts';
 import { Watch } from './events.ts';
-import { follow } from './follow.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { grantHold, grantLease, type Hold, type Lease } from './lease.ts';
 import { type Transaction, transact } from './transaction.ts';
@@ -306,3 +306,34 @@ const readFields = ({ revision = 0, mayBeOld = false }: ReadOptions) => ({
   revision,
   serializable: mayBeOld,
 });
+
+/**
+ * The current entries of some keys, again after each change.
+ *
+ * @param read reads all entries as of a revision
+ */
+async function* follow<Value>(
+  startWatch: () => Watch<Value>,
+  read: (revision: number) => AsyncIterable<Entry<Value>>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<ReadonlyMap<string, Value>, void> {
+  while (!signal?.aborted) {
+    const watch = startWatch();
+    try {
+      const entries = new Map<string, Value>();
+      const firstRevision = await watch.ready;
+      for await (const { key, value } of read(firstRevision - 1)) entries.set(key, value);
+      yield entries;
+      for await (const { kind, key, value } of watch) {
+        if (kind === 'delete') entries.delete(key);
+        else entries.set(key, value as Value);
+        if (watch.unread === 0) yield entries;
+      }
+    } catch (error) {
+      // If changes were compacted before they came, the entries are read again.
+      if (!isCompacted(error) && !signal?.aborted) throw error;
+    } finally {
+      await watch.return();
+    }
+  }
+}

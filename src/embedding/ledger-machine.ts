@@ -7,14 +7,13 @@
 import { createHash } from 'node:crypto';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import { afterBeginning, restoringOf, snapshotPartsAfter } from '../machine/snapshot-parts.ts';
-import type { Effect } from '../raft/index.ts';
+import type { Effect, Entry } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import type { StoredState } from '../storage/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import type { Format } from './formats.ts';
 import { emptyLedger, type Ledger, withNote } from './ledger.ts';
 import { decodeLedger, encodeLedger, hasLedger } from './ledger-snapshot.ts';
-import { LogPosition } from './log-position.ts';
 import type { LoggedCommand, LoggedResult } from './logged-command.ts';
 import { isNote, parseNote } from './notes.ts';
 import { bytesOf, type Text, versionOf } from './text.ts';
@@ -254,4 +253,40 @@ function plainError(message: string): Error {
   const error = new Error(message);
   error.stack = message;
   return error;
+}
+
+/** Follows the log indices of the commands that a machine applies. Only effects contain them. */
+class LogPosition {
+  /** The entries that are applied next, as the core has handed them out. */
+  readonly #batches: (readonly Entry<unknown>[])[] = [];
+  /** The position in the first batch. */
+  #next = 0;
+  #index = 0;
+
+  /** The index of the command that was applied last; 0 before the first one. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** Sees effects before they are carried out. */
+  expect(effects: readonly Effect<unknown>[]): void {
+    for (const effect of effects) {
+      if (effect.kind === 'apply') this.#batches.push(effect.entries);
+    }
+  }
+
+  /** The machine applies the next command. Returns its index. */
+  advance(): number {
+    for (let [batch] = this.#batches; batch !== undefined; [batch] = this.#batches) {
+      const entry = batch[this.#next++];
+      if (this.#next >= batch.length) {
+        this.#batches.shift();
+        this.#next = 0;
+      }
+      if (entry?.kind !== 'command') continue;
+      this.#index = entry.index;
+      break;
+    }
+    return this.#index;
+  }
 }

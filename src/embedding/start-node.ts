@@ -7,7 +7,6 @@ import { drawLife } from '../raft/life.ts';
 import { type Clock, joinObservers, type Observer, Replica, realClock } from '../replica/index.ts';
 import { type Connection, connect } from '../transport/index.ts';
 import { Backups, type BackupsOptions } from './backups.ts';
-import { commandEvents } from './command-events.ts';
 import { Controls, type ControlsOptions } from './controls.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { createInstruments } from './instruments.ts';
@@ -25,13 +24,14 @@ import {
   clusterOnNetwork,
   defaultMaxCommandBytes,
   defaultTimeoutMs,
+  type NodeObserver,
   type NodeOptions,
 } from './node-options.ts';
 import { type ClosableStore, createStore, networkAfterLoading } from './node-store.ts';
 import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
 import { withStartingState } from './starting-state.ts';
-import { type Text, textBytes } from './text.ts';
+import { bytesOf, faultOf, type Text, textBytes } from './text.ts';
 import { noted, type Question, TextMachine } from './text-machine.ts';
 import { Upkeep } from './upkeep.ts';
 
@@ -228,4 +228,38 @@ function withoutNotes(observer: Observer): Observer {
         onAnswered(kind, outcome, durationMs);
     },
   };
+}
+
+/**
+ * Returns what to call after each command, or null if the observer does not want to know.
+ *
+ * @param indexOf returns the index of that command in the log
+ */
+function commandEvents<Command, Result>(
+  observer: NodeObserver<Command, Result>,
+  formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>,
+  indexOf: () => number,
+): ((command: Text, result: Text) => void) | null {
+  if (observer.onCommand === undefined) return null;
+  // Both are decoded again, because the machine may keep the command and a part of its result.
+  return (command, result) =>
+    observer.onCommand?.(
+      formats.command.decode(bytesOf(command)),
+      resultIn(result, formats),
+      indexOf(),
+    );
+}
+
+/** Undefined if the result cannot be written or read. That is no reason to stop the node. */
+function resultIn<Result>(
+  text: Text,
+  { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,
+): Result {
+  const none = undefined as Result;
+  if (faultOf(text) !== null) return none;
+  try {
+    return result.decode(bytesOf(text));
+  } catch {
+    return none;
+  }
 }

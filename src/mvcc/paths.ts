@@ -1,12 +1,12 @@
 /** Decides what a transaction will do, before anything is written, and whether all of it is possible. */
 
-import { compares } from './comparisons.ts';
 import { deleted, valueAt } from './history.ts';
 import type { Leases } from './leases.ts';
 import { type Entries, type KeyRange, type OrderedMap, restOf, type View } from './ordered-map.ts';
 import {
   type Compare,
   compareTargets,
+  comparisons,
   type KeyValue,
   type PutRequest,
   RefusedRequest,
@@ -110,4 +110,41 @@ export function checkPut(state: Checked, request: PutRequest): void {
 /** @throws RefusedRequest */
 export function checkLease({ leases }: Checked, { lease }: PutRequest): void {
   if (lease !== 0n && leases.get(lease) === undefined) throw new RefusedRequest('leaseNotFound');
+}
+
+/** An unknown target counts as equal, and an unknown comparison holds, as in etcd. */
+function compares(comparison: Compare, kv: KeyValue): boolean {
+  const [actual, wanted] = comparedValues(comparison, kv);
+  switch (comparison.result) {
+    case comparisons.equal:
+      return actual === wanted;
+    case comparisons.notEqual:
+      return actual !== wanted;
+    case comparisons.greater:
+      return actual > wanted;
+    case comparisons.less:
+      return actual < wanted;
+    default:
+      return true;
+  }
+}
+
+function comparedValues(
+  { target, version, createRevision, modRevision, value, lease }: Compare,
+  kv: KeyValue,
+): readonly [string | number | bigint, string | number | bigint] {
+  switch (target) {
+    case compareTargets.version:
+      return [kv.version, version ?? 0];
+    case compareTargets.create:
+      return [kv.createRevision, createRevision ?? 0];
+    case compareTargets.mod:
+      return [kv.modRevision, modRevision ?? 0];
+    case compareTargets.value:
+      return [kv.value, value ?? ''];
+    case compareTargets.lease:
+      return [kv.lease, lease ?? 0n];
+    default:
+      return [0, 0];
+  }
 }

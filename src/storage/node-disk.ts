@@ -6,7 +6,6 @@ import { finished } from '../common/finished.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
-import { QuickSyncs } from './quick-syncs.ts';
 import { StoreRefusal } from './refusal.ts';
 import { WriteWitness } from './write-witness.ts';
 
@@ -296,4 +295,35 @@ function writeAll(fd: number, data: Uint8Array, position: number, done: Done): v
 
 function nothingWritten(): Error {
   return new Error('the disk takes nothing more');
+}
+
+/** The longest quick sync, in milliseconds, including the time to use another thread. */
+const quickMs = 1;
+
+/** After this many quick syncs in a row, the next one is expected to be quick. */
+const neededInRow = 8;
+
+/** Larger writes always use another thread, in bytes. */
+const maxQuickBytes = 64 * 1024;
+
+/**
+ * Decides whether to sync in this thread or in another one.
+ *
+ * Using another thread costs some 50 microseconds for each sync. If a disk needs 100 microseconds,
+ * every write takes half as long again. If it needs 5,000, the cost does not matter, and the node
+ * can do other work meanwhile. So small writes are synced in this thread as long as syncs are
+ * quick. After a slow sync, several quick ones are needed before this thread is used again.
+ */
+class QuickSyncs {
+  #inRow = 0;
+
+  /** Whether a write of this size and its sync are expected to be quick. */
+  isExpected(bytes: number): boolean {
+    return this.#inRow >= neededInRow && bytes <= maxQuickBytes;
+  }
+
+  /** Records how long a sync took. */
+  note(durationMs: number): void {
+    this.#inRow = durationMs <= quickMs ? this.#inRow + 1 : 0;
+  }
 }

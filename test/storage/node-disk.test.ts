@@ -17,7 +17,7 @@ import type { DiskFile } from '../../src/storage/disk.ts';
 import { nodeDisk } from '../../src/storage/node-disk.ts';
 import { StoreRefusal } from '../../src/storage/refusal.ts';
 
-/** More writes than it takes until quick ones are waited for; see quick-syncs.ts. */
+/** More writes than it takes until quick ones are waited for; see `QuickSyncs`. */
 const manyWrites = 20;
 
 function directory(t: TestContext): string {

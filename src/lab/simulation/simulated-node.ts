@@ -10,7 +10,6 @@ import type { Store } from '../../storage/store.ts';
 import type { AnyBody, NetworkMessage } from '../testbed/maelstrom-network.ts';
 import { NodeClock } from './node-clock.ts';
 import type { FileFaults, NodeStore } from './node-store.ts';
-import { OpenRequests } from './open-requests.ts';
 import type { Plan } from './plan.ts';
 import type { NodeContext, NodeProcess } from './system.ts';
 
@@ -198,5 +197,28 @@ export class SimulatedNode<Command, B extends AnyBody> {
         if (this.#life === life) observer.onHalted?.(reason, during);
       },
     };
+  }
+}
+
+/** The requests of clients that a node has received and not answered in its present life. */
+class OpenRequests {
+  readonly #open = new Set<string>();
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  received({ src, body }: NetworkMessage<AnyBody>): void {
+    if (body.msg_id !== undefined) this.#open.add(`${src} ${body.msg_id}`);
+  }
+
+  /** Returns false when the answered request is not open. */
+  answered({ dest, body }: NetworkMessage<AnyBody>): boolean {
+    return body.in_reply_to === undefined || this.#open.delete(`${dest} ${body.in_reply_to}`);
+  }
+
+  /** A node that has crashed answers nothing. */
+  forget(): void {
+    this.#open.clear();
   }
 }

@@ -12,7 +12,6 @@ import { hitAt } from './hit.ts';
 import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
 import { firstAbove, type Model } from './model.ts';
-import { firstElection } from './opening.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
 import { Stage } from './stage.ts';
 import { moment, stretch } from './times.ts';
@@ -348,4 +347,16 @@ function nodeOf(selection: Selection): number | null {
     default:
       return null;
   }
+}
+
+/** The first election: from its first campaign until there is a leader; null without a campaign. */
+function firstElection({
+  spans,
+}: Pick<Model, 'spans'>): { readonly fromMs: number; readonly toMs: number } | null {
+  const inOrder = spans.flat().sort((a, b) => a.fromMs - b.fromMs);
+  const campaign = inOrder.find(({ role }) => role === 'preCandidate' || role === 'candidate');
+  if (campaign === undefined) return null;
+  const { fromMs } = campaign;
+  const leader = inOrder.find((span) => span.role === 'leader' && span.fromMs >= fromMs);
+  return { fromMs, toMs: leader?.fromMs ?? campaign.toMs };
 }

@@ -57,7 +57,7 @@ export const slowLinks: readonly Exhibit[] = [
     replace: 'if (item.bytes > 0 || this.#given.has(item)) return true;',
     caughtBy: {
       stories: largeCommand(
-        'at 10 MB/s a burst through a follower is sent once, and small commands pass it',
+        'at 100 MB/s a burst through a follower is sent once, and small commands pass it',
       ),
     },
   },

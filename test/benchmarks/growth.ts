@@ -162,9 +162,13 @@ the processors.
 
 ${await byMembers(print)}
 
+Each cluster is a few seconds old, and V8 still compiles.
+
 Three members, and values of other sizes:
 
 ${await byLoad(print, 'value', ofValues)}
+
+With large values, the state outgrows the memory that it may take, and moves to the disk.
 
 Three members, and clients with a connection each:
 
@@ -172,6 +176,8 @@ ${await byLoad(print, 'clients', ofClients)}
 
 One member and keys of 100 bytes in all, \`kill -9\` after the puts, and the next start:
 
-${await byKeys(print)}`;
+${await byKeys(print)}
+
+The start applies up to 32 MiB of the log, which here are a quarter of a million keys.`;
   },
 };

@@ -68,7 +68,9 @@ for (const { name, title, measure } of benchmarks) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   print(`--- ${name}`);
   const text = (await measure(print)).trim();
-  sections.push(`## ${title}\n\n\`make bench ARGS=${name}\`\n\n${text}\n`);
+  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${text}\n`;
+  // At once, so that it is not lost if a later benchmark fails.
+  process.stdout.write(`${section}\n`);
+  sections.push(section);
 }
-if (wanted.length > 0) process.stdout.write(sections.join('\n'));
-else writeFileSync('docs/benchmarks.md', [head(), ...sections].join('\n'));
+if (wanted.length === 0) writeFileSync('docs/benchmarks.md', [head(), ...sections].join('\n'));

@@ -81,7 +81,7 @@ export class StoreClient<Value> {
 
   /** A key with its revisions; undefined if there is none. */
   async entry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
-    const { kvs } = await this.#range({ ...keysOf(key), ...readFields(options) });
+    const { kvs } = await this.#range(Object.assign(readFields(options), keysOf(key)));
     return kvs[0] && toEntry(this.#codec, kvs[0]);
   }
 
@@ -103,7 +103,7 @@ export class StoreClient<Value> {
 
   /** The number of keys. */
   async count(keys: Keys, options: ReadOptions = {}): Promise<number> {
-    const request = { ...keysOf(keys), ...readFields(options), countOnly: true };
+    const request = { countOnly: true, ...keysOf(keys), ...readFields(options) };
     return (await this.#range(request)).count;
   }
 

@@ -257,6 +257,7 @@ async function startReplica<C, Q, R, M>(
     transport,
     clock,
     observer,
+    // A spread would give each node's settings a hidden class of their own.
     settings: Object.assign({}, settingsOf(options), { leaseReads }),
     readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
     ...(tickMs === undefined ? {} : { tickMs }),

@@ -40,7 +40,7 @@ export function callsOf(
       if (asked !== undefined) throw misplaced(moment.line, event, 'is busy');
       const isFinal = event.final === true;
       const call = { process, f, key, isFinal, asked: value, result: null, invoked: moment };
-      open.set(process, calls.push({ ...call, outcome: 'open', completed: undefined }) - 1);
+      open.set(process, calls.push({ outcome: 'open', completed: undefined, ...call }) - 1);
       return;
     }
     if (place === undefined || asked?.f !== f) {

@@ -26,10 +26,12 @@ const shared: readonly string[] = [
   'lab/workloads',
   'machine',
   'maelstrom',
+  'mvcc',
   'observe/metrics',
   'package',
   'raft',
   'replica',
+  'rpc',
   'scenarios',
 ];
 
@@ -59,6 +61,10 @@ const alone = files
   .filter((file) => !shared.includes(dirname(file)))
   .map((file) => join(here, file));
 const all = [...shared.map(together), ...alone].sort((a, b) => rank(a) - rank(b));
+
+// With this variable, Node.js parses all root certificates at each start, which triples its cost. Tests start
+// many processes, and only deep ones reach a registry.
+if (!isDeep) delete process.env['NODE_EXTRA_CA_CERTS'];
 
 run({ files: all, concurrency: 3 })
   .on('test:fail', () => {

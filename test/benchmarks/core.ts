@@ -27,7 +27,7 @@ messages are delivered without encoding, until the leader has applied the whole 
 - The figures for a sans-I/O library in Rust are published ones for the same setup, from another machine. They are only a hint.
 - Allocations are those of core and driver on all three nodes for each command, as counted by V8.
 - All invariants are checked after each step and drain, as in production. With a window of one, a command takes eleven
-  steps and four drains of some 170 ns each, a fifth of it for the checks.`;
+  steps and four drains. The checks take a fifth of their time.`;
 
 function run<Figures>(what: string, window: number): Promise<Figures> {
   const file = fileURLToPath(new URL('./core-child.js', import.meta.url));

@@ -137,8 +137,7 @@ export class Specification {
   #firstOf(name: string, { memberships: [first] }: NodeView): MembershipAtView {
     const { membership } = this.#first;
     const isOwn = first !== undefined && isSameMembership(first.membership, membership);
-    if (first?.index !== 0) return this.#first;
-    if (isOwn) return first;
+    if (isOwn || first?.index !== 0) return this.#first;
     const isNew = !membership.voters.includes(name);
     demand(isNew, name, 'the first nodes begin with the first membership');
     return first;

@@ -27,7 +27,7 @@ export function object(value: unknown, name: string): Fields {
 export function count(fields: Fields, name: string): number {
   const value = fields[name];
   // Build the text only on a fault, because this runs for every field that arrives.
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return unboxed(value);
   throw new FieldFault(`${name} is not a whole number from 0 on`);
 }
 
@@ -41,4 +41,13 @@ export function flag(fields: Fields, name: string): boolean {
 /** A value from outside, shortened for an error message. Only strings are shown as they are. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, 40) : typeof value;
+}
+
+/**
+ * The same whole number, as a small integer of V8 if it fits. Arithmetic with large numbers boxes
+ * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
+ * index would spread to every entry and message.
+ */
+export function unboxed(whole: number): number {
+  return Math.trunc(whole);
 }

@@ -7,6 +7,7 @@
 
 import { assert } from './assert.ts';
 import { commitByQuorum } from './commitment.ts';
+import { unboxed } from './fields.ts';
 import { bytesOf, entriesFrom, lastIndex, lastWithTermAtMost, termAt } from './log.ts';
 import { latestMembership } from './membership.ts';
 import type {
@@ -215,7 +216,7 @@ function noteContact(
   progress.ticksSinceAnswer = 0;
   if (round > progress.ackedRound) {
     noteRoundTrip(state, leader, progress, round);
-    progress.ackedRound = round;
+    progress.ackedRound = unboxed(round);
   }
   confirmReads(state, leader);
 }

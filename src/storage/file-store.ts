@@ -87,11 +87,15 @@ export class FileStore<Command> implements Store<Command> {
    * @throws StoreRefusal, or the file system's own error
    */
   async load(): Promise<StoredState<Command>> {
-    const { snapshot: meta, ...log } = await this.loadLog();
+    const { snapshot: meta, hardState, entries } = await this.loadLog();
     const snapshot = meta === null ? null : await this.openSnapshot(meta.index);
-    if (meta === null || snapshot === null) return { ...log, snapshot: null };
+    if (meta === null || snapshot === null) return { hardState, entries, snapshot: null };
     try {
-      return { ...log, snapshot: { meta, data: await snapshot.read(0, snapshot.bytes) } };
+      return {
+        hardState,
+        entries,
+        snapshot: { meta, data: await snapshot.read(0, snapshot.bytes) },
+      };
     } catch (error) {
       await this.close();
       throw error;

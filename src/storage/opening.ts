@@ -92,20 +92,17 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
   const file = await openCurrentSegment(options, logReading, current);
   // Only now is the record durable that refers to another snapshot.
   await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
-  const log = new SegmentedLog(
-    { ...options, identity },
-    {
-      segment: current.number,
-      file,
-      offset: current.ending.kind === 'open' ? current.ending.offset : 0,
-      chainEnd: logReading.chainEnd ?? { number: 0, checksum: 0 },
-      hardState: replay.hardState,
-      lastIndex: replay.lastIndex,
-      snapshot: replay.snapshot,
-      marks: replay.marks,
-      sizes: sizesOf(logReading, current, options.segmentBytes),
-    },
-  );
+  const log = new SegmentedLog(Object.assign({}, options, { identity }), {
+    segment: current.number,
+    file,
+    offset: current.ending.kind === 'open' ? current.ending.offset : 0,
+    chainEnd: logReading.chainEnd ?? { number: 0, checksum: 0 },
+    hardState: replay.hardState,
+    lastIndex: replay.lastIndex,
+    snapshot: replay.snapshot,
+    marks: replay.marks,
+    sizes: sizesOf(logReading, current, options.segmentBytes),
+  });
   const snapshots = new SnapshotFiles(disk, identity.store, replay.snapshot, await disk.list());
   const { hardState, entries } = replay;
   const snapshot = replay.snapshot?.meta ?? null;
@@ -217,7 +214,7 @@ async function create<Command>(
   batch.begin({ number: 0, checksum: 0 }, 0);
   const hardState = { currentTerm: 0 as Term, votedFor: null };
   const lastIndex = 0 as LogIndex;
-  addSegmentStart(batch, { ...identity, segment: 1, hardState, lastIndex, snapshot: null });
+  addSegmentStart(batch, { segment: 1, ...identity, hardState, lastIndex, snapshot: null });
   await file.write(batch.bytes, 0);
   await file.sync();
   await file.close();

@@ -152,5 +152,8 @@ export function writeU64(buffer: Buffer, offset: number, value: number): void {
 }
 
 export function readU64(bytes: Buffer, offset: number): number {
-  return bytes.readUInt32LE(offset) + bytes.readUInt32LE(offset + 4) * 2 ** 32;
+  const low = bytes.readUInt32LE(offset);
+  const high = bytes.readUInt32LE(offset + 4);
+  // The product would box even a small number: see `unboxed` in raft/fields.ts.
+  return high === 0 ? low : low + high * 2 ** 32;
 }

@@ -133,8 +133,8 @@ export class SegmentedLog<Command> {
     batch.begin(this.#chainEnd, this.#offset);
     if (isFirst) {
       addSegmentStart(batch, {
-        ...identity,
         segment: this.#segment,
+        ...identity,
         hardState: this.#hardState,
         lastIndex: this.#lastIndex,
         snapshot: this.#snapshot,

@@ -1,5 +1,6 @@
 /** Formats for values: as JSON in UTF-8, or as plain bytes. */
 
+import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
 import { jsonFault } from './json-fault.ts';
@@ -16,7 +17,7 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
     encode(value) {
       const fault = jsonFault(value);
       if (fault !== null) throw new TypeError(`JSON cannot carry this: ${fault}`);
-      return withinText(() => new TextEncoder().encode(stringifyJson(value)));
+      return withinText(() => encodeUtf8(stringifyJson(value)));
     },
     decode: (data) => parse(parseJson(textOf(data))),
   };

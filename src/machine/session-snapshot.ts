@@ -6,6 +6,7 @@
  */
 
 import { TransientMap } from '../common/transient-map.ts';
+import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 
 export interface KeptResult<Result> {
@@ -43,13 +44,13 @@ export function encodeSessions<Result>(
   format: SnapshotFormat<Result>,
 ): Uint8Array {
   const writer = new Writer(machine.length);
-  writer.bytes(new TextEncoder().encode(mark));
+  writer.bytes(encodeUtf8(mark));
   writer.number(state.nextSession);
   writer.number(state.now);
   writer.number(state.sessions.size);
   for (const { id, node, usedAt, floor, results } of state.sessions.values()) {
     writer.number(id);
-    writer.sized(new TextEncoder().encode(node));
+    writer.sized(encodeUtf8(node));
     writer.number(usedAt);
     writer.number(floor);
     writer.number(results.size);

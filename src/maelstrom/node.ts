@@ -266,18 +266,19 @@ export class MaelstromNode {
   receive(message: MaelstromMessage): void {
     const { src, dest, body } = message;
     if (body.in_reply_to !== undefined) return this.#takeReply(message, body.in_reply_to);
-    const handler = body.type === 'init' ? this.#initialize : this.#handlers.get(body.type);
-    this.#observer.onReceived?.(handler === undefined ? null : body.type);
+    const { type } = body;
+    const handler = type === 'init' ? this.#initialize : this.#handlers.get(type);
+    this.#observer.onReceived?.(handler === undefined ? null : type);
     const replyTo = body.msg_id === undefined ? null : { to: src, from: dest, msgId: body.msg_id };
     if (handler === undefined) {
-      const text = `unknown type: ${beginning(body.type)}`;
+      const text = `unknown type: ${beginning(type)}`;
       return this.#replyError(replyTo, new RpcError(errorCodes.notSupported, text));
     }
-    if (!this.#isReady && body.type !== 'init') {
+    if (!this.#isReady && type !== 'init') {
       const mayWait = this.#identity !== null && this.#early.length < maxEarlyMessages;
       if (mayWait) return void this.#early.push(message);
       const text = 'not initialized yet';
-      return this.#replyError(replyTo, new RpcError(errorCodes.temporarilyUnavailable, text));
+      return this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
     }
     this.#call(handler, message, replyTo);
   }

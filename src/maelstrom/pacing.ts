@@ -76,6 +76,7 @@ interface Queue<Command, Result> {
   /** When it is sent if no wave comes before. */
   dueMs: number;
   cancel: Cancel;
+  readonly leave: () => void;
 }
 
 export class Pacing<Command, Result> {
@@ -96,7 +97,8 @@ export class Pacing<Command, Result> {
   send(message: PeerMessage<Command, Result>): void {
     const { kind, to } = message;
     const queue = this.#queueTo(to);
-    add(queue.messages, message);
+    if (queue.messages.length === 0) queue.messages = [message];
+    else add(queue.messages, message);
     const patience = patienceOf[kind];
     this.#count();
     const hasMuchToSay = this.#inHand < burst / 2;
@@ -126,11 +128,12 @@ export class Pacing<Command, Result> {
   #queueTo(node: NodeId): Queue<Command, Result> {
     const known = this.#queues.get(node);
     if (known !== undefined) return known;
-    const queue = {
+    const queue: Queue<Command, Result> = {
       messages: [],
       isInWave: false,
       dueMs: Number.POSITIVE_INFINITY,
       cancel: doNothing,
+      leave: () => this.#leave(queue),
     };
     this.#queues.set(node, queue);
     return queue;
@@ -150,20 +153,22 @@ export class Pacing<Command, Result> {
   #scheduleWave(leastMs: number): void {
     if (this.#isWaveDue) return;
     this.#isWaveDue = true;
-    this.#soon(Math.max(leastMs, (1 - this.#inHand) * this.#spacingMs), () => {
-      this.#isWaveDue = false;
-      this.#count();
-      this.#inHand = Math.max(0, this.#inHand - 1);
-      for (const queue of this.#queues.values()) if (queue.isInWave) this.#leave(queue);
-    });
+    this.#soon(Math.max(leastMs, (1 - this.#inHand) * this.#spacingMs), this.#sendWave);
   }
+
+  readonly #sendWave = (): void => {
+    this.#isWaveDue = false;
+    this.#count();
+    this.#inHand = Math.max(0, this.#inHand - 1);
+    for (const queue of this.#queues.values()) if (queue.isInWave) this.#leave(queue);
+  };
 
   #sendWithin(queue: Queue<Command, Result>, waitMs: number): void {
     const dueMs = this.#options.clock.now() + waitMs;
     if (dueMs >= queue.dueMs) return;
     queue.cancel();
     queue.dueMs = dueMs;
-    queue.cancel = this.#soon(waitMs, () => this.#leave(queue));
+    queue.cancel = this.#soon(waitMs, queue.leave);
   }
 
   /** Calls `action` after `waitMs`, but never before the current work is done. */

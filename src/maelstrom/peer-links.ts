@@ -21,6 +21,7 @@ interface Link {
   bodies: Body[];
   /** The size of `bodies`, or null when there is only one, which is sent whatever its size. */
   bytes: number | null;
+  readonly flush: () => void;
 }
 
 export class PeerLinks {
@@ -34,19 +35,20 @@ export class PeerLinks {
   /** Sends a body, together with others to the same node in this turn. */
   send(to: string, body: Body): void {
     const link = this.#linkTo(to);
-    const [first] = link.bodies;
+    const first = link.bodies[0];
     if (first !== undefined) {
       link.bytes = (link.bytes ?? weigh(first, maxBundleBytes)) + weigh(body, maxBundleBytes);
       if (link.bytes > maxBundleBytes) this.#flush(link);
     }
-    if (link.bodies.length === 0) this.#options.clock.defer(() => this.#flush(link));
-    link.bodies.push(body);
+    if (link.bodies.length > 0) return void link.bodies.push(body);
+    link.bodies = [body];
+    this.#options.clock.defer(link.flush);
   }
 
   #linkTo(to: string): Link {
     const known = this.#links.get(to);
     if (known !== undefined) return known;
-    const link = { to, bodies: [], bytes: null };
+    const link: Link = { to, bodies: [], bytes: null, flush: () => this.#flush(link) };
     this.#links.set(to, link);
     return link;
   }

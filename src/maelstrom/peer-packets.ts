@@ -47,7 +47,9 @@ export function bundleBody(bodies: readonly Body[]): Body {
   return { type: 'bundle', parts: new BundledBodies(bodies) as unknown as Json };
 }
 
-function hasManyEntries({ entries }: Body): boolean {
+function hasManyEntries(body: Body): boolean {
+  if (body.type !== 'appendRequest') return false;
+  const { entries } = body;
   return Array.isArray(entries) && entries.length > 1;
 }
 

@@ -142,9 +142,11 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   send(message: Message): void {
     const { to } = message;
     if (this.#isStopped || to === this.#options.id) return;
-    if (!this.#peers.has(to)) this.add(to);
     const peer = this.#peers.get(to);
-    if (peer === undefined) return;
+    if (peer === undefined) {
+      this.add(to);
+      return this.send(message);
+    }
     const { clock, encode } = this.#options;
     if (peer.conversation.noteSent(message.kind, clock.now())) this.#watch();
     this.#sendAlong(peer.path, encode(message));
@@ -305,11 +307,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   /** Sends what is known to the nodes that may not know it. */
   #sendSurvey(): void {
-    let word: SurveyWord | undefined;
     for (const peer of this.#peers.keys()) {
       if (this.#survey.hasNoNewsFor(peer)) continue;
-      word ??= this.#survey.word();
-      this.#options.sendOver(peer, { kind: 'survey', word });
+      this.#options.sendOver(peer, { kind: 'survey', word: this.#survey.word() });
     }
   }
 
@@ -348,8 +348,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { id, clock } = this.#options;
     const trip = this.#surveyTrip;
     // In a ring of one-way links, the news that this node was heard arrives through other nodes.
-    const isHeard = this.#nodes.some((hearer) => this.#survey.works(id, hearer));
-    if (trip.isMeasured || !isHeard) return;
+    if (trip.isMeasured || !this.#nodes.some((hearer) => this.#survey.works(id, hearer))) return;
     trip.isMeasured = true;
     const tookMs = clock.now() - this.#surveyStartMs;
     trip.meanMs = trip.meanMs === null ? tookMs : trip.meanMs + (tookMs - trip.meanMs) / 4;

@@ -34,12 +34,14 @@ export class Survey {
   readonly #id: NodeId;
   readonly #nodes: readonly NodeId[];
   #number = 0;
-  /** For each node, the nodes that it has heard. */
-  readonly #heard = new Map<NodeId, Set<NodeId>>();
+  /** For each node, the nodes that it has heard. Messages share these lists, so they never change. */
+  readonly #heard = new Map<NodeId, readonly NodeId[]>();
   /** The number of facts in `#heard`: who takes part, and who has heard whom. */
   #facts = 0;
   /** The most facts that each other node has sent. They are all in `#heard`. */
   readonly #factsFrom = new Map<NodeId, number>();
+  /** The message with these facts, once it was needed. */
+  #word: SurveyWord | null = null;
 
   /** @param nodes all nodes of the cluster; the caller may add others to this list later */
   constructor(id: NodeId, nodes: readonly NodeId[]) {
@@ -53,13 +55,13 @@ export class Survey {
     this.#heard.clear();
     this.#facts = 0;
     this.#factsFrom.clear();
-    this.#hearingOf(this.#id);
+    this.#note(this.#id, []);
   }
 
   /** The survey message to send now. */
   word(): SurveyWord {
-    const heard = [...this.#heard].map(([hearer, senders]) => [hearer, [...senders]] as const);
-    return { number: this.#number, heard: Object.fromEntries(heard) };
+    this.#word ??= { number: this.#number, heard: Object.fromEntries(this.#heard) };
+    return this.#word;
   }
 
   /** Learns from another node's survey message. */
@@ -68,15 +70,13 @@ export class Survey {
     const isLater = number > this.#number;
     if (isLater) this.begin(number);
     const factsBefore = this.#facts;
-    this.#note(this.#id, from);
+    this.#note(this.#id, [from]);
     let facts = 0;
     for (const hearer of this.#nodes) {
       // Own properties only, because a node may be called "constructor".
       if (!Object.hasOwn(heard, hearer)) continue;
       // A node that takes part but has heard no other node yet is recorded too.
-      this.#hearingOf(hearer);
-      facts++;
-      for (const sender of heard[hearer] ?? []) if (this.#note(hearer, sender)) facts++;
+      facts += 1 + this.#note(hearer, heard[hearer] ?? []);
     }
     this.#factsFrom.set(from, Math.max(facts, this.#factsFrom.get(from) ?? 0));
     if (isLater) return 'joined';
@@ -88,28 +88,29 @@ export class Survey {
     return this.works(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
   }
 
-  #hearingOf(hearer: NodeId): Set<NodeId> {
-    const known = this.#heard.get(hearer);
-    if (known !== undefined) return known;
-    const hearing = new Set<NodeId>();
-    this.#heard.set(hearer, hearing);
-    this.#facts++;
-    return hearing;
-  }
-
-  /** Records that `hearer` has heard `sender`. False when they are not two nodes of the cluster. */
-  #note(hearer: NodeId, sender: NodeId): boolean {
-    const hearing = this.#hearingOf(hearer);
-    if (hearing.has(sender)) return true;
-    if (hearer === sender || !this.#nodes.includes(sender)) return false;
-    hearing.add(sender);
-    this.#facts++;
-    return true;
+  /** Records whom `hearer` has heard. Returns how many of them are other nodes of the cluster. */
+  #note(hearer: NodeId, senders: readonly NodeId[]): number {
+    const before = this.#heard.get(hearer);
+    let known = before ?? [];
+    let others = 0;
+    for (const sender of senders) {
+      if (!known.includes(sender)) {
+        if (hearer === sender || !this.#nodes.includes(sender)) continue;
+        known = [...known, sender];
+        this.#facts++;
+      }
+      others++;
+    }
+    if (before === undefined) this.#facts++;
+    if (known === before) return others;
+    this.#heard.set(hearer, known);
+    this.#word = null;
+    return others;
   }
 
   /** Whether messages from `sender` reach `hearer` directly, as far as is known. */
   works(sender: NodeId, hearer: NodeId): boolean {
-    return this.#heard.get(hearer)?.has(sender) ?? false;
+    return this.#heard.get(hearer)?.includes(sender) ?? false;
   }
 
   /** Whether every link works. */
@@ -125,29 +126,18 @@ export class Survey {
    */
   path(from: NodeId, to: NodeId): readonly NodeId[] | null {
     if (this.works(from, to)) return [to];
-    const reachedFrom = new Map<NodeId, NodeId>([[from, from]]);
-    const queue = [from];
-    for (let node = queue.shift(); node !== undefined; node = queue.shift()) {
-      if (node === to) return pathTo(reachedFrom, from, to);
+    if (!this.#heard.has(to)) return null;
+    const reached = [from];
+    const paths: (readonly NodeId[])[] = [[]];
+    for (const path of paths) {
+      const last = path.at(-1) ?? from;
+      if (last === to) return path;
       for (const next of this.#nodes) {
-        if (reachedFrom.has(next) || !this.works(node, next)) continue;
-        reachedFrom.set(next, node);
-        queue.push(next);
+        if (reached.includes(next) || !this.works(last, next)) continue;
+        reached.push(next);
+        paths.push([...path, next]);
       }
     }
     return null;
   }
-}
-
-function pathTo(
-  reachedFrom: ReadonlyMap<NodeId, NodeId>,
-  from: NodeId,
-  to: NodeId,
-): readonly NodeId[] {
-  const path: NodeId[] = [];
-  for (let node: NodeId | undefined = to; node !== undefined && node !== from; ) {
-    path.unshift(node);
-    node = reachedFrom.get(node);
-  }
-  return path;
 }

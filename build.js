@@ -6,16 +6,17 @@ import { build } from 'esbuild';
 
 const programs = resolve('dist/programs');
 
-/** Lets bundled modules find the files beside their originals. */
+/** Lets bundled modules find the files beside their originals, unless these are bundled too. */
 const urls = {
   name: 'urls',
   setup({ onLoad }) {
     onLoad({ filter: /dist\/src\/.*\.js$/ }, async ({ path }) => {
       const place = relative(programs, dirname(path));
       const text = await readFile(path, 'utf8');
-      const contents = text.replace(
-        /new URL\('(.*?)', import\.meta\.url\)/g,
-        (_, file) => `new URL('${posix.join(place, file)}', import.meta.url)`,
+      const contents = text.replace(/new URL\('(.*?)', import\.meta\.url\)/g, (call, file) =>
+        file === './soak-worker.js'
+          ? call
+          : `new URL('${posix.join(place, file)}', import.meta.url)`,
       );
       return { contents };
     });
@@ -41,6 +42,7 @@ await build({
     raftwright: 'dist/src/main.js',
     'raft-node': 'dist/src/cli/raft-node.js',
     'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
+    'soak-worker': 'dist/src/lab/simulation/soak-worker.js',
     'failing-disk': 'dist/src/lab/store/failing-disk.js',
   },
   bundle: true,

@@ -82,6 +82,9 @@ export async function simulateCommand(args: readonly string[]): Promise<number> 
   // Much of the processor time goes into compiling. Functions that include fewer others compile faster,
   // and run about as fast.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=300');
+  // When V8 collects all garbage, it drops the machine code of functions that are not in use at that
+  // moment, such as callbacks. So it should do that rarely.
+  setFlagsFromString('--heap-growing-percent=1000');
   const summary = new SimulationSummary(flags);
   if (flags.from === flags.to) summary.add(await runOne(flags));
   else {

@@ -17,34 +17,36 @@ export interface NodeClockOptions {
 }
 
 export class NodeClock implements Clock {
-  readonly #options: NodeClockOptions;
+  readonly #clock: Clock;
+  readonly #rate: number;
+  readonly #deferMs: number;
   readonly #cancels: Cancel[] = [];
   #hasEnded = false;
   /** Actions that became due during a pause, or null when there is no pause. */
   #backlog: (() => void)[] | null = null;
 
-  constructor(options: NodeClockOptions) {
-    this.#options = options;
+  constructor({ clock, rate, deferMs }: NodeClockOptions) {
+    this.#clock = clock;
+    this.#rate = rate;
+    this.#deferMs = deferMs;
   }
 
   now(): number {
-    return this.#options.clock.now() * this.#options.rate;
+    return this.#clock.now() * this.#rate;
   }
 
   after(ms: number, action: () => void): Cancel {
-    const { clock, rate } = this.#options;
-    return clock.after(ms / rate, () => this.perform(action));
+    return this.#clock.after(ms / this.#rate, () => this.perform(action));
   }
 
   every(ms: number, action: () => void): Cancel {
-    const { clock, rate } = this.#options;
     if (this.#hasEnded) return () => {};
     let isWaiting = false;
     const perform = (): void => {
       isWaiting = false;
       action();
     };
-    const cancel = clock.every(ms / rate, () => {
+    const cancel = this.#clock.every(ms / this.#rate, () => {
       // Intervals that were missed during a pause are skipped.
       if (isWaiting) return;
       isWaiting = this.#backlog !== null;
@@ -55,9 +57,8 @@ export class NodeClock implements Clock {
   }
 
   defer(action: () => void): void {
-    const { clock, deferMs } = this.#options;
-    if (deferMs === 0) clock.defer(() => this.perform(action));
-    else clock.after(deferMs, () => this.perform(action));
+    if (this.#deferMs === 0) this.#clock.defer(() => this.perform(action));
+    else this.#clock.after(this.#deferMs, () => this.perform(action));
   }
 
   /** Runs an action for the node: now, after its pause, or never if the node has ended. */

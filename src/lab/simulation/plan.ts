@@ -43,7 +43,8 @@ export interface Plan extends SessionLimits {
 
 /** The names of the nodes, in their order. */
 export function nodesOf({ nodes }: Plan): string[] {
-  return Array.from({ length: nodes }, (_, position) => `n${position + 1}`);
+  // From JSON, as a real node gets them: V8 interns such short texts, and compares them by address.
+  return Array.from({ length: nodes }, (_, position) => JSON.parse(`"n${position + 1}"`));
 }
 
 /** The settings of one core. */

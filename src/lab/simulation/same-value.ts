@@ -2,6 +2,7 @@
 export function isSameValue(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (a.constructor === Object && b.constructor === Object) return hasSameFields(a, b);
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   if (isCollection(a) || isCollection(b)) {
     return isCollection(a) && isCollection(b) && isSameValue([...a], [...b]);
@@ -10,10 +11,20 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (a instanceof Date || b instanceof Date) {
     return a instanceof Date && b instanceof Date && Object.is(a.getTime(), b.getTime());
   }
+  return hasSameFields(a, b);
+}
+
+function hasSameFields(a: object, b: object): boolean {
   const names = Object.keys(a);
-  if (names.length !== Object.keys(b).length) return false;
-  const [left, right]: [Fields, Fields] = [a as Fields, b as Fields];
-  return names.every((name) => Object.hasOwn(b, name) && isSameValue(left[name], right[name]));
+  const others = Object.keys(b);
+  return (
+    names.length === others.length &&
+    names.every(
+      (name, at) =>
+        (name === others[at] || Object.hasOwn(b, name)) &&
+        isSameValue((a as Fields)[name], (b as Fields)[name]),
+    )
+  );
 }
 
 type Fields = { readonly [name: string]: unknown };

@@ -11,12 +11,11 @@ import {
 import type { OnBroken } from './cluster-invariants.ts';
 
 export class SecondOpinion {
-  readonly #specification: Specification;
+  /** Null after a violation, because later results have no meaning. */
+  #specification: Specification | null;
   readonly #onBroken: OnBroken;
   /** The nodes that have started. A node that crashes during its start is not among them. */
   readonly #running = new Set<string>();
-  /** Results after a violation have no meaning. */
-  #isBroken = false;
 
   /** @param voters the first voters; empty means all nodes */
   constructor(
@@ -35,30 +34,36 @@ export class SecondOpinion {
 
   started(node: string, view: NodeView): void {
     this.#running.add(node);
-    this.#judge(() => this.#specification.started(node, view));
+    try {
+      this.#specification?.started(node, view);
+    } catch (error) {
+      this.#report(error);
+    }
   }
 
   stepped(node: string, input: InputView, view: NodeView): void {
-    this.#judge(() => this.#specification.stepped(node, input, view));
+    try {
+      this.#specification?.stepped(node, input, view);
+    } catch (error) {
+      this.#report(error);
+    }
   }
 
   drained(node: string, effects: readonly EffectView[], view: NodeView): void {
-    this.#judge(() => this.#specification.drained(node, effects, view));
+    try {
+      this.#specification?.drained(node, effects, view);
+    } catch (error) {
+      this.#report(error);
+    }
   }
 
   crashed(node: string): void {
-    if (!this.#running.delete(node)) return;
-    this.#judge(() => this.#specification.crashed(node));
+    if (this.#running.delete(node)) this.#specification?.crashed(node);
   }
 
-  #judge(judge: () => void): void {
-    if (this.#isBroken) return;
-    try {
-      judge();
-    } catch (error) {
-      if (!(error instanceof SpecificationViolation)) throw error;
-      this.#isBroken = true;
-      this.#onBroken(error.rule, error.node, error.message);
-    }
+  #report(error: unknown): void {
+    if (!(error instanceof SpecificationViolation)) throw error;
+    this.#specification = null;
+    this.#onBroken(error.rule, error.node, error.message);
   }
 }

@@ -202,23 +202,26 @@ export class SimulatedNode<Command, B extends AnyBody> {
 
 /** The requests of clients that a node has received and not answered in its present life. */
 class OpenRequests {
-  readonly #open = new Set<string>();
+  readonly #open: NetworkMessage<AnyBody>[] = [];
 
   get size(): number {
-    return this.#open.size;
+    return this.#open.length;
   }
 
-  received({ src, body }: NetworkMessage<AnyBody>): void {
-    if (body.msg_id !== undefined) this.#open.add(`${src} ${body.msg_id}`);
+  received(request: NetworkMessage<AnyBody>): void {
+    if (request.body.msg_id !== undefined) this.#open.push(request);
   }
 
   /** Returns false when the answered request is not open. */
-  answered({ dest, body }: NetworkMessage<AnyBody>): boolean {
-    return body.in_reply_to === undefined || this.#open.delete(`${dest} ${body.in_reply_to}`);
+  answered({ dest, body: { in_reply_to: id } }: NetworkMessage<AnyBody>): boolean {
+    if (id === undefined) return true;
+    const at = this.#open.findIndex(({ src, body }) => src === dest && body.msg_id === id);
+    if (at !== -1) this.#open.splice(at, 1);
+    return at !== -1;
   }
 
   /** A node that has crashed answers nothing. */
   forget(): void {
-    this.#open.clear();
+    this.#open.length = 0;
   }
 }

@@ -272,8 +272,9 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #send(node: SimulatedNode<Command, B>, message: NetworkMessage<B>): void {
     this.#messages++;
     const { dest, body } = message;
-    if (!this.#network.has(dest)) return;
-    if (this.#network.kindOf(dest) === 'client') {
+    const receiver = this.#network.kindOf(dest);
+    if (receiver === null) return;
+    if (receiver === 'client') {
       this.#isTurnDue = true;
       if (!node.openRequests.answered(message)) {
         const rule = 'a node answers each request once';

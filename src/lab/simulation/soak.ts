@@ -1,6 +1,5 @@
 /** Runs many seeds on all cores. */
 
-import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import type { PlanChanges } from './plan.ts';
 import { runSeed, type SeedOptions, type SeedResult, type SeedTask } from './run-seed.ts';
@@ -45,9 +44,6 @@ export async function soak(soakOptions: SoakOptions): Promise<void> {
     }
     return;
   }
-  // In mebibytes. When V8 collects all garbage, it forgets the machine code of functions that are just
-  // not in use, such as callbacks. So it should do that rarely.
-  setFlagsFromString('--initial-heap-size=256');
   const count = Math.min(jobs, to - from + 1);
   await Promise.all(Array.from({ length: count }, () => work(take, note)));
 }

@@ -43,8 +43,8 @@ export class WitnessedMachine<Command, Query, Result>
   }
 
   #header(): Uint8Array {
-    const header = new Uint8Array(headerBytes);
-    new DataView(header.buffer).setFloat64(0, this.#ordinal);
+    const header = Buffer.alloc(headerBytes);
+    header.writeDoubleBE(this.#ordinal);
     return header;
   }
 

@@ -8,7 +8,7 @@
 
 import { isAtLeastAsUpToDate } from './log.ts';
 import type { MessageView } from './message-view.ts';
-import { type Campaign, membershipOf, type Node, type World } from './node.ts';
+import { type Campaign, membershipOf, type Node, Questions, type World } from './node.ts';
 import { isQuorum } from './quorums.ts';
 import type { InputView } from './step-view.ts';
 import type { NodeView, RoleName } from './view.ts';
@@ -163,7 +163,7 @@ function becomeLeader(world: World, node: Node): void {
     roundStarts: [],
     told: new Set(),
     unconfirmed: [],
-    questions: new Map(),
+    questions: new Questions(),
   };
   node.window.led = node.leading;
 }

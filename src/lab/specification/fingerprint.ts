@@ -155,7 +155,9 @@ export function fingerprintOfData(data: Uint8Array): number {
  */
 export function fingerprintOfMessage(message: MessageView): number {
   const mixer = new Mixer();
-  mixer.name(message.kind);
+  const { kind } = message;
+  // No two kinds have the same first letter and length.
+  mixer.number(256 * kind.length + kind.charCodeAt(0));
   mixer.text(message.from);
   mixer.text(message.to);
   mixer.number(message.term);

@@ -20,7 +20,7 @@ export interface World {
    * The commit index of the cluster when each follower's question was first sent, by sender and
    * number.
    */
-  readonly questions: Map<string, number>;
+  readonly questions: Questions<number>;
   /** Clocks run at the same speed, so that lease reads must be linearizable, too. */
   readonly doClocksAgree: boolean;
   /** The shortest election timeout, in ticks. A lease is always shorter. */
@@ -77,7 +77,7 @@ export interface Leading {
   /** Unconfirmed reads of this node and questions of followers, in order of arrival. */
   unconfirmed: Read[];
   /** Questions of followers, by sender and number. */
-  readonly questions: Map<string, Read>;
+  readonly questions: Questions<Read>;
 }
 
 /** The facts of a term that the node has left since its last drain. */
@@ -247,4 +247,23 @@ export function truncate(node: Node, index: number): void {
 /** The index up to which the disk agrees with the node's memory. */
 export function durableUpTo(world: World, node: Node, disk: Disk): number {
   return disk.agreesUpTo(node.log, world.history);
+}
+
+/** At most this many questions of one follower wait at the same time. */
+const maxQuestions = 1 << 17;
+
+/** A fact about each recent question for a read index. */
+export class Questions<Fact> {
+  readonly #byAsker = new Map<string, Map<number, Fact>>();
+
+  get(asker: string, sequence: number): Fact | undefined {
+    return this.#byAsker.get(asker)?.get(sequence);
+  }
+
+  set(asker: string, sequence: number, fact: Fact): void {
+    const facts = this.#byAsker.get(asker) ?? new Map<number, Fact>();
+    if (facts.size === 0) this.#byAsker.set(asker, facts);
+    facts.set(sequence, fact);
+    if (facts.size > maxQuestions) facts.delete(facts.keys().next().value as number);
+  }
 }

@@ -26,7 +26,7 @@ export function isJoint({ outgoing }: MembershipView): boolean {
 
 /** Whether two lists name the same nodes. */
 export function isSameGroup(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((name) => b.includes(name));
+  return a.length === b.length && a.every((name, at) => name === b[at] || b.includes(name));
 }
 
 export function isSameMembership(a: MembershipView, b: MembershipView): boolean {

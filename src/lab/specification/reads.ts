@@ -86,11 +86,6 @@ export function noteRoundSent(
   while (isOld() || roundStarts.length > maxRoundStarts) roundStarts.shift();
 }
 
-/** At most this many questions wait at the same time. */
-const maxQuestions = 1 << 17;
-
-const nameOf = (peer: string, sequence: number): string => `${sequence} of ${peer}`;
-
 /** Updates reads from a message. */
 export function noteReadMessage(world: World, node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
@@ -122,19 +117,11 @@ function noteQuestion(
 ): void {
   if (leading === null) return;
   const { questions } = leading;
-  const name = nameOf(from, sequence);
   // A repeated question may be answered again. The confirmation of the first answer came after the
   // question was sent, so it confirms the second answer as well.
-  if (questions.has(name)) return;
-  const askedAt = world.questions.get(name) ?? 0;
-  questions.set(name, createRead(leading, askedAt, { asker: from }));
-  forgetOldest(questions);
-}
-
-function forgetOldest(questions: Map<string, unknown>): void {
-  if (questions.size <= maxQuestions) return;
-  const [oldest = ''] = questions.keys();
-  questions.delete(oldest);
+  if (questions.get(from, sequence) !== undefined) return;
+  const askedAt = world.questions.get(from, sequence) ?? 0;
+  questions.set(from, sequence, createRead(leading, askedAt, { asker: from }));
 }
 
 /** An answer is valid for all reads that arrived before its question was sent. */
@@ -162,6 +149,7 @@ export function confirmReads(node: Node): void {
       voter === id || voter === read.asker || (acked.get(voter) ?? 0) > before;
     read.isConfirmed = isQuorum(membershipOf(node), isHeard);
   }
+  if (!unconfirmed.some((read) => read.isConfirmed)) return;
   leading.unconfirmed = unconfirmed.filter((read) => !read.isConfirmed);
 }
 
@@ -174,10 +162,8 @@ export function noteQuestionSent(
   node: Node,
   { from, sequence, term }: ReadIndexRequestView,
 ): void {
-  const name = nameOf(from, sequence);
-  if (!questions.has(name)) {
-    questions.set(name, history.committedIndex);
-    forgetOldest(questions);
+  if (questions.get(from, sequence) === undefined) {
+    questions.set(from, sequence, history.committedIndex);
   }
   if (term !== node.term) return;
   for (const read of node.reads.values()) read.sequence ??= sequence;
@@ -219,10 +205,9 @@ export function judgeAnswer(node: Node, leading: Leading, message: ReadIndexResp
   const { id } = node;
   const { to, sequence, index } = message;
   if (index === null) return;
-  const name = nameOf(to, sequence);
-  const read = leading.questions.get(name);
-  demand(read !== undefined, id, 'only what was asked is answered', name);
-  demand(read.isConfirmed, id, 'a read index waits for a quorum', name);
+  const read = leading.questions.get(to, sequence);
+  demand(read !== undefined, id, 'only what was asked is answered', to, sequence);
+  demand(read.isConfirmed, id, 'a read index waits for a quorum', to, sequence);
   demand(index <= node.commit, id, 'a read index is committed', index, node.commit);
   judgeTermStart(node, index);
   judgeIndex(id, read, index);

@@ -44,7 +44,7 @@ import { History } from './history.ts';
 import { Log } from './log.ts';
 import { demandSameLog, isRemoved, judgeLog } from './logs.ts';
 import type { MessageView } from './message-view.ts';
-import { beginWindow, createNode, membershipOf, type Node, type World } from './node.ts';
+import { beginWindow, createNode, membershipOf, type Node, Questions, type World } from './node.ts';
 import { judgeAnswered, judgeRefusal } from './proposals.ts';
 import { isSameMembership } from './quorums.ts';
 import { confirmReads, judgeReadReady, noteRead, noteReadMessage } from './reads.ts';
@@ -88,7 +88,7 @@ export class Specification {
     this.#names = new Set(nodes);
     this.#first = { index: 0, membership: { voters, outgoing: [], learners } };
     const history = new History(this.#first);
-    const questions = new Map<string, number>();
+    const questions = new Questions<number>();
     this.#world = { history, network: new SentMessages(), questions, doClocksAgree, leaseTicks };
   }
 
@@ -146,18 +146,18 @@ export class Specification {
   /** The node has processed an input; `view` is its memory afterwards. */
   stepped(name: string, input: InputView, view: NodeView): void {
     const node = this.#running(name);
-    if (input.kind === 'receive') this.#world.network.receive(name, input.message);
+    const message = input.kind === 'receive' ? input.message : null;
+    if (message !== null) this.#world.network.receive(name, message);
     if (node.hasFailedStore) return;
-    if (input.kind === 'receive') this.#noteMessage(node, input.message);
+    if (message !== null) this.#noteMessage(node, message);
     else this.#noteInput(node, input);
     const membership = membershipOf(node);
     judgeTermAndRole(this.#world, node, input, view);
-    if (input.kind === 'receive') {
-      noteRound(node, input.message);
-      noteAnnounced(node, input.message);
-      judgeMatch(node, input.message, view);
-    }
-    if (input.kind === 'read') noteRead(this.#world, node, input);
+    if (message !== null) {
+      noteRound(node, message);
+      noteAnnounced(node, message);
+      judgeMatch(node, message, view);
+    } else if (input.kind === 'read') noteRead(this.#world, node, input);
     judgeLog(this.#world, node, input, view);
     judgeCommit(this.#world, node, membership, input, view);
     const rule = 'only what was handed out to be applied is applied';

@@ -11,12 +11,18 @@ interface Timer {
   action: (() => void) | null;
 }
 
+interface Deferred {
+  readonly action: () => void;
+  next: Deferred | null;
+}
+
 export class VirtualClock implements Clock {
   #nowMs = 0;
   #order = 0;
   /** A binary heap: no timer is due before its parent, at `(i - 1) >> 1`. */
   readonly #timers: Timer[] = [];
-  #deferred: (() => void)[] = [];
+  #firstDeferred: Deferred | null = null;
+  #lastDeferred: Deferred | null = null;
 
   now(): number {
     return this.#nowMs;
@@ -42,7 +48,10 @@ export class VirtualClock implements Clock {
 
   /** Runs the action after the current one and before any timer. */
   defer(action: () => void): void {
-    this.#deferred.push(action);
+    const deferred = { action, next: null };
+    if (this.#lastDeferred === null) this.#firstDeferred = deferred;
+    else this.#lastDeferred.next = deferred;
+    this.#lastDeferred = deferred;
   }
 
   /** Runs the next action that is due by then. Returns false when there is none. */
@@ -70,10 +79,11 @@ export class VirtualClock implements Clock {
   }
 
   #runDeferred(): void {
-    while (this.#deferred.length > 0) {
-      const due = this.#deferred;
-      this.#deferred = [];
-      for (const action of due) action();
+    while (this.#firstDeferred !== null) {
+      const { action, next } = this.#firstDeferred;
+      this.#firstDeferred = next;
+      if (next === null) this.#lastDeferred = null;
+      action();
     }
   }
 

@@ -288,18 +288,25 @@ export class MaelstromNode {
       const result = handler(body, { src, wantsReply: replyTo !== null });
       // Most messages between servers are answered at once, or not at all.
       if (!(result instanceof Promise)) return this.#reply(replyTo, result);
-      this.#runningHandlers++;
-      void result
-        .then((reply) => this.#reply(replyTo, reply))
-        // Also when the reply cannot be written.
-        .catch((error) => this.#replyError(replyTo, this.#asRpcError(error)))
-        .then(() => {
-          this.#runningHandlers--;
-          this.#noteIdle();
-        });
+      void this.#replyLater(replyTo, result);
     } catch (error) {
       this.#replyError(replyTo, this.#asRpcError(error));
     }
+  }
+
+  async #replyLater(
+    replyTo: ReturnAddress | null,
+    reply: Promise<Reply | undefined>,
+  ): Promise<void> {
+    this.#runningHandlers++;
+    try {
+      this.#reply(replyTo, await reply);
+    } catch (error) {
+      // Also when the reply cannot be written.
+      this.#replyError(replyTo, this.#asRpcError(error));
+    }
+    this.#runningHandlers--;
+    this.#noteIdle();
   }
 
   /** Calls `onIdle` if no request is left. If not, the end of the last one does. */

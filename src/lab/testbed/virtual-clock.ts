@@ -8,7 +8,9 @@ import type { Cancel, Clock } from '../../replica/index.ts';
 interface Timer {
   dueMs: number;
   order: number;
-  action: (() => void) | null;
+  readonly action: () => void;
+  /** Its position in the heap; -1 when it has run or is cancelled. */
+  at: number;
 }
 
 interface Deferred {
@@ -29,21 +31,21 @@ export class VirtualClock implements Clock {
   }
 
   after(ms: number, action: () => void): Cancel {
-    const timer = { dueMs: this.#nowMs + Math.max(0, ms), order: this.#order++, action };
+    const timer = { dueMs: this.#nowMs + Math.max(0, ms), order: this.#order++, action, at: -1 };
     this.#push(timer);
-    return () => cancel(timer);
+    return () => this.#remove(timer);
   }
 
   every(ms: number, action: () => void): Cancel {
-    const timer: Timer = { dueMs: this.#nowMs + ms, order: this.#order++, action: null };
-    timer.action = () => {
+    const repeat = (): void => {
       timer.dueMs += ms;
       timer.order = this.#order++;
       this.#push(timer);
       action();
     };
+    const timer = { dueMs: this.#nowMs + ms, order: this.#order++, action: repeat, at: -1 };
     this.#push(timer);
-    return () => cancel(timer);
+    return () => this.#remove(timer);
   }
 
   /** Runs the action after the current one and before any timer. */
@@ -57,11 +59,9 @@ export class VirtualClock implements Clock {
   /** Runs the next action that is due by then. Returns false when there is none. */
   runNext(untilMs: number): boolean {
     this.#runDeferred();
-    for (;;) {
-      const next = this.#timers[0];
-      if (next === undefined || next.dueMs > untilMs) break;
-      this.#removeFirst();
-      if (next.action === null) continue;
+    const next = this.#timers[0];
+    if (next !== undefined && next.dueMs <= untilMs) {
+      this.#remove(next);
       this.#nowMs = next.dueMs;
       next.action();
       this.#runDeferred();
@@ -88,40 +88,38 @@ export class VirtualClock implements Clock {
   }
 
   #push(timer: Timer): void {
-    const timers = this.#timers;
-    let at = timers.length;
-    timers.push(timer);
-    while (at > 0) {
-      const above = (at - 1) >> 1;
-      const parent = timers[above];
-      if (parent === undefined || isBefore(parent, timer)) break;
-      timers[at] = parent;
-      at = above;
-    }
-    timers[at] = timer;
+    this.#place(timer, this.#timers.push(timer) - 1);
   }
 
-  #removeFirst(): void {
-    const timers = this.#timers;
-    const last = timers.pop();
-    if (last === undefined || timers.length === 0) return;
-    let at = 0;
-    for (;;) {
-      const left = timers[2 * at + 1];
-      if (left === undefined) break;
-      const right = timers[2 * at + 2];
-      const isRight = right !== undefined && isBefore(right, left);
-      const least = isRight ? right : left;
-      if (isBefore(last, least)) break;
-      timers[at] = least;
-      at = 2 * at + (isRight ? 2 : 1);
-    }
-    timers[at] = last;
+  #remove(timer: Timer): void {
+    if (timer.at === -1) return;
+    const last = this.#timers.pop() as Timer;
+    if (last !== timer) this.#place(last, timer.at);
+    timer.at = -1;
   }
-}
 
-function cancel(timer: Timer): void {
-  timer.action = null;
+  /** Moves a free position of the heap up or down, until the timer fits there. */
+  #place(timer: Timer, free: number): void {
+    const timers = this.#timers;
+    let at = free;
+    for (; at > 0 && isBefore(timer, timers[(at - 1) >> 1] as Timer); at = (at - 1) >> 1) {
+      this.#set(at, timers[(at - 1) >> 1] as Timer);
+    }
+    for (let left = 2 * at + 1; left < timers.length; left = 2 * at + 1) {
+      const first = timers[left] as Timer;
+      const second = timers[left + 1];
+      const child = second !== undefined && isBefore(second, first) ? second : first;
+      if (isBefore(timer, child)) break;
+      this.#set(at, child);
+      at = child === first ? left : left + 1;
+    }
+    this.#set(at, timer);
+  }
+
+  #set(at: number, timer: Timer): void {
+    this.#timers[at] = timer;
+    timer.at = at;
+  }
 }
 
 function isBefore(a: Timer, b: Timer): boolean {

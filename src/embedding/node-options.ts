@@ -72,6 +72,11 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    */
   readonly leaseReads?: boolean;
   /**
+   * Whether messages travel over other nodes when their own link is broken. It must be the same on
+   * all nodes: nodes with different values ignore each other. Default: true.
+   */
+  readonly relaying?: boolean;
+  /**
    * Whether this node, while it leads, makes the nodes compare their machines' states from time to
    * time. A node that differs from the majority of its version is reported to
    * `observer.onDiverged`. It also stops if it has a `machineVersion`. Default: true.
@@ -149,7 +154,7 @@ function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
-/** The name between nodes. It includes `leaseReads`, which must be the same on all nodes. */
-export function clusterOnNetwork(cluster: string, leaseReads: boolean): string {
-  return leaseReads ? `${cluster}, lease reads` : cluster;
+/** The name between nodes. It includes the options that must be the same on all nodes. */
+export function clusterOnNetwork(cluster: string, leaseReads: boolean, relaying: boolean): string {
+  return `${cluster}${leaseReads ? ', lease reads' : ''}${relaying ? '' : ', no relaying'}`;
 }

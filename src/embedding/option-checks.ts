@@ -28,6 +28,7 @@ const nodeOptions: OptionKinds<NodeOptions<never, never, never, never>> = {
   maxOpenRequests: 'number',
   maxCommandBytes: 'number',
   leaseReads: 'boolean',
+  relaying: 'boolean',
   compareStates: 'boolean',
   settings: 'object',
   metrics: 'object',

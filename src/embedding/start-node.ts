@@ -49,7 +49,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
 ): Promise<RaftNode<Command, Query, Result>> {
   checkOptions(options);
   const { id, clock = realClock, observer = {}, maxOpenRequests } = options;
-  const { leaseReads = options.settings?.leaseReads ?? false } = options;
+  const { leaseReads = options.settings?.leaseReads ?? false, relaying = true } = options;
   const seed = options.seed ?? randomInt(2 ** 32);
   const cluster = clusterOf(options);
   const formats = withDefaults(options.formats);
@@ -71,7 +71,8 @@ export async function startNode<Command, Query, Result, Snapshot>(
       format: loggedFormat,
       clock,
       seed,
-      cluster: clusterOnNetwork(cluster, leaseReads),
+      cluster: clusterOnNetwork(cluster, leaseReads, relaying),
+      relaying,
       receive: (message) => replica?.receive(message),
       checkCommand(command) {
         if (command.kind === 'command') ledger.checkCommand(command.command, formats.command);

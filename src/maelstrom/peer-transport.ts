@@ -1,6 +1,7 @@
-/** The transport between replicas on Maelstrom nodes, which routes around broken links. */
+/** The transport between replicas on Maelstrom nodes. */
 
 import { asNodeId, type NodeId } from '../raft/index.ts';
+import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import {
   type Addressed,
   type Clock,
@@ -26,6 +27,8 @@ export interface PeerTransportOptions<Command, Result> {
   readonly clock: Clock;
   /** Identifies this run of the node: see raft/life.ts. */
   readonly life: number;
+  /** Whether messages are sent around broken links. */
+  readonly relaying: boolean;
   readonly format: WireFormat<Command, Result>;
   readonly deliver: (message: PeerMessage<Command, Result>) => void;
   readonly onLost: (peer: NodeId) => void;
@@ -44,11 +47,7 @@ export function createPeerTransport<Command, Result>(
 ): PeerTransport<Command, Result> {
   const { node, clock, life, format, deliver, onLost, onMalformed, processorLoad } = options;
   const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });
-  const relaying = new RelayingTransport<PeerMessage<Command, Result>, Body>({
-    id: asNodeId(node.id),
-    nodes: node.nodeIds.map(asNodeId),
-    clock,
-    life,
+  const wiring: Wiring<PeerMessage<Command, Result>, Body> = {
     sendOver(to, packet) {
       // Maelstrom stops reading from a node that writes to an unknown name.
       if (node.nodeIds.includes(to)) links.send(to, packetFields(packet) as Body);
@@ -63,20 +62,24 @@ export function createPeerTransport<Command, Result>(
       }
     },
     deliver,
-    onLost,
-  });
+  };
+  const id = asNodeId(node.id);
+  const nodes = node.nodeIds.map(asNodeId);
+  const transport = options.relaying
+    ? new RelayingTransport({ id, nodes, clock, life, onLost, ...wiring })
+    : new DirectTransport(wiring);
   const pacing = new Pacing<Command, Result>({
     clock,
-    peers: node.nodeIds.filter((id) => id !== node.id).map(asNodeId),
-    reaches: (peer) => relaying.reaches(peer),
-    send: (message) => relaying.send(message),
+    peers: nodes.filter((other) => other !== id),
+    reaches: (peer) => transport.reaches(peer),
+    send: (message) => transport.send(message),
     processorLoad,
   });
   return {
     send: (message) => pacing.send(message),
-    receive: (from, packet) => relaying.receive(from, packet),
-    reaches: (peer) => relaying.reaches(peer),
-    stop: () => relaying.stop(),
+    receive: (from, packet) => transport.receive(from, packet),
+    reaches: (peer) => transport.reaches(peer),
+    stop: () => transport.stop(),
   };
 }
 

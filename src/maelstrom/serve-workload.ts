@@ -59,6 +59,8 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly settings?: Settings;
   /** Whether reads use leases: see Settings.leaseReads, which this sets. */
   readonly leaseReads?: boolean;
+  /** Whether messages are sent around broken links. Must be the same on all nodes. Default: true. */
+  readonly relaying?: boolean;
   /** Must be the same on all nodes. */
   readonly sessionLimits?: Partial<SessionLimits>;
   /** Replaces `settings.snapshotEntries`, and keeps a tenth as trailing entries. Null: no change. */
@@ -79,6 +81,7 @@ const optionKinds: OptionKinds<ServeOptions<never, never, never, never>> = {
   observer: 'object',
   settings: 'object',
   leaseReads: 'boolean',
+  relaying: 'boolean',
   sessionLimits: 'object',
   snapshotEntries: 'number',
   tickMs: 'number',
@@ -179,6 +182,7 @@ export function serveWorkload<
       node,
       clock,
       life: drawLife(createRandom(seed)),
+      relaying: options.relaying ?? true,
       format: workloadWireFormat(workload.machine),
       deliver: (message) => running?.replica.receive(message),
       onLost: (peer) => running?.replica.notePeerLost(peer),

@@ -231,6 +231,7 @@ class Running implements RunningMember {
       cluster: place.cluster,
       isDurable: true,
       network: this.#metrics.measured(this.#network),
+      relaying: true,
       clock,
       seed: this.#seed,
       format: storedFormat,

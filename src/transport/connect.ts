@@ -1,8 +1,9 @@
-/** Connects a replica with the others, over a network and around broken links. */
+/** Connects a replica with the others, over a network. */
 
 import { messageOf } from '../common/message-of.ts';
 import { asNodeId, createRandom, type NodeId } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
+import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import { type Clock, type PeerMessage, RelayingTransport } from '../replica/index.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Links, Network } from './network.ts';
@@ -22,6 +23,8 @@ export interface ConnectOptions<Command, Result> {
   readonly isDurable: boolean;
   /** Left out for a cluster of one node. */
   readonly network?: Network;
+  /** Whether messages are sent around broken links. */
+  readonly relaying: boolean;
   readonly clock: Clock;
   readonly seed: number;
   readonly format: BinaryFormat<Command, Result>;
@@ -58,6 +61,7 @@ export async function connect<Command, Result>(
   const random = createRandom(seed);
   const life = drawLife(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
+  let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   /** What `action` returns, or null if it has found the message to be malformed. */
   const attempt = <Parsed>(from: string, action: () => Parsed): Parsed | null => {
     try {
@@ -74,16 +78,12 @@ export async function connect<Command, Result>(
     clock,
     random,
     receive: (from, bytes) =>
-      void attempt(from, () => relaying?.receive(asNodeId(from), decodePacket(bytes))),
+      void attempt(from, () => (relaying ?? direct)?.receive(asNodeId(from), decodePacket(bytes))),
     lost: (peer) => lost(asNodeId(peer)),
     added: (peer) => relaying?.add(asNodeId(peer)),
     removed: (peer) => relaying?.remove(asNodeId(peer)),
   })) ?? { peers: [], send: () => {}, close: async () => {} };
-  const transport = new RelayingTransport<PeerMessage<Command, Result>, TypedFields>({
-    id: asNodeId(id),
-    nodes: [id, ...links.peers].map(asNodeId),
-    clock,
-    life,
+  const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
       relaying?.noteBytes(to, bytes.length);
@@ -101,9 +101,20 @@ export async function connect<Command, Result>(
         return message;
       }),
     deliver: receive,
-    onLost: lost,
-  });
-  relaying = transport;
+  };
+  direct = new DirectTransport(wiring);
+  if (options.relaying) {
+    const nodes = [id, ...links.peers].map(asNodeId);
+    relaying = new RelayingTransport({
+      id: asNodeId(id),
+      nodes,
+      clock,
+      life,
+      onLost: lost,
+      ...wiring,
+    });
+  }
+  const transport = relaying ?? direct;
   return {
     transport,
     tell: (to, bytes) => transport.carry(asNodeId(to), { type: toldType, bytes }),

@@ -86,6 +86,48 @@ test('what makes no sense is dropped, and said to the observer', async () => {
   await node.stop();
 });
 
+for (const relaying of [true, false]) {
+  test(`with relaying ${relaying}, a follower without a link to the leader ${relaying ? 'serves' : 'waits'}`, async () => {
+    const inner = new LocalNetwork();
+    const kinds = new Set<string>();
+    let cut: string[] = [];
+    const network: Network = {
+      maxMessageBytes: inner.maxMessageBytes,
+      open: (place) =>
+        inner.open({
+          ...place,
+          receive(from, message) {
+            kinds.add(decodePacket(message).kind);
+            if (!cut.includes(from) || !cut.includes(place.id)) place.receive(from, message);
+          },
+        }),
+    };
+    const cluster = await startSums({ network, relaying });
+    const { clock, nodes } = cluster;
+    await clock.advance(1000);
+    const leader = leaderOf(cluster);
+    const follower = nodes.find((node) => node !== leader) ?? assert.fail();
+    cut = [leader.id, follower.id];
+    await clock.advance(3000);
+    assert.equal(await passing(clock, leader.command(1)), 1);
+    const read = passing(clock, follower.query('sum', { timeoutMs: 1000 }));
+    if (relaying) assert.equal(await read, 1);
+    else await assert.rejects(read, { reason: 'noLeader' });
+    assert.deepEqual([...kinds].sort(), relaying ? ['direct', 'relayed', 'survey'] : ['direct']);
+    cut = [];
+    assert.equal(await passing(clock, follower.command(2)), 3);
+  });
+}
+
+test('a node without relaying does not join a cluster that relays', async () => {
+  const cluster = await startSums();
+  await cluster.clock.advance(1000);
+  const d = await cluster.start('d', { isJoining: true, relaying: false });
+  await passing(cluster.clock, leaderOf(cluster).changeMembership(['a', 'b', 'c'], ['d']));
+  await cluster.clock.advance(3000);
+  assert.equal(d.status().currentTerm, 0);
+});
+
 async function startOverTcp(t: TestContext): Promise<{
   nodes: RaftNode<number, 'sum' | 'nonsense', number>[];
   networks: TcpNetwork[];

@@ -59,6 +59,7 @@ class LinKvProcess implements NodeProcess<Body> {
       settings: settingsOf(plan, nodes.indexOf(name)),
       sessionLimits: { maxSessions, maxResults, maxResultBytes },
       tickMs: plan.tickMs,
+      relaying: plan.relaying !== 0,
       wrapMachine: (machine) => new WitnessedMachine(machine, context.onApplied),
       observer: {
         onStart: (replica, machine, sessions) => {

@@ -38,6 +38,7 @@ const planRanges: { readonly [name in PlanNumber]: Range } = {
   requestTimeoutMs: time,
   clientTimeoutMs: time,
   preferredNodes: whole(0, 15),
+  relaying: whole(0, 1),
   maxSessions: whole(1),
   maxResults: whole(1),
   maxResultBytes: whole(0),

@@ -35,6 +35,11 @@ export interface Plan extends SessionLimits {
   readonly clientTimeoutMs: number;
   /** The number of nodes with a priority. The first node has the highest. */
   readonly preferredNodes: number;
+  /**
+   * 0 when nodes of lin-kv do not send messages around broken links, so that their cores meet every
+   * partition as it is. Default: 1. Other simulated nodes never relay.
+   */
+  readonly relaying?: number;
   /** The settings of the cores. Each core has its own priority: `settingsOf`. */
   readonly settings: Settings;
   /** The faults, for the first `faultyMs`. */
@@ -106,6 +111,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
     requestTimeoutMs,
     // Some clients give up before the reply comes.
     clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : hastyTimeoutMs,
+    relaying: chance(0.5) ? 1 : 0,
     ...limits.plan,
     ...given,
     settings: { ...settings, ...limits.settings, leaseReads, ...givenSettings },

@@ -1,8 +1,13 @@
-/** Decides what a transaction will do, before anything is written, and whether all of it is possible. */
+/**
+ * What transactions read: which operations they choose, whether all of these are possible, and the
+ * results of transactions that write nothing.
+ */
 
 import { deleted, valueAt } from './history.ts';
 import type { Leases } from './leases.ts';
 import { type Entries, type KeyRange, type OrderedMap, restOf, type View } from './ordered-map.ts';
+import { type RangeState, readRange } from './ranges.ts';
+import type { OperationResult, TxnResult } from './requests.ts';
 import {
   type Compare,
   compareTargets,
@@ -147,4 +152,30 @@ function comparedValues(
     default:
       return [0, 0];
   }
+}
+
+/**
+ * Carries out a transaction that only reads, on a state that does not change meanwhile.
+ *
+ * @throws RefusedRequest
+ */
+export function* readTransaction(state: RangeState, request: TxnRequest): Steps<TxnResult> {
+  return yield* readPath(state, request, yield* choosePath(state.live, request));
+}
+
+function* readPath(
+  state: RangeState,
+  { success, failure }: TxnRequest,
+  { succeeded, within }: Path,
+): Steps<TxnResult> {
+  const responses: OperationResult[] = [];
+  for (const [at, { requestRange, requestTxn }] of (succeeded ? success : failure).entries()) {
+    const path = within[at];
+    if (requestRange) {
+      responses.push({ kind: 'range', result: yield* readRange(state, requestRange) });
+    } else if (requestTxn && path) {
+      responses.push({ kind: 'txn', result: yield* readPath(state, requestTxn, path) });
+    } else throw new Error('a transaction that changes nothing has another operation');
+  }
+  return { succeeded, responses, revision: state.revision };
 }

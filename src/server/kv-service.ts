@@ -13,8 +13,8 @@ import {
   txnRequest,
 } from '../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../mvcc/checks.ts';
+import { readTransaction } from '../mvcc/paths.ts';
 import { takeAnswer } from '../mvcc/ranges.ts';
-import { readTransaction } from '../mvcc/reading.ts';
 import { rangeOf } from '../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../mvcc/steps.ts';
 import type { Method, UnaryCall } from '../rpc/grpc/server.ts';

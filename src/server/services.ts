@@ -1,9 +1,10 @@
 /** All services of a member, and what they share. */
 
+import { apiError } from '../api/errors.ts';
 import { compactionRequest } from '../api/kv.ts';
 import type { Clock } from '../replica/index.ts';
 import { TimerScope } from '../replica/timer-scope.ts';
-import type { Method } from '../rpc/grpc/server.ts';
+import type { Method, StreamCall } from '../rpc/grpc/server.ts';
 import { authService } from './auth/auth-service.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
@@ -27,7 +28,6 @@ import type { Log } from './log.ts';
 import { maintenanceServices } from './maintenance-service.ts';
 import type { Member } from './member.ts';
 import { rangeStream } from './range-stream.ts';
-import { withRequiredLeader } from './required-leader.ts';
 import { commandKinds, leaseExpiry } from './store-machine.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
@@ -166,5 +166,36 @@ function expireLeases(member: Member, term: number, ids: readonly bigint[]): Pro
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
     const request = leaseExpiry.encode({ term, ids });
     member.command(commandKinds.leaseExpire, request, call, () => resolve(true));
+  });
+}
+
+/** How long a stream stays without a leader, in milliseconds. */
+const leaderlessMs = 1000;
+
+type Methods = readonly (readonly [path: string, method: Method])[];
+
+/** Ends streams that require a leader when there is none, so that their clients use another member. */
+function withRequiredLeader(methods: Methods, { replica }: Member, clock: Clock): Methods {
+  const streams = new Set<StreamCall>();
+  let hadLeaderMs = clock.now();
+  clock.every(leaderlessMs / 4, () => {
+    const nowMs = clock.now();
+    if (replica.leader !== null) hadLeaderMs = nowMs;
+    const isOver = nowMs - hadLeaderMs >= leaderlessMs;
+    for (const call of streams) {
+      if (isOver) call.abort(apiError('noLeader'));
+      if (call.isOver) streams.delete(call);
+    }
+  });
+  return methods.map(([path, method]) => {
+    if (method.kind !== 'stream') return [path, method];
+    const handle: typeof method.handle = (call) => {
+      if (call.metadata('hasleader') === 'true') {
+        if (replica.leader === null) throw apiError('noLeader');
+        streams.add(call);
+      }
+      return method.handle(call);
+    };
+    return [path, { kind: 'stream', handle }];
   });
 }

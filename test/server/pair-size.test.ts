@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keyValue } from '../../src/api/kv.ts';
-import { sizeOf } from '../../src/server/backup/pair-size.ts';
+import { sizeOf } from '../../src/server/backup/schema.ts';
 
 test('the size of a pair is that of its bytes', () => {
   const lengths = [0, 1, 127, 128, 16_383, 16_384];

@@ -61,22 +61,22 @@ export {
 export { readJepsenHistory } from './jepsen.ts';
 export { readJsonlHistory } from './jsonl.ts';
 export {
-  type Commit,
-  checkKafka,
   type KafkaAnomaly,
   type KafkaAnomalyName,
-  type KafkaOperation,
-  type KafkaResult,
-  type KafkaRules,
   kafkaAnomalyNames,
   kafkaMeaningOf,
-  type List,
-  type Offsets,
-  type Placed,
-  type Poll,
-  reasonsOfKafka,
-  type Send,
-} from './kafka/index.ts';
+} from './kafka/anomaly.ts';
+export { checkKafka, type KafkaResult, type KafkaRules } from './kafka/check.ts';
+export { reasonsOfKafka } from './kafka/describe.ts';
+export type {
+  Commit,
+  KafkaOperation,
+  List,
+  Offsets,
+  Placed,
+  Poll,
+  Send,
+} from './kafka/operation.ts';
 export { type MinimalPart, type MinimizeOptions, minimize } from './minimize.ts';
 export { observationOf } from './observation.ts';
 export { type DeadEnd, deadEndsOf } from './orders.ts';

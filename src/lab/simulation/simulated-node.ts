@@ -8,9 +8,12 @@ import type { RaftView } from '../../raft/index.ts';
 import type { Clock, Observer } from '../../replica/index.ts';
 import type { Store } from '../../storage/store.ts';
 import type { AnyBody, NetworkMessage } from '../testbed/maelstrom-network.ts';
+import type { Faults } from './faults.ts';
 import { NodeClock } from './node-clock.ts';
 import type { FileFaults, NodeStore } from './node-store.ts';
 import type { Plan } from './plan.ts';
+import { SimulatedFileStore, type SimulatedFileStoreOptions } from './simulated-file-store.ts';
+import { SimulatedStore } from './simulated-store.ts';
 import type { NodeContext, NodeProcess } from './system.ts';
 
 /** Receives the events of a node while it is alive. */
@@ -224,4 +227,17 @@ class OpenRequests {
   forget(): void {
     this.#open.length = 0;
   }
+}
+
+/** Creates the store of a node: a file store on a simulated disk, or a simple simulated store. */
+export interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Command> {
+  readonly faults: Faults;
+}
+
+export function createNodeStore<Command>(
+  options: CreateNodeStoreOptions<Command>,
+): NodeStore<Command> {
+  const { clock, random, faults, witness } = options;
+  if (faults.files === 1) return new SimulatedFileStore(options);
+  return new SimulatedStore(clock, random, faults, witness);
 }

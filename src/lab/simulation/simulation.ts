@@ -15,7 +15,6 @@ import {
 import { settled, VirtualClock } from '../testbed/virtual-clock.ts';
 import type { Ending } from '../testbed/workload.ts';
 import { ClusterInvariants, type OnBroken } from './cluster-invariants.ts';
-import { createNodeStore } from './create-node-store.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { disturbanceOf, noFaults } from './faults.ts';
 import { MachineComparison } from './machine-comparison.ts';
@@ -23,7 +22,7 @@ import { latencyOf, nodesOf, type Plan } from './plan.ts';
 import { PromiseClock } from './promise-clock.ts';
 import { Recovery } from './recovery.ts';
 import { SecondOpinion } from './second-opinion.ts';
-import { SimulatedNode } from './simulated-node.ts';
+import { createNodeStore, SimulatedNode } from './simulated-node.ts';
 import { writeFailure } from './simulated-store.ts';
 import type { SimulationCounts, SimulationOptions, SimulationResult } from './simulation-result.ts';
 import type { Clients, System } from './system.ts';

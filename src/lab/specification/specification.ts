@@ -12,9 +12,8 @@
  * applies, and compares the result with the node's memory:
  *
  * - elections.ts: term, vote and role
- * - logs.ts: the log
+ * - logs.ts: the log, and which memberships may follow each other
  * - commitment.ts: the commit index, and the applied entries
- * - membership.ts: which memberships may follow each other
  * - snapshots.ts: the content of snapshots
  * - proposals.ts: answers to requests
  * - reads.ts: when a read may be answered

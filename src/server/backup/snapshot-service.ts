@@ -15,8 +15,7 @@ import type { Member } from '../member.ts';
 import { pauses, untilRead } from '../pauses.ts';
 import { grpcErrorOf } from '../unary.ts';
 import { BackupContents, type BucketEntries, type EntryOf } from './contents.ts';
-import { sizeOf } from './pair-size.ts';
-import { storageVersion } from './schema.ts';
+import { sizeOf, storageVersion } from './schema.ts';
 
 /** The size of a message, as in etcd. */
 const blobBytes = 32 * 1024;

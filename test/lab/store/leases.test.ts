@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LeaseAges } from '../../../src/lab/store/lease-ages.ts';
-import { LeaseTimes } from '../../../src/lab/store/leases.ts';
+import { LeaseAges, LeaseTimes } from '../../../src/lab/store/leases.ts';
 
 /** A lease of 5 s whose two keys go in some revisions, at some time. */
 function lease(then: (times: LeaseTimes) => void): string {

@@ -12,6 +12,7 @@ import {
   txnRequest,
 } from '../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../api/lease.ts';
+import { Slabs } from '../common/slabs.ts';
 import type { Assembler, MachineFiles, SteppingMachine } from '../machine/machine.ts';
 import { AccessControl, type AccessState } from '../mvcc/access.ts';
 import { KeyValueStore } from '../mvcc/key-value-store.ts';
@@ -77,8 +78,11 @@ export const clientKinds: readonly number[] = [
   commandKinds.memberChange,
 ];
 
+/** Commands stay in the log until a snapshot covers them. */
+const commandMemory = new Slabs();
+
 export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
-  const command = Buffer.allocUnsafe(1 + request.length);
+  const command = commandMemory.take(1 + request.length);
   command[0] = kind;
   command.set(request, 1);
   return command;

@@ -196,3 +196,17 @@ test('a member goes on with a compaction that had not ended when its snapshot wa
   for (let turns = 0; turns < 100; turns++) await setImmediate();
   assert.equal(oldVersions(other), 0);
 });
+
+test('commands in the log do not keep the memory of answers alive', () => {
+  const requests = Array.from({ length: 1000 }, (_, at) => Buffer.alloc(100, at));
+  const commands = requests.map((request) => {
+    for (let answer = 0; answer < 20; answer++) Buffer.allocUnsafe(400);
+    return commandOf(commandKinds.put, request);
+  });
+  assert.deepEqual(
+    commands.map((command) => command.subarray(1)),
+    requests,
+  );
+  const kept = [...new Set(commands.map(({ buffer }) => buffer))];
+  assert.ok(kept.reduce((sum, { byteLength }) => sum + byteLength, 0) < 200_000);
+});

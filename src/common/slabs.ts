@@ -1,0 +1,21 @@
+const slabBytes = 32 * 1024;
+
+/**
+ * Memory for buffers that live about equally long. One buffer from Node.js's own pool keeps a whole
+ * slab alive, even if the rest of it was only needed for a moment.
+ */
+export class Slabs {
+  #slab = Buffer.alloc(0);
+  #used = 0;
+
+  /** The bytes are not cleared. */
+  take(bytes: number): Buffer {
+    if (bytes > slabBytes / 8) return Buffer.allocUnsafeSlow(bytes);
+    if (this.#used + bytes > this.#slab.length) {
+      this.#slab = Buffer.allocUnsafeSlow(slabBytes);
+      this.#used = 0;
+    }
+    this.#used += bytes;
+    return this.#slab.subarray(this.#used - bytes, this.#used);
+  }
+}

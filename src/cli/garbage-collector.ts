@@ -1,4 +1,5 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { ifStillRunning } from '../rpc/timers.ts';
 
 /**
  * Sets V8's garbage collector up for a busy node.
@@ -13,4 +14,20 @@ import { setFlagsFromString } from 'node:v8';
 export function tuneGarbageCollector(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   setFlagsFromString('--no-parallel-scavenge');
+}
+
+/** A heap below this size may grow to four times its size between two full collections. */
+const smallHeapBytes = 64 * 1024 * 1024;
+
+/**
+ * V8 collects a small heap each time it has grown by a few megabytes, and then drops some compiled
+ * code. A store's heap grows with every write, so this lets it pass the small sizes in large steps.
+ */
+export function letSmallHeapGrow(): void {
+  setFlagsFromString('--heap-growing-percent=300');
+  const look = (): void => {
+    if (getHeapStatistics().used_heap_size < smallHeapBytes) ifStillRunning(1000, look);
+    else setFlagsFromString('--heap-growing-percent=0');
+  };
+  look();
 }

@@ -10,6 +10,7 @@ import { type RunningMember, serve } from '../server/serve.ts';
 import { apiVersion } from '../server/version.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
+import { letSmallHeapGrow } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';
 import { version } from './version.ts';
 
@@ -84,6 +85,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     log('warn', 'unrecognized environment variable', { 'environment-variable': variable });
   }
   if (flags.local > 0) return await runLocal(flags);
+  letSmallHeapGrow();
   const start = async (): Promise<RunningMember> => {
     const clusterToken = await clusterOf(flags.dataDir, flags.clusterToken);
     return await serve({ ...flags, clusterToken }, log, version);

@@ -91,7 +91,7 @@ export const oldRange = ({ from, to }: KeyRange): KeyRange => ({
 
 /** The key of a version in `old`. */
 export const oldKey = (key: string, revision: number): string =>
-  delimited(key) + sortable(revision);
+  joined(delimited(key), sortable(revision));
 
 /** The revision in a key of `changes`. */
 export function revisionOf(key: string): number {
@@ -102,4 +102,7 @@ export function revisionOf(key: string): number {
 
 /** The key of the nth change of a revision in `changes`. */
 export const changeKey = (revision: number, position: number): string =>
-  sortable(revision) + sortable(position);
+  joined(sortable(revision), sortable(position));
+
+/** `+` would make a pair of pointers, which the first comparison copies, and every later one follows. */
+const joined = (first: string, second: string): string => [first, second].join('');

@@ -185,8 +185,13 @@ function serveHttp2(
   options: FrontOptions & { readonly openStreams: OpenStreams },
   onClose: () => void,
 ): Connection {
+  const { methods, maxMessageBytes, observer = {}, openStreams } = options;
+  // A spread would give each connection's options a hidden class of their own.
   const callOptions = {
-    ...options,
+    methods,
+    maxMessageBytes,
+    observer,
+    openStreams,
     certificateName: options.hasCertificateUsers ? certificateNameOf(socket) : undefined,
   };
   return new Connection(socket, {

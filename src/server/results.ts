@@ -51,7 +51,7 @@ export function decodeResult(bytes: Uint8Array): StoreResult {
   const status = bytes[0] ?? 0;
   if (bytes.length < headBytes || status > refusals.length)
     throw new TypeError('this is no result');
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const head = bytes instanceof Buffer ? bytes : Buffer.from(bytes.subarray(0, headBytes));
   const refusal = status === 0 ? null : (refusals[status - 1] ?? null);
-  return { refusal, revision: view.getFloat64(1), body: bytes.subarray(headBytes) };
+  return { refusal, revision: head.readDoubleBE(1), body: bytes.subarray(headBytes) };
 }

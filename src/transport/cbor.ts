@@ -3,6 +3,8 @@
  * numbers instead of texts: simple values from 32 on, in the order of `names`.
  */
 
+import { interned } from '../common/interned.ts';
+
 /**
  * Only ever add names at the end: nodes of two neighbouring versions talk to each other. A name that
  * is not here travels as a text.
@@ -18,7 +20,8 @@ const names: readonly string[] = `
   voters outgoing learners snapshotIndex lastLogIndex lastLogTerm
 `
   .trim()
-  .split(/\s+/);
+  .split(/\s+/)
+  .map(interned);
 
 const numberOf: ReadonlyMap<string, number> = new Map(names.map((name, at) => [name, 32 + at]));
 

@@ -1,5 +1,6 @@
 /** The parameters of a simulated run, as plain data. */
 
+import { interned } from '../../common/interned.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../machine/sessions.ts';
 import {
   createRandom,
@@ -48,8 +49,7 @@ export interface Plan extends SessionLimits {
 
 /** The names of the nodes, in their order. */
 export function nodesOf({ nodes }: Plan): string[] {
-  // From JSON, as a real node gets them: V8 interns such short texts, and compares them by address.
-  return Array.from({ length: nodes }, (_, position) => JSON.parse(`"n${position + 1}"`));
+  return Array.from({ length: nodes }, (_, position) => interned(`n${position + 1}`));
 }
 
 /** The settings of one core. */

@@ -10,7 +10,7 @@ function runAll(clock: VirtualClock, untilMs: number): void {
   while (clock.runNext(untilMs));
 }
 
-test('timers go off in order of time, and of being set', () => {
+test('timers go off in order of time, and of being set, whichever others are cancelled', () => {
   const clock = new VirtualClock();
   const random = createRandom(1);
   const set = Array.from({ length: 2000 }, (_, order) => ({
@@ -18,9 +18,15 @@ test('timers go off in order of time, and of being set', () => {
     dueMs: nextInteger(random, 0, 300),
   }));
   const seen: typeof set = [];
-  for (const timer of set) clock.after(timer.dueMs, () => void seen.push(timer));
+  const cancels = set.map((timer) => clock.after(timer.dueMs, () => void seen.push(timer)));
+  for (const [order, cancel] of cancels.entries()) if (order % 3 === 0) cancel();
+  runAll(clock, 100);
+  // These have gone off, or were cancelled before.
+  for (const { order, dueMs } of set) if (dueMs <= 100) cancels[order]?.();
   runAll(clock, 1000);
-  const expected = [...set].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order);
+  const expected = set
+    .filter(({ order }) => order % 3 !== 0)
+    .sort((a, b) => a.dueMs - b.dueMs || a.order - b.order);
   assert.deepEqual(seen, expected);
   assert.equal(clock.now(), 1000);
 });

@@ -36,7 +36,14 @@ const shared: readonly string[] = [
 ];
 
 /** These take longest, so they begin first. */
-const longest: readonly string[] = ['lab/testbed', 'package', 'lab/theatre', 'lab/pages', 'guide'];
+const longest: readonly string[] = [
+  'lab/store/run',
+  'lab/testbed',
+  'package',
+  'lab/theatre',
+  'lab/pages',
+  'guide',
+];
 
 const files = readdirSync(here, { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.test.js') && (isDeep || !file.endsWith('.deep.test.js')))

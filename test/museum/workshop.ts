@@ -119,6 +119,7 @@ export class Workshop {
     for (const [program, file] of [
       ['raftwright', 'main'],
       ['raft-node', 'cli/raft-node'],
+      ['jumping-clock', 'lab/store/jumping-clock'],
       ['failing-disk', 'lab/store/failing-disk'],
     ]) {
       const text = `export * from '../src/${file}.js';\n`;

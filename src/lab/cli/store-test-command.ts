@@ -34,6 +34,7 @@ to store/store/<time>/.
                               disk       the disk of some members is full, fails, stalls, or loses
                                          what is not synced, as in a power failure
                               member     a member is replaced by an empty one
+                              clock      a member's time of day jumps ahead or back
                               With --bin, only kill, pause and member
       --nemesis-interval S    average seconds between the beginnings and ends of faults; default 5
       --seed N                seed of load and faults; default: a new one

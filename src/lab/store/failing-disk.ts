@@ -87,7 +87,9 @@ Object.assign(fs, {
   fsync: (fd: number, done: Done) => sync(() => fsync(fd, done), 'fsync', fd, done),
 });
 
-process.on('message', (wanted: DiskState) => {
+process.on('message', (wanted: DiskState | number) => {
+  // Numbers are for jumping-clock.ts.
+  if (typeof wanted === 'number') return;
   state = wanted;
   if (state !== 'works') return;
   for (const goOn of waiting.splice(0)) goOn();

@@ -20,6 +20,7 @@ export interface MembersOptions {
 }
 
 const ownProgram = fileURLToPath(new URL('../../../../bin/raftwright', import.meta.url));
+const jumpingClock = new URL('../../../programs/jumping-clock.js', import.meta.url).href;
 const failingDisk = new URL('../../../programs/failing-disk.js', import.meta.url).href;
 
 /** So few that members often restart from a snapshot, or are sent one. */
@@ -107,7 +108,7 @@ export class StoreMembers {
     const { bin, directory } = this.#options;
     const log = openSync(join(directory, `${name}.log`), 'a');
     const flags = this.#flags.get(name) ?? [];
-    const own = ['--import', failingDisk, ownProgram, 'serve', ...flags];
+    const own = ['--import', jumpingClock, '--import', failingDisk, ownProgram, 'serve', ...flags];
     // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
     const detached = true;
     const child =
@@ -165,6 +166,11 @@ export class StoreMembers {
     rmSync(join(this.#options.directory, 'data'), { recursive: true, force: true, ...retries });
   }
 
+  /** Sets a member's time of day ahead or back, until it restarts. Only for this package's own store. */
+  setClock(name: string, aheadMs: number): void {
+    this.#processes.get(name)?.send(aheadMs, () => {});
+  }
+
   /** Makes the disk of a member fail. Only for this package's own store. */
   breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
     this.letEnd(name);
@@ -190,7 +196,7 @@ export class StoreMembers {
     this.restart(name);
   }
 
-  signal(name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
+  signal(name: string, signal: NodeJS.Signals): void {
     this.#processes.get(name)?.kill(signal);
   }
 

@@ -9,11 +9,19 @@ import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-export const storeFaults = ['partition', 'slow', 'kill', 'pause', 'disk', 'member'] as const;
+export const storeFaults = [
+  'partition',
+  'slow',
+  'kill',
+  'pause',
+  'disk',
+  'member',
+  'clock',
+] as const;
 export type StoreFault = (typeof storeFaults)[number];
 
 /** Those that only this package's own store can be given. */
-export const ownStoreFaults: readonly StoreFault[] = ['partition', 'slow', 'disk'];
+export const ownStoreFaults: readonly StoreFault[] = ['partition', 'slow', 'disk', 'clock'];
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
 
@@ -98,6 +106,7 @@ export class Nemesis {
     const { names } = this.#options;
     if (fault === 'slow') return this.#slow(this.#one(names));
     const leader = nextInteger(this.#random, 0, 2) === 0 ? await this.#findLeader() : '';
+    if (fault === 'clock') return this.#setClock(leader || this.#one(names));
     const here = names.filter((name) => !this.#away.has(name));
     if (here.length === 0) return async () => {};
     const drawn = fault === 'member' ? [this.#one(here)] : drawTarget(here, this.#random).nodes;
@@ -138,6 +147,15 @@ export class Nemesis {
     const ms = nextInteger(this.#random, 10, maxDelayMs);
     links.slow({ member, ms });
     return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
+  }
+
+  /** Jumps by a second up to twelve days, and at the end back again. */
+  #setClock(member: string): End {
+    const seconds = 2 ** nextInteger(this.#random, 0, 21);
+    const isAhead = nextInteger(this.#random, 0, 2) === 0;
+    this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
+    const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
+    return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
   }
 
   async #strike(

@@ -1,4 +1,4 @@
-/** A member whose disk fails stops, and says why. The others go on, and it comes back later. */
+/** A member whose disk fails stops, and says why. One whose clock is set goes on. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/client/index.ts';
 import { StoreMembers } from '../../../src/lab/store/members.ts';
+import { sleep } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
 
 test('a member whose disk fails acknowledges nothing more, stops, and comes back', async (t) => {
@@ -40,4 +41,42 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
   await put();
   assert.equal(await others.get('count'), `${count}`);
   assert.deepEqual(members.faults, []);
+});
+
+test('a lease outlives a clock that is set ten years ahead', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-clocks-'));
+  mkdirSync(join(directory, 'data'));
+  const members = await StoreMembers.start({
+    names: ['n1'],
+    bin: null,
+    directory,
+    clock: realClock,
+  });
+  t.after(async () => {
+    await members.close();
+    rmSync(directory, { recursive: true });
+  });
+  const post = (path: string, body: object): Promise<Response> =>
+    fetch(`http://${members.endpoints[0]}/v3/lease/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+  while (
+    !(await post('grant', { ID: 7, TTL: 86_400 }).then(
+      ({ status }) => status < 500,
+      () => false,
+    ))
+  );
+  members.setClock('n1', 3653 * 86_400_000);
+  // The member answers this after it has set its clock.
+  await members.mendDisk('n1');
+  const { TTL } = (await (await post('timetolive', { ID: 7 })).json()) as { TTL: string };
+  assert.ok(Number(TTL) > 80_000, TTL);
+  members.letEnd('n1');
+  members.signal('n1', 'SIGTERM');
+  const lastWords = (): string | undefined =>
+    /.*received signal.*\n/.exec(readFileSync(join(directory, 'n1.log'), 'utf8'))?.[0];
+  while (lastWords() === undefined) await sleep(realClock, 10);
+  const loggedAt = new Date(JSON.parse(lastWords() ?? '').ts);
+  assert.ok(loggedAt.getFullYear() >= new Date().getFullYear() + 9, `${loggedAt}`);
 });

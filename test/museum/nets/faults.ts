@@ -17,7 +17,6 @@ export const faults: Net = {
       [
         ...['bin/raftwright', 'test', '-w', 'store', '--store', join(build.directory, 'store')],
         ...['--time-limit', String(seconds), '--nemesis-interval', '3', '--seed', '1'],
-        ...['--nemesis', 'partition,slow,kill,pause,disk,member'],
       ],
       { processorSeconds: 600 },
     );

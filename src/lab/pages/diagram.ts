@@ -77,7 +77,7 @@ function notice(leftOut: LeftOut): string {
   const cut =
     leftOut.contents === 0
       ? ''
-      : `<p class="soft">Of ${count(leftOut.contents, 'long value')} only the beginning stands here.</p>`;
+      : `<p class="soft">This page shortens ${count(leftOut.contents, 'long value')}.</p>`;
   if (parts.length === 0) return cut;
   const text = `Too much happened to show it all. Left out: ${parts.join('; ')}.`;
   return `<p class="left-out">${escapeHtml(text)}</p>${cut}`;

@@ -69,7 +69,9 @@ export class CommittedLog {
   extend(leader: NodeWatch, upTo: number, term: number): void {
     for (let index = this.#committed.length + 1; index <= upTo; index++) {
       const entry = leader.entryAt(index);
-      if (entry === undefined) throw new Error(`the leader's log lacks ${index}`);
+      if (entry === undefined) {
+        return this.#onBroken('only committed entries are compacted', `the leader lacks ${index}`);
+      }
       this.#committed.push(entry);
       this.#terms.push(term);
       if (entry.kind === 'membership') this.#memberships.push(entry);

@@ -43,7 +43,7 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
   assert.deepEqual(members.faults, []);
 });
 
-test('a lease outlives a clock that is set ten years ahead', async (t) => {
+test('a lease keeps its time when the clock is set ten years back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-clocks-'));
   mkdirSync(join(directory, 'data'));
   const members = await StoreMembers.start({
@@ -67,16 +67,16 @@ test('a lease outlives a clock that is set ten years ahead', async (t) => {
       () => false,
     ))
   );
-  members.setClock('n1', 3653 * 86_400_000);
+  members.setClock('n1', -3653 * 86_400_000);
   // The member answers this after it has set its clock.
   await members.mendDisk('n1');
   const { TTL } = (await (await post('timetolive', { ID: 7 })).json()) as { TTL: string };
-  assert.ok(Number(TTL) > 80_000, TTL);
+  assert.ok(Math.abs(Number(TTL) - 86_400) < 3600, TTL);
   members.letEnd('n1');
   members.signal('n1', 'SIGTERM');
   const lastWords = (): string | undefined =>
     /.*received signal.*\n/.exec(readFileSync(join(directory, 'n1.log'), 'utf8'))?.[0];
   while (lastWords() === undefined) await sleep(realClock, 10);
   const loggedAt = new Date(JSON.parse(lastWords() ?? '').ts);
-  assert.ok(loggedAt.getFullYear() >= new Date().getFullYear() + 9, `${loggedAt}`);
+  assert.ok(loggedAt.getFullYear() <= new Date().getFullYear() - 9, `${loggedAt}`);
 });

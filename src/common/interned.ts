@@ -1,4 +1,4 @@
-/** The same text, as V8 keeps literals and the names of fields. It compares those by their address. */
+/** The interned copy of a text. V8 compares interned texts by their address, which is faster. */
 export function interned(text: string): string {
   return Object.keys({ __proto__: null, [text]: true })[0] as string;
 }

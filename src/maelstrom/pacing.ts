@@ -97,6 +97,7 @@ export class Pacing<Command, Result> {
   send(message: PeerMessage<Command, Result>): void {
     const { kind, to } = message;
     const queue = this.#queueTo(to);
+    // Most queues get one message, and `push` would allocate room for many.
     if (queue.messages.length === 0) queue.messages = [message];
     else add(queue.messages, message);
     const patience = patienceOf[kind];

@@ -38,7 +38,7 @@ export interface Plan extends SessionLimits {
   readonly preferredNodes: number;
   /**
    * 0 when nodes of lin-kv do not send messages around broken links, so that their cores meet every
-   * partition as it is. Default: 1. Other simulated nodes never relay.
+   * partition as it is. Half of the seeds draw 0. Other simulated nodes never relay.
    */
   readonly relaying?: number;
   /** The settings of the cores. Each core has its own priority: `settingsOf`. */

@@ -229,11 +229,11 @@ class OpenRequests {
   }
 }
 
-/** Creates the store of a node: a file store on a simulated disk, or a simple simulated store. */
-export interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Command> {
+interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Command> {
   readonly faults: Faults;
 }
 
+/** Creates the store of a node: a file store on a simulated disk, or a simple simulated store. */
 export function createNodeStore<Command>(
   options: CreateNodeStoreOptions<Command>,
 ): NodeStore<Command> {

@@ -26,8 +26,7 @@ export class TraceHash {
     if (typeof value === 'number' && Number.isInteger(value)) this.add(value);
     else if (typeof value !== 'object' || value === null) this.addText(String(value));
     else if (Array.isArray(value)) for (const member of value) this.addValue(member);
-    else if (value instanceof Uint8Array) for (const byte of value) this.add(byte);
-    else for (const name in value) this.addValue(value[name as keyof object]);
+    else for (const member of Object.values(value)) this.addValue(member);
   }
 
   /** 16 hexadecimal digits. */

@@ -158,10 +158,6 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
       this.#deliverUncut(this.#endpoint(envelope.message.dest), envelope);
   }
 
-  has(name: string): boolean {
-    return this.#endpoints.has(name);
-  }
-
   kindOf(name: string): EndpointKind | null {
     return this.#endpoints.get(name)?.kind ?? null;
   }

@@ -17,7 +17,7 @@ const rounds = 5;
 const etcd = process.env['ETCD'] ?? 'etcd';
 const instantStore = [
   process.execPath,
-  fileURLToPath(new URL('instant-store-child.js', import.meta.url)),
+  fileURLToPath(new URL('empty-store-child.js', import.meta.url)),
 ];
 
 /** The figures of one store for one work. */

@@ -1,0 +1,101 @@
+/**
+ * A store without keys, as a bound for real ones. It takes the flags of `raftwright serve`, and answers
+ * at once. With `--replicated`, it first waits for the messages and syncs that three members need.
+ */
+
+import { parseArgs } from 'node:util';
+import { putRequest, putResponse, rangeResponse } from '../../src/api/kv.ts';
+import { eventTypes, watchRequest, watchResponse } from '../../src/api/watch.ts';
+import type { Method, StreamCall, UnaryMethod } from '../../src/rpc/grpc/server.ts';
+import { openFront } from '../../src/server/front.ts';
+import { BareReplication, type Replication } from './bare-replication.ts';
+
+const text = { type: 'string' } as const;
+const { values: flags } = parseArgs({
+  options: { name: text, 'data-dir': text, 'initial-cluster': text, 'listen-client-urls': text },
+  strict: false,
+});
+
+let revision = 1_000_000;
+const header = () => ({ clusterId: 1n, memberId: 1n, revision, raftTerm: 2 });
+const pair = (key: string, value: string) => ({
+  ...{ key, value, lease: 0n },
+  ...{ createRevision: 900_000, modRevision: revision, version: 1 },
+});
+
+const watches = new Set<{ readonly call: StreamCall; readonly encodedId: Buffer }>();
+
+/** All watches are told of all puts. */
+function apply(put: Buffer): void {
+  revision++;
+  if (watches.size === 0) return;
+  const { key, value } = putRequest.decode(put);
+  const events = [{ type: eventTypes.put, kv: pair(key, value), prevKv: undefined }];
+  const encoded = watchResponse.encode({ header: header(), events });
+  for (const { call, encodedId } of watches) call.send(encodedId, encoded);
+}
+
+async function replicated(): Promise<Replication> {
+  const members = String(flags['initial-cluster'])
+    .split(',')
+    .map((member) => member.split('='));
+  const own = members.findIndex(([name]) => name === flags.name);
+  const bare = new BareReplication(own, String(flags['data-dir']), apply);
+  await bare.connect(new URL(members[0]?.[1] ?? ''));
+  return bare;
+}
+
+const alone: Replication = {
+  write(command, done) {
+    apply(command);
+    done();
+  },
+  read: (done) => done(),
+};
+const replication = flags['replicated'] ? await replicated() : alone;
+
+const unary = (handle: UnaryMethod['handle']): Method => ({ kind: 'unary', handle });
+const kvs = [pair('key 50000', 'x'.repeat(256))];
+const found = rangeResponse.encode({ header: header(), kvs, more: false, count: 1 });
+const written = putResponse.encode({ header: header() });
+
+const methods = new Map<string, Method>([
+  ['/etcdserverpb.KV/Range', unary((_, call) => replication.read(() => call.reply(found)))],
+  ['/etcdserverpb.KV/Put', unary((put, call) => replication.write(put, () => call.reply(written)))],
+  [
+    '/etcdserverpb.Watch/Watch',
+    {
+      kind: 'stream',
+      handle(call) {
+        let nextId = 0;
+        call.onCancel = () => {
+          for (const watch of watches) if (watch.call === call) watches.delete(watch);
+        };
+        return {
+          onMessage(request) {
+            const { createRequest } = watchRequest.decode(request);
+            if (createRequest === undefined) return;
+            const watchId = createRequest.watchId || nextId++;
+            watches.add({ call, encodedId: watchResponse.encode({ watchId }) });
+            call.send(watchResponse.encode({ header: header(), watchId, created: true }));
+          },
+          onEnd: () => call.end(),
+        };
+      },
+    },
+  ],
+]);
+
+const { hostname, port } = new URL(String(flags['listen-client-urls']));
+await openFront({
+  host: hostname,
+  port: Number(port),
+  methods,
+  maxMessageBytes: 2 ** 21,
+  ready: Promise.resolve(),
+  onRequest(exchange) {
+    exchange.begin(200, { 'content-type': 'application/json' });
+    exchange.write('{"health":"true"}');
+    exchange.end();
+  },
+});

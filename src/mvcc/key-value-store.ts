@@ -281,7 +281,7 @@ export class KeyValueStore {
     }
     this.#bytes += bytesOf(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
-    this.#versions.live.write([[key, after]]);
+    this.#versions.live.set(key, after);
     return { prevKv: prevKv ? before : undefined, revision };
   }
 
@@ -328,7 +328,7 @@ export class KeyValueStore {
     const mark = deleted(key, revision);
     this.#bytes += bytesOf(mark);
     if (this.#puts.has(key)) this.#puts.set(key, true);
-    this.#versions.old.write([[oldKey(key, revision), mark]]);
+    this.#versions.old.set(oldKey(key, revision), mark);
   }
 
   /** Keeps the version that a change replaces. */
@@ -338,11 +338,11 @@ export class KeyValueStore {
     const replaced = before?.modRevision ?? 0;
     // A version of this same revision was never to be seen.
     const isHidden = before !== undefined && replaced === revision;
-    if (before !== undefined && !isHidden) old.write([[oldKey(key, replaced), before]]);
+    if (before !== undefined && !isHidden) old.set(oldKey(key, replaced), before);
     if (isHidden) this.#bytes -= bytesOf(before);
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: before } : change;
-    changes.write([[changeKey(revision, this.#changes++), record]]);
+    changes.set(changeKey(revision, this.#changes++), record);
   }
 
   *#carryOut(request: TxnRequest, { succeeded, within }: Path): Steps<TxnResult> {

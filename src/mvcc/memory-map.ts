@@ -4,6 +4,7 @@
  */
 
 import type { Change, Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
+import type { Tree } from './tree-changes.ts';
 
 const maxItems = 64;
 
@@ -26,10 +27,15 @@ type Leaf<Value> = Node<Value> & { readonly values: Value[] };
 
 export class MemoryMap<Value> implements OrderedMap<Value> {
   #owner: object = {};
-  #root: Node<Value> = emptyLeaf(this.#owner);
+  #root: Node<Value>;
   /** Where `get` has found the last key, which is often written next. */
   #foundLeaf: Leaf<Value> | null = null;
   #foundAt = 0;
+
+  /** @param shared the first contents, from `share` */
+  constructor(shared?: Tree<Value>) {
+    this.#root = (shared as Node<Value> | undefined) ?? emptyLeaf(this.#owner);
+  }
 
   get size(): number {
     return this.#root.size;
@@ -52,9 +58,14 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     return count(this.#root, range);
   }
 
-  view(): View<Value> {
-    const root = this.#root;
+  /** The present tree, which later writes do not change. */
+  share(): Tree<Value> {
     this.#owner = {};
+    return this.#root;
+  }
+
+  view(): View<Value> {
+    const root = this.share() as Node<Value>;
     return {
       get: (key) => get(root, key),
       read: (range, limit, isReverse = false) => read(root, range, limit, isReverse),
@@ -64,12 +75,12 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 
   write(changes: readonly Change<Value>[]): void {
     for (const [key, value] of changes) {
-      if (value === undefined) this.#delete(key);
-      else this.#set(key, value);
+      if (value === undefined) this.delete(key);
+      else this.set(key, value);
     }
   }
 
-  #set(key: string, value: Value): void {
+  set(key: string, value: Value): void {
     const leaf = this.#foundLeaf;
     // If no view has a leaf, none has the nodes above it.
     if (leaf !== null && leaf.owner === this.#owner && leaf.keys[this.#foundAt] === key) {
@@ -126,7 +137,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     return { owner: this.#owner, keys, values, children, size };
   }
 
-  #delete(key: string): void {
+  delete(key: string): void {
     if (this.get(key) === undefined) return;
     // The leaf may leave the tree.
     this.#foundLeaf = null;

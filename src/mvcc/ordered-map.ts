@@ -46,6 +46,7 @@ export interface OrderedMap<Value> {
   get(key: string): Value | undefined;
   read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value>;
   count(range: KeyRange): number;
+  set(key: string, value: Value): void;
   /** Makes these changes together. */
   write(changes: readonly Change<Value>[]): void;
   view(): View<Value>;

@@ -47,6 +47,10 @@ export class DelayedMap<Value> implements OrderedMap<Value> {
     return this.#map.count(range);
   }
 
+  set(key: string, value: Value): void {
+    this.#map.set(key, value);
+  }
+
   write(changes: readonly Change<Value>[]): void {
     this.#map.write(changes);
   }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryMap } from '../../src/mvcc/memory-map.ts';
 import type { KeyRange, View } from '../../src/mvcc/ordered-map.ts';
+import { changesBetween } from '../../src/mvcc/tree-changes.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 
 const someKey = (random: Random, most: number): string => {
@@ -64,4 +65,39 @@ test('keys in ascending order fill the nodes', () => {
   }
   assert.equal(map.count({ from: '00001000', to: '00002000' }), 1000);
   assert.deepEqual(map.read({ from: '00099999', to: null }, 5), [['00099999', 99_999]]);
+});
+
+test('the changes between two trees are those between two plain maps', () => {
+  const random = createRandom(1);
+  const map = new MemoryMap<number>();
+  const plain = new Map<string, number>();
+  for (let round = 0; round < 40; round++) {
+    const [before, plainBefore] = [map.share(), new Map(plain)];
+    for (let left = [0, 1, 30, 3000][round % 4] as number; left > 0; left--) {
+      const [key, value] = [someKey(random, 20_000), nextInteger(random, 0, 3)];
+      map.set(key, value);
+      plain.set(key, value);
+    }
+    const range = round === 30 ? { from: '', to: null } : someRange(random, 20_000);
+    for (const [key] of map.read(range, round % 10 === 0 ? 1e9 : round % 3)) {
+      map.delete(key);
+      plain.delete(key);
+    }
+    const expected = [...new Set([...plainBefore.keys(), ...plain.keys()])]
+      .filter((key) => plainBefore.get(key) !== plain.get(key))
+      .sort()
+      .map((key) => [key, plain.get(key)]);
+    assert.deepEqual([...changesBetween(before, map.share())], expected, `round ${round}`);
+  }
+});
+
+test('a comparison skips the nodes that two trees share', () => {
+  const map = new MemoryMap<number>();
+  for (let at = 0; at < 20_000; at++) map.set(`k${at}`, at);
+  const before = map.share();
+  map.set('k5000x', 0);
+  let compared = 0;
+  const changes = [...changesBetween(before, map.share(), () => ++compared > 0)];
+  assert.deepEqual(changes, [['k5000x', 0]]);
+  assert.ok(compared <= 128, `${compared} entries`);
 });

@@ -7,6 +7,7 @@ import { deleteRangeRequest, putRequest, txnRequest } from '../../src/api/kv.ts'
 import { leaseGrantRequest, leaseRequest } from '../../src/api/lease.ts';
 import type { StateFiles } from '../../src/machine/machine.ts';
 import { atOnce, stepByStep } from '../../src/mvcc/steps.ts';
+import { changesBetween } from '../../src/mvcc/tree-changes.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 import { TrackedMap } from '../../src/server/disk/memory-versions.ts';
 import { StateOnDisk } from '../../src/server/disk/state-on-disk.ts';
@@ -116,13 +117,14 @@ for (let seed = 1; seed <= (isDeep ? 40 : 6); seed++) {
   test(`a store on disk answers as one in memory does, seed ${seed}`, () => run(seed, 400));
 }
 
-test('while the disk has nothing, replaced values do not fill the memory', () => {
-  const map = new TrackedMap<number>();
-  for (let value = 0; value < 50_000; value++) map.write([['key', value]]);
-  assert.ok(map.changes < 20_000);
-  assert.deepEqual(map.takeChanges().at(-1), ['key', 49_999]);
-  map.write([['key', undefined]]);
-  assert.deepEqual(map.takeChanges(), [['key', undefined]]);
+test('deleted values leave the memory before the next snapshot', () => {
+  const map = new TrackedMap<string>(({ length }) => length);
+  map.set('written', 'value');
+  map.noteWritten(map.share());
+  map.set('later', 'value');
+  for (const key of ['written', 'later']) map.delete(key);
+  assert.deepEqual(map.written.values, [null]);
+  assert.deepEqual([...changesBetween(map.written, map.share())], [['written', undefined]]);
 });
 
 test('changes that the disk has refused are written later, in their order', async () => {
@@ -179,7 +181,7 @@ test('a snapshot ends soon, however fast clients write', async () => {
 test('changes from before a snapshot of the leader are not written over it', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk, null, 1e9);
-  // So many that the snapshot is there before they are sorted.
+  // So many that the snapshot is there before they are written.
   const put = (value: string): Promise<unknown> => {
     const puts = Array.from({ length: 9000 }, (_, at) => putRequest.encode(putOf(`k${at}`, value)));
     return apply(
@@ -271,6 +273,20 @@ test('a store moves to the disk also while it gets many keys at once', async () 
   }
   const { count } = await machine.store.view().live;
   assert.equal(await count({ from: '', to: null }), keys);
+  await state.close();
+});
+
+test('commands go on while a few large values move to the disk', async () => {
+  const memoryBytes = 10_000_000;
+  const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+  await apply(machine, [allAreNew]);
+  const value = 'v'.repeat(100_000);
+  for (let at = 0; !machine.store.isOnDisk; at++) {
+    assert.ok(machine.store.bytes < 2 * memoryBytes, 'it never moves');
+    const put = putRequest.encode(putOf(`k${at}`, value));
+    await apply(machine, [commandOf(commandKinds.put, put)]);
+  }
+  assert.ok(machine.store.bytes > 1.1 * memoryBytes, 'they have waited for the whole move');
   await state.close();
 });
 

@@ -17,7 +17,7 @@ import {
   type View,
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { type CountChange, KeyCounts } from './key-counts.ts';
+import { KeyCounts } from './key-counts.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 
 /** How many entries `parts` reads at a time. */
@@ -67,6 +67,10 @@ export class EngineMap<Value> implements OrderedMap<Value> {
 
   count(range: KeyRange): number {
     return this.#engine.loaded.count(this.rangeOf(range));
+  }
+
+  set(key: string, value: Value): void {
+    this.write([[key, value]]);
   }
 
   write(changes: readonly Change<Value>[]): void {
@@ -130,34 +134,17 @@ export class CountedMap extends EngineMap<KeyValue> {
     this.#counts = new KeyCounts(() => keys.view());
   }
 
-  override write(changes: readonly Change<KeyValue>[], known?: number): void {
+  override write(changes: readonly Change<KeyValue>[]): void {
     super.write(changes);
-    this.#keys.write(this.keyChanges(changes, known));
-    this.#counts.note(changes.flatMap(countChange));
-  }
-
-  /**
-   * What these changes mean for the keys without values.
-   *
-   * @param known the keys that were created up to this revision are here. Default: all but new ones
-   */
-  keyChanges(changes: readonly Change<KeyValue>[], known?: number): readonly Change<true>[] {
-    const keys: Change<true>[] = [];
-    for (const [key, kv] of changes) {
-      const isKnown = known === undefined ? kv?.version !== 1 : (kv?.createRevision ?? 0) <= known;
-      if (kv === undefined || !isKnown) keys.push([key, kv && true]);
-    }
-    return keys;
+    const counted = changes.filter(([, kv]) => kv === undefined || kv.version === 1);
+    if (counted.length === 0) return;
+    this.#keys.write(counted.map(([key, kv]) => [key, kv && true]));
+    this.#counts.note(counted.map(([key, kv]) => [key, kv === undefined ? -1 : 1]));
   }
 
   override view(): View<KeyValue> {
     return { ...super.view(), count: this.#counts.view() };
   }
-}
-
-function countChange([key, kv]: Change<KeyValue>): CountChange[] {
-  if (kv === undefined) return [[key, -1]];
-  return kv.version === 1 ? [[key, 1]] : [];
 }
 
 const isOneKey = ({ from, to }: KeyRange): boolean =>

@@ -69,14 +69,11 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#engine.write(changes);
   }
 
-  /** See `Engine.writeSorted`. Each part is sorted, and comes behind the one before. */
-  async writeSorted(parts: readonly Iterable<Change>[]): Promise<void> {
-    const all = function* (): Iterable<Change> {
-      for (const changes of parts) yield* changes;
-    };
+  /** See `Engine.writeSorted`. */
+  async writeSorted(changes: Iterable<Change>): Promise<void> {
     await this.#engine.room();
     if (this.#last !== null) return;
-    await this.#engine.writeSorted(all());
+    await this.#engine.writeSorted(changes);
     this.#shared = null;
   }
 

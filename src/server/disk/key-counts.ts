@@ -15,7 +15,7 @@ const partKeys = 1000;
 const mostKeys = 4000;
 
 /** A key that was added (1) or deleted (-1). */
-export type CountChange = readonly [key: string, change: number];
+type CountChange = readonly [key: string, change: number];
 
 export class KeyCounts {
   readonly #keys: () => View<unknown>;

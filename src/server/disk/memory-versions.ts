@@ -1,31 +1,38 @@
 /** The versions of a small store's keys: all in memory, and written to the engine for snapshots. */
 
+import type { Change as StoredChange } from '../../lsm/index.ts';
 import { bytesOf } from '../../mvcc/key-value-store.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
-import { type Change, type Entries, everything } from '../../mvcc/ordered-map.ts';
+import { type Change, everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { type ChangeRecord, revisionOf, type Versions } from '../../mvcc/versions.ts';
+import { changesBetween, type Tree } from '../../mvcc/tree-changes.ts';
+import type { ChangeRecord, Versions } from '../../mvcc/versions.ts';
+import type { EngineMap } from './engine-map.ts';
 import type { EngineVersions } from './engine-versions.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 
-/** What has changed, in order. */
-export interface VersionChanges {
-  /** The engine has all keys that were created up to this revision. */
-  readonly known: number;
-  readonly changes: readonly Change<ChangeRecord>[];
-  readonly leased: readonly Change<true>[];
-  readonly live: readonly Change<KeyValue>[];
-  readonly old: readonly Change<KeyValue>[];
+/** What an entry costs besides its key and value, in memory or in time, counted as bytes. */
+export const entryBytes = 100;
+
+/** The versions at one moment. */
+export interface Checkpoint {
+  readonly live: Tree<KeyValue>;
+  readonly old: Tree<KeyValue>;
+  readonly changes: Tree<ChangeRecord>;
+  readonly leased: Tree<true>;
+  /** The size of all writes until then. */
+  readonly changedBytes: number;
 }
 
+const valueBytes = ({ value }: KeyValue): number => value.length;
+
 export class MemoryVersions implements Versions {
-  readonly live: TrackedMap<KeyValue> = new TrackedMap();
-  readonly old: TrackedMap<KeyValue> = new TrackedMap();
-  readonly changes: TrackedMap<ChangeRecord> = new TrackedMap();
-  readonly #leased = new TrackedMap<true>();
-  /** The engine has all keys that were created up to this revision. */
-  #known = 0;
-  #refused: VersionChanges | null = null;
+  readonly live: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
+  readonly old: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
+  readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(({ key }) => key.length);
+  readonly #leased = new TrackedMap<true>(() => 0);
+  /** `changedBytes` of the checkpoint that the engine has. */
+  #writtenBytes = 0;
 
   /** Loads all from the engine. False if that takes more than so many bytes of memory. */
   async fill(source: EngineVersions, maxBytes: number): Promise<boolean> {
@@ -34,12 +41,12 @@ export class MemoryVersions implements Versions {
       for await (const entries of source[name].parts()) {
         for (const [, kv] of entries) left -= bytesOf(kv);
         if (left < 0) return false;
-        this[name].load(entries);
+        this[name].write(entries);
       }
     }
-    for await (const entries of source.changes.parts()) this.changes.load(entries);
-    for await (const entries of source.leased.parts()) this.#leased.load(entries);
-    this.#known = this.#lastRevision;
+    for await (const entries of source.changes.parts()) this.changes.write(entries);
+    for await (const entries of source.leased.parts()) this.#leased.write(entries);
+    this.noteWritten(this.checkpoint());
     return true;
   }
 
@@ -51,81 +58,79 @@ export class MemoryVersions implements Versions {
     moveKey(this.#leased, key, before, after);
   }
 
-  get #lastRevision(): number {
-    const [last] = this.changes.read(everything, 1, true);
-    return last === undefined ? 0 : revisionOf(last[0]);
+  /** The size of all writes so far. */
+  get changedBytes(): number {
+    const { live, old, changes } = this;
+    return live.changedBytes + old.changedBytes + changes.changedBytes + this.#leased.changedBytes;
   }
 
-  /** How many changes have not been taken yet. */
-  get changeCount(): number {
-    return this.live.changes + this.old.changes + this.changes.changes + this.#leased.changes;
+  /** The size of the writes that the engine does not have. */
+  get unwrittenBytes(): number {
+    return this.changedBytes - this.#writtenBytes;
   }
 
-  /** Takes what the engine does not have. */
-  takeChanges(): VersionChanges {
-    const taken = {
-      known: this.#known,
-      changes: this.changes.takeChanges(),
-      leased: this.#leased.takeChanges(),
-      live: this.live.takeChanges(),
-      old: this.old.takeChanges(),
+  checkpoint(): Checkpoint {
+    return {
+      live: this.live.share(),
+      old: this.old.share(),
+      changes: this.changes.share(),
+      leased: this.#leased.share(),
+      changedBytes: this.changedBytes,
     };
-    this.#known = this.#lastRevision;
-    const refused = this.#refused;
-    this.#refused = null;
-    return refused === null ? taken : join(refused, taken);
   }
 
-  /** The engine has refused changes. The next ones come behind them. */
-  putBack(taken: VersionChanges): void {
-    this.#refused = this.#refused === null ? taken : join(this.#refused, taken);
+  /** What the engine lacks to be at this checkpoint, in the order of its keys. */
+  *changesFor(target: EngineVersions, checkpoint: Checkpoint): Iterable<StoredChange> {
+    const { live, old, changes, leased } = checkpoint;
+    const maps: readonly (readonly [EngineMap<unknown>, Iterable<Change<unknown>>])[] = [
+      [target.changes, changesBetween(this.changes.written, changes)],
+      [target.leased, changesBetween(this.#leased.written, leased)],
+      [target.keys, changesBetween(this.live.written, live, () => true)],
+      [target.live, changesBetween(this.live.written, live)],
+      [target.old, changesBetween(this.old.written, old)],
+    ];
+    for (const [map, changed] of maps) for (const change of changed) yield map.stored(change);
+  }
+
+  /** The engine is at this checkpoint now. */
+  noteWritten({ live, old, changes, leased, changedBytes }: Checkpoint): void {
+    this.live.noteWritten(live);
+    this.old.noteWritten(old);
+    this.changes.noteWritten(changes);
+    this.#leased.noteWritten(leased);
+    this.#writtenBytes = changedBytes;
   }
 }
 
-function join(first: VersionChanges, second: VersionChanges): VersionChanges {
-  return {
-    known: first.known,
-    changes: first.changes.concat(second.changes),
-    leased: first.leased.concat(second.leased),
-    live: first.live.concat(second.live),
-    old: first.old.concat(second.old),
-  };
-}
-
-/** Fewer changes are always kept. */
-const fewChanges = 10_000;
-
-/** A map in memory that knows what has changed since its contents were written to a disk. */
+/** A map in memory that knows what the disk has of it. The two trees share all unchanged nodes. */
 export class TrackedMap<Value> extends MemoryMap<Value> {
-  /** In their order. A key may have several. Null: the disk has nothing, and lacks all entries. */
-  #changed: Change<Value>[] | null = [];
-  #isOnDisk = false;
+  readonly #sizeOf: (value: Value) => number;
+  #written = new MemoryMap<Value | null>();
+  /** The size of all writes so far. */
+  changedBytes = 0;
 
-  override write(changes: readonly Change<Value>[]): void {
-    super.write(changes);
-    if (this.#changed === null) return;
-    for (const change of changes) this.#changed.push(change);
-    // It may be long until the disk gets something. Replaced values must not fill the memory.
-    const isMuch = this.#changed.length > fewChanges + 2 * this.size;
-    if (isMuch && !this.#isOnDisk) this.#changed = null;
+  constructor(sizeOf: (value: Value) => number) {
+    super();
+    this.#sizeOf = sizeOf;
   }
 
-  /** Takes entries that are on the disk already. */
-  load(entries: Entries<Value>): void {
-    super.write(entries);
-    this.#isOnDisk = true;
+  override set(key: string, value: Value): void {
+    super.set(key, value);
+    this.changedBytes += entryBytes + key.length + this.#sizeOf(value);
   }
 
-  /** How many changes are not on the disk. */
-  get changes(): number {
-    return this.#changed?.length ?? this.size;
+  override delete(key: string): void {
+    super.delete(key);
+    this.changedBytes += entryBytes + key.length;
+    // A compaction frees memory at once. Only the key is needed, to delete it on the disk too.
+    if (this.#written.get(key) !== undefined) this.#written.set(key, null);
   }
 
-  /** Returns what has changed since the last call. */
-  takeChanges(): readonly Change<Value>[] {
-    const changed = this.#changed ?? this.read(everything, Number.POSITIVE_INFINITY);
-    this.#changed = [];
-    this.#isOnDisk = true;
-    return changed;
+  get written(): Tree<unknown> {
+    return this.#written.share();
+  }
+
+  noteWritten(tree: Tree<Value>): void {
+    this.#written = new MemoryMap<Value | null>(tree);
   }
 }

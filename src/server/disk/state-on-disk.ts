@@ -7,24 +7,28 @@
  * it has become too large for that, it moves to the engine while it runs.
  */
 
-import { type Disk, type EngineOptions, MachineEngine } from '../../lsm/index.ts';
+import { type Change, type Disk, type EngineOptions, MachineEngine } from '../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../machine/machine.ts';
 import { KeyValueStore } from '../../mvcc/key-value-store.ts';
 import { type Pace, pauses } from '../pauses.ts';
 import { type KeysOnDisk, StoreMachine } from '../store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { Loading } from './loading.ts';
-import { MemoryVersions } from './memory-versions.ts';
-import { writeSorted } from './sorted-writing.ts';
+import { entryBytes, MemoryVersions } from './memory-versions.ts';
 
-/** So many changes can be written to the engine without a pause. */
-const fewChanges = 1000;
+/** So many bytes of changes can be written to the engine without a pause. */
+const fewBytes = 128 * 1024;
 
-/** When the store moves, commands wait while the last changes are written: at most so many. */
-const lastChanges = 20_000;
+/** When the store moves, commands wait while the last changes are written: at most so many bytes. */
+const lastBytes = 4 * 1024 * 1024;
 
-/** About how much memory an entry takes, besides its bytes. */
-const entryBytes = 100;
+/** Changes on their way from memory to the engine. */
+interface Writing {
+  readonly done: Promise<unknown>;
+  readonly bytes: number;
+  /** `changedBytes` of the versions in memory when it began. */
+  readonly sinceBytes: number;
+}
 
 /**
  * A write passes the event loop several times. If there was always some of this work between, it would
@@ -57,16 +61,14 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   #memory: MemoryVersions | null = new MemoryVersions();
   #memoryBytes: number;
   /** The last changes that are being written to the engine from memory. */
-  #writing: Promise<unknown> | null = null;
+  #writing: Writing | null = null;
   #hasFailed = false;
   /** Whether commands wait for the engine. */
   #isLate = false;
-  /** How many changes are on their way from memory to the engine. */
-  #copying = 0;
-  /** How many changes the last snapshot from memory has written, or is writing. */
-  #taken = 0;
-  /** Called when a part of them is there. */
-  #onStep: (() => void) | null = null;
+  /** How many bytes the engine has taken since `#writing` began. */
+  #copiedBytes = 0;
+  /** Commands that wait until it has taken so many. */
+  #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
 
   constructor(disk: Disk, { memoryBytes, onMoved, shortKeys, ...options }: StateOptions) {
     const pause = pauses(() => this.#pace);
@@ -98,14 +100,15 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
    * again, and the next snapshot would take even longer.
    */
   get #isOvertaken(): boolean {
-    return this.#writing !== null && (this.#memory?.changeCount ?? 0) > this.#taken / 2;
+    if (this.#writing === null || this.#memory === null) return false;
+    return this.#memory.changedBytes - this.#writing.sinceBytes > this.#writing.bytes / 2;
   }
 
   get #pace(): Pace {
     const isUrgent =
       this.#isLate ||
       this.#isOvertaken ||
-      this.#onStep !== null ||
+      this.#held !== null ||
       (this.#versions !== null && this.#files.engine.isLagging);
     return isUrgent ? whileOthersWait : inBackground;
   }
@@ -140,49 +143,47 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     return this.#write(this.#memory, () => this.#files.save());
   }
 
-  /**
-   * Writes what the engine does not have, as it is now. The next changes wait until `then` has ended.
-   * If an earlier writing fails, so do those that have begun meanwhile, because each has only what has
-   * changed since.
-   */
+  /** Writes what the engine does not have, as it is now. The next changes wait until `then` has ended. */
   async #write<Result>(memory: MemoryVersions, then: () => Promise<Result>): Promise<Result> {
     const { engine } = this.#files;
     const versions = this.#opened;
-    const before = this.#writing;
-    const count = memory.changeCount;
-    const changes = memory.takeChanges();
-    this.#copying += count;
-    this.#taken = count;
-    const work = (async () => {
-      try {
-        await before;
-        // After a failure, the engine accepts changes again when it could write the last ones.
-        if (this.#hasFailed) await engine.flush();
-        this.#hasFailed = false;
-        const pause = pauses(() => this.#pace);
-        await writeSorted(changes, versions, () => {
-          this.#onStep?.();
-          return pause();
-        });
-      } catch (error) {
-        memory.putBack(changes);
-        throw error;
-      } finally {
-        this.#copying -= count;
-        this.#onStep?.();
-      }
+    const before = this.#writing?.done;
+    const checkpoint = memory.checkpoint();
+    const done = (async () => {
+      await before;
+      // After a failure, the engine accepts changes again when it could write the last ones.
+      if (this.#hasFailed) await engine.flush();
+      this.#hasFailed = false;
+      await versions.writeSorted(this.#counted(memory.changesFor(versions, checkpoint)));
+      memory.noteWritten(checkpoint);
       if (this.#versions !== versions) throw new Error('a snapshot has replaced the state');
       return then();
     })();
-    this.#writing = work;
+    this.#writing = { done, bytes: memory.unwrittenBytes, sinceBytes: checkpoint.changedBytes };
+    this.#copiedBytes = 0;
     try {
-      return await work;
+      return await done;
     } catch (error) {
       this.#hasFailed = true;
       throw error;
     } finally {
-      if (this.#writing === work) this.#writing = null;
+      if (this.#writing?.done === done) this.#writing = null;
+      // After a failure, `#move` must learn of it first.
+      setImmediate(() => this.#release());
     }
+  }
+
+  *#counted(changes: Iterable<Change>): Iterable<Change> {
+    for (const change of changes) {
+      yield change;
+      this.#copiedBytes += entryBytes + change[0].length + (change[1]?.length ?? 0);
+      if (this.#held !== null && this.#copiedBytes >= this.#held.untilBytes) this.#release();
+    }
+  }
+
+  #release(): void {
+    this.#held?.goOn();
+    this.#held = null;
   }
 
   /** For commands: see `Engine.room`. */
@@ -202,7 +203,7 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   prepare(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null {
     if (this.#memory !== null) {
       if (store.bytes <= this.#memoryBytes || !this.#isShared) return null;
-      if (!this.#move(store, this.#memory)) return this.#slowDown(store, commands);
+      if (!this.#move(store, this.#memory)) return this.#slowDown(store, this.#memory, commands);
     }
     const room = this.#room();
     if (room === null) return this.#loading.prepare(store, commands);
@@ -210,18 +211,25 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   }
 
   /**
-   * Commands must not be faster than the move, or it never ends. So they wait the longer, the more the
-   * store has grown meanwhile, and at last until all is written.
+   * Commands must be slower than the move, or it never ends. They may change half as much as is copied
+   * meanwhile, and less the more the store has grown. At last, they wait until all is written.
    */
-  #slowDown(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null {
-    if (this.#copying === 0) return null;
+  #slowDown(
+    store: KeyValueStore,
+    memory: MemoryVersions,
+    commands: readonly Uint8Array[],
+  ): Promise<void> | null {
+    if (this.#writing === null) return null;
+    const { bytes, sinceBytes } = this.#writing;
+    // A put changes the newest version, and keeps the one before.
+    const coming = commands.reduce((sum, { length }) => sum + 2 * length, 0);
+    const changed = memory.changedBytes - sinceBytes + coming;
     const excess = store.bytes / this.#memoryBytes;
-    if (this.#copying > lastChanges) return this.#untilSteps(excess ** 4);
-    const written = this.#writing;
-    const again = async (): Promise<void> => void (await this.prepare(store, commands));
-    return this.#untilSteps(Number.POSITIVE_INFINITY)
-      .then(() => written)
-      .then(again, again);
+    const untilBytes = bytes > lastBytes ? 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
+    if (this.#copiedBytes >= untilBytes) return null;
+    return new Promise<void>((goOn) => {
+      this.#held = { untilBytes, goOn };
+    }).then(() => this.prepare(store, commands) ?? undefined);
   }
 
   /**
@@ -235,18 +243,13 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     const refuse = (): void => {
       this.#memoryBytes = 1.1 * store.bytes;
     };
-    if (memory.changeCount > fewChanges || this.#hasFailed) {
+    if (memory.unwrittenBytes > fewBytes || this.#hasFailed) {
       this.#write(memory, async () => {}).catch(refuse);
       return false;
     }
-    const changes = memory.takeChanges();
     try {
-      versions.live.write(changes.live, changes.known);
-      versions.old.write(changes.old);
-      versions.changes.write(changes.changes);
-      versions.leased.write(changes.leased);
+      versions.write([...memory.changesFor(versions, memory.checkpoint())]);
     } catch {
-      memory.putBack(changes);
       refuse();
       return false;
     }
@@ -254,17 +257,6 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     this.#memory = null;
     this.#onMoved?.();
     return true;
-  }
-
-  #untilSteps(count: number): Promise<void> {
-    return new Promise((resolve) => {
-      let left = count;
-      this.#onStep = () => {
-        if (--left > 0 && this.#copying > 0) return;
-        this.#onStep = null;
-        resolve();
-      };
-    });
   }
 
   enter(): void {

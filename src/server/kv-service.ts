@@ -22,6 +22,7 @@ import { encodeKvs, encodeRange, encodeTxn } from './answers.ts';
 import { collecting } from './collecting.ts';
 import type { Member } from './member.ts';
 import { pauses } from './pauses.ts';
+import { SharedReads } from './shared-reads.ts';
 import { type CommandKind, commandKinds } from './store-machine.ts';
 import { attempt, grpcErrorOf, unary } from './unary.ts';
 
@@ -39,6 +40,7 @@ const shortRange = 1000;
 
 export function kvService(member: Member, limits: KvLimits): [path: string, method: Method][] {
   const { machine } = member;
+  const reads = new SharedReads(member);
   const write = (kind: CommandKind, request: Buffer, call: UnaryCall): void => {
     if (request.length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
     member.answer(kind, request, call);
@@ -51,7 +53,7 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
         checkRange(request);
         const read = (): void => attempt(call, () => range(member, request, call));
         if (request.serializable) member.queryOwn(read, call.timeoutMs);
-        else member.query(read, call);
+        else reads.add(read, call);
       }),
     ],
     [
@@ -81,7 +83,7 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
         const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
         const read = (): void => void readOnly(member, request, call).catch(fail);
         if (isSerializable(request)) member.queryOwn(read, call.timeoutMs);
-        else member.query(read, call);
+        else reads.add(read, call);
       }),
     ],
     [

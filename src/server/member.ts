@@ -22,7 +22,7 @@ import {
 import { attempt, grpcErrorOf } from './unary.ts';
 
 /** How long a request may take, in milliseconds, unless its client waits less. */
-const requestTimeoutMs = 7000;
+export const requestTimeoutMs = 7000;
 
 /** A name as a number, as etcd identifies members and clusters. Never 0. */
 export function idOf(...names: readonly string[]): bigint {

@@ -122,7 +122,7 @@ export class MessageStream {
   }
 
   #inflate(flag: number, message: Buffer): void {
-    const { encoding, maxMessageBytes, onMessage, onFault } = this.#options;
+    const { encoding, maxMessageBytes } = this.#options;
     if (flag !== 1) throw new GrpcError(codes.internal, `a message has the unknown flag ${flag}`);
     if (encoding !== 'gzip') {
       const text = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
@@ -140,13 +140,13 @@ export class MessageStream {
       } catch {
         throw fault;
       }
-      return onMessage(inflated);
+      return this.#options.onMessage(inflated);
     }
     this.#isInflating = true;
     gunzip(Buffer.from(message), options, (error, inflated) => {
       this.#isInflating = false;
-      if (error !== null) return onFault(fault);
-      onMessage(inflated);
+      if (error !== null) return this.#options.onFault(fault);
+      this.#options.onMessage(inflated);
       this.#attempt(() => {
         if (this.#bytes > 0) this.#takeKept();
       });

@@ -4,7 +4,7 @@ import type { Headers } from '../http2/header-table.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
 import { after } from '../timers.ts';
-import { MessageStream, sendMessage } from './message-stream.ts';
+import { MessageStream, type MessageStreamOptions, sendMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
 /** A call that has one answer. */
@@ -97,7 +97,8 @@ const answerHeaders: Headers = [':status', '200', 'content-type', 'application/g
 const okTrailers: Headers = ['grpc-status', '0'];
 
 export function isGrpc(headers: Headers): boolean {
-  return /^application\/grpc(?:$|[+;])/.test(headerOf(headers, 'content-type') ?? '');
+  const type = headerOf(headers, 'content-type') ?? '';
+  return type === 'application/grpc' || /^application\/grpc[+;]/.test(type);
 }
 
 /** A call, as its method sees it. */
@@ -108,7 +109,7 @@ export class ServerCall implements StreamCall {
   readonly #observer: CallObserver | undefined;
   #hasAnswered = false;
   #isOver = false;
-  #cancelTimer: () => void = () => {};
+  #cancelTimer: (() => void) | null = null;
   /** The time that the client waits, in milliseconds; infinite without a limit. */
   readonly timeoutMs: number;
   /** The client waits no longer. Nothing can be sent any more. */
@@ -195,7 +196,7 @@ export class ServerCall implements StreamCall {
 
   #finish(code: number): void {
     this.#isOver = true;
-    this.#cancelTimer();
+    this.#cancelTimer?.();
     this.#onEnded(code);
   }
 
@@ -219,50 +220,85 @@ export function serveCall(
   const timeoutMs = timeout === undefined ? Number.POSITIVE_INFINITY : parseTimeout(timeout);
   const startMs = performance.now();
   const onEnded = (code: number): void => {
-    openStreams?.delete(call);
+    if (method?.kind === 'stream') openStreams?.delete(call);
     if (method) observer?.onHandled?.(path, method, code, performance.now() - startMs);
   };
   const limitMs = timeoutMs ?? 0;
   const call = new ServerCall(stream, headers, limitMs, certificateName, onEnded, observer);
-  const refused = { onData: () => {}, onEnd: () => {}, onReset: () => call.cancelled() };
+  const encoding = headerOf(headers, 'grpc-encoding') ?? 'identity';
+  const receiver = new CallReceiver(call, maxMessageBytes, encoding, observer);
   if (method === undefined) {
     call.fail(new GrpcError(codes.unimplemented, unknownMethod(path, methods)));
-    return refused;
+    return receiver;
   }
   observer?.onStarted?.(path, method);
   if (timeoutMs === null) {
     call.fail(new GrpcError(codes.internal, `malformed grpc-timeout: ${timeout}`));
-    return refused;
+    return receiver;
   }
   // A unary method limits its time itself.
   if (method.kind === 'stream') call.limitTime();
-  /** A fault in one method must not end the process. */
-  const attempt = (action: () => void): void => {
-    try {
-      action();
-    } catch (error) {
-      call.abort(error instanceof GrpcError ? error : new GrpcError(codes.internal, String(error)));
-    }
-  };
-  let receiver: MessageReceiver | null = null;
-  attempt(() => {
-    receiver = method.kind === 'unary' ? onlyMessage(method, call) : method.handle(call);
-  });
+  receiver.begin(method);
   if (method.kind === 'stream' && !call.isOver) openStreams?.add(call);
-  const messages = new MessageStream({
-    maxMessageBytes,
-    encoding: headerOf(headers, 'grpc-encoding') ?? 'identity',
-    onMessage: (message) => call.isOver || attempt(() => receiver?.onMessage(message)),
-    onFault: (error) => call.abort(error),
-  });
-  return {
-    onData(bytes) {
-      observer?.onReceived?.(bytes.length);
-      if (!call.isOver) messages.push(bytes);
-    },
-    onEnd: () => call.isOver || messages.end(() => call.isOver || attempt(() => receiver?.onEnd())),
-    onReset: () => call.cancelled(),
-  };
+  return receiver;
+}
+
+/** Passes the messages of a call to its method. A fault there ends the call, and not the process. */
+class CallReceiver implements StreamReceiver, MessageStreamOptions {
+  readonly maxMessageBytes: number;
+  readonly encoding: string;
+  readonly #call: ServerCall;
+  readonly #observer: CallObserver | undefined;
+  readonly #messages = new MessageStream(this);
+  #method: MessageReceiver | null = null;
+
+  constructor(call: ServerCall, maxBytes: number, encoding: string, observer?: CallObserver) {
+    this.#call = call;
+    this.maxMessageBytes = maxBytes;
+    this.encoding = encoding;
+    this.#observer = observer;
+  }
+
+  begin(method: Method): void {
+    const call = this.#call;
+    try {
+      this.#method = method.kind === 'unary' ? new OnlyMessage(method, call) : method.handle(call);
+    } catch (error) {
+      this.onFault(error);
+    }
+  }
+
+  onData(bytes: Buffer): void {
+    this.#observer?.onReceived?.(bytes.length);
+    if (!this.#call.isOver) this.#messages.push(bytes);
+  }
+
+  onMessage(message: Buffer): void {
+    try {
+      if (!this.#call.isOver) this.#method?.onMessage(message);
+    } catch (error) {
+      this.onFault(error);
+    }
+  }
+
+  onEnd(): void {
+    this.#messages.end(() => {
+      try {
+        if (!this.#call.isOver) this.#method?.onEnd();
+      } catch (error) {
+        this.onFault(error);
+      }
+    });
+  }
+
+  onReset(): void {
+    this.#call.cancelled();
+  }
+
+  onFault(error: unknown): void {
+    const isKnown = error instanceof GrpcError;
+    this.#call.abort(isKnown ? error : new GrpcError(codes.internal, String(error)));
+  }
 }
 
 function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): string {
@@ -273,16 +309,23 @@ function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): stri
 }
 
 /** Hands over the request. One that is followed by another is refused, if it is not answered yet. */
-function onlyMessage({ handle }: UnaryMethod, call: ServerCall): MessageReceiver {
-  let hasRequest = false;
-  return {
-    onMessage(message) {
-      if (hasRequest) throw new GrpcError(codes.internal, 'more than one request message');
-      hasRequest = true;
-      handle(message, call);
-    },
-    onEnd() {
-      if (!hasRequest) throw new GrpcError(codes.internal, 'no request message');
-    },
-  };
+class OnlyMessage implements MessageReceiver {
+  readonly #method: UnaryMethod;
+  readonly #call: ServerCall;
+  #hasRequest = false;
+
+  constructor(method: UnaryMethod, call: ServerCall) {
+    this.#method = method;
+    this.#call = call;
+  }
+
+  onMessage(message: Buffer): void {
+    if (this.#hasRequest) throw new GrpcError(codes.internal, 'more than one request message');
+    this.#hasRequest = true;
+    this.#method.handle(message, this.#call);
+  }
+
+  onEnd(): void {
+    if (!this.#hasRequest) throw new GrpcError(codes.internal, 'no request message');
+  }
 }

@@ -59,19 +59,22 @@ export function decodeMessage(text: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }
 
-const units: { readonly [unit: string]: number } = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 1e-3,
-  n: 1e-6,
-};
+const units: ReadonlyMap<string, number> = new Map(
+  Object.entries({ H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }),
+);
 
 /** `grpc-timeout` in milliseconds; null when it is not valid. */
 export function parseTimeout(text: string): number | null {
-  const unit = units[text.slice(-1)];
-  return unit === undefined || !/^\d{1,8}.$/.test(text) ? null : Number(text.slice(0, -1)) * unit;
+  const digits = text.length - 1;
+  const unit = units.get(text.charAt(digits));
+  if (unit === undefined || digits < 1 || digits > 8) return null;
+  let count = 0;
+  for (let at = 0; at < digits; at++) {
+    const digit = text.charCodeAt(at) - 0x30;
+    if (digit < 0 || digit > 9) return null;
+    count = 10 * count + digit;
+  }
+  return count * unit;
 }
 
 export function formatTimeout(ms: number): string {

@@ -12,6 +12,15 @@ const forbidden: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
+/** Names that most gRPC calls have. They need no check. */
+const usual: ReadonlySet<string> = new Set([
+  'client-api-version',
+  'content-type',
+  'grpc-accept-encoding',
+  'grpc-timeout',
+  'user-agent',
+]);
+
 const malformed = (what: string): StreamFault => new StreamFault(errors.protocolError, what);
 
 /** The value of a header field, or undefined. */
@@ -57,6 +66,7 @@ const pseudo: { readonly [name: string]: number } = Object.assign(Object.create(
 export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;
+    if (usual.has(name)) continue;
     if (name.startsWith(':') || name === '') throw malformed(`${name} is not expected here`);
     if (/[A-Z]/.test(name)) throw malformed(`${name} has capital letters`);
     if (forbidden.has(name)) throw malformed(`${name} is of HTTP/1.1`);

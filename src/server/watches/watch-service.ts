@@ -242,6 +242,11 @@ class StreamWatch implements Watch {
 
   deliver(revision: number, events: readonly KeyEvent[]): void {
     this.hasSent = true;
+    this.#encodedId ??= watchResponse.encode({ watchId: this.id });
+    if (events.length === 1) {
+      const only = encodeEvent(events[0] as KeyEvent, this.#request.prevKv);
+      return this.#stream.sendParts(revision, [this.#encodedId, only]);
+    }
     const prepared = this.#prepared?.events === events ? this.#prepared.messages : null;
     this.#prepared = null;
     const messages = prepared ?? atOnce(this.#encode(events));
@@ -250,7 +255,6 @@ class StreamWatch implements Watch {
       const fields = watchResponse.encode({ watchId: this.id, fragment: true });
       this.#stream.sendParts(revision, [fields, ...message]);
     }
-    this.#encodedId ??= watchResponse.encode({ watchId: this.id });
     this.#stream.sendParts(revision, [this.#encodedId, ...last]);
   }
 

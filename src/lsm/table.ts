@@ -163,7 +163,7 @@ export class Table {
 
   /**
    * Reads the blocks one after the other, without the cache. Call it for each block in order. While
-   * the caller works on some blocks, the next ones are read.
+   * the caller works on some blocks, the next ones are read. A block is valid until the next call.
    */
   reader(): (at: number) => Block | Promise<Block> {
     let chunk: Chunk | null = null;
@@ -171,8 +171,8 @@ export class Table {
     return (at) => {
       if (chunk !== null && at < chunk.end) return this.#blockIn(chunk, at);
       return next.then((read) => {
+        if (read.end < this.blockCount) next = this.#readChunk(read.end, chunk?.memory);
         chunk = read;
-        if (read.end < this.blockCount) next = this.#readChunk(read.end);
         return this.#blockIn(read, at);
       });
     };
@@ -184,12 +184,16 @@ export class Table {
   }
 
   /** Reads some blocks, at least one. */
-  #readChunk(first: number): Promise<Chunk> {
+  #readChunk(first: number, free?: Uint8Array): Promise<Chunk> {
     const start = this.#place(first).at;
     let end = first;
     let bytes = 0;
     while (end < this.blockCount && bytes < chunkBytes) bytes += this.#place(end++).length;
-    const chunk = this.#file.read(start, bytes).then((read) => ({ start, end, bytes: read }));
+    const memory =
+      free !== undefined && free.length >= bytes ? free : Buffer.allocUnsafeSlow(bytes);
+    const chunk = this.#file
+      .read(start, bytes, memory)
+      .then((read) => ({ start, end, bytes: read, memory }));
     // The reader that waits for it gets the failure. If there is none any more, it does not matter.
     chunk.catch(() => {});
     return chunk;
@@ -207,6 +211,8 @@ interface Chunk {
   /** The number of the first block after it. */
   readonly end: number;
   readonly bytes: Uint8Array;
+  /** A later chunk is read into it. New memory for each would cause many garbage collections. */
+  readonly memory: Uint8Array;
 }
 
 interface Parts {

@@ -65,9 +65,10 @@ export class RecordBatch {
     this.#number = end.number;
     this.#checksum = end.checksum;
     this.#durableBytes = durableBytes;
+    // Do not keep the memory of large writes after they have ended.
+    const isTooLarge = this.#buffer.length > Math.max(4 * 1024 * 1024, 16 * this.#length);
+    if (isTooLarge) this.#buffer = Buffer.allocUnsafe(64 * 1024);
     this.#length = 0;
-    // Do not keep the memory of one large write for ever.
-    if (this.#buffer.length > 4 * 1024 * 1024) this.#buffer = Buffer.allocUnsafe(64 * 1024);
   }
 
   get length(): number {

@@ -38,8 +38,18 @@ export type CborValue =
   | number
   | string
   | Uint8Array
+  | EncodedCbor
   | readonly CborValue[]
   | { readonly [name: string]: CborValue | undefined };
+
+/** A value that is encoded once, to be a part of several others. */
+export class EncodedCbor {
+  readonly bytes: Uint8Array;
+
+  constructor(value: CborValue) {
+    this.bytes = encodeCbor(value);
+  }
+}
 
 export function encodeCbor(value: CborValue): Uint8Array {
   return writer.encode(value);
@@ -48,28 +58,46 @@ export function encodeCbor(value: CborValue): Uint8Array {
 /** The memory that stays for the next value. Longer ones get their own. */
 const keptBytes = 256 * 1024;
 
+/** From this length on, bytes are copied straight to the result. */
+const longBytes = 2048;
+
 class CborWriter {
   #buffer = Buffer.allocUnsafe(keptBytes);
   #at = 0;
+  /** Long bytes, and where they belong among those in the buffer. */
+  #long: { readonly at: number; readonly bytes: Uint8Array }[] = [];
 
   encode(value: CborValue): Uint8Array {
-    this.#at = 0;
-    this.value(value);
-    const bytes = this.#buffer.subarray(0, this.#at);
-    if (this.#buffer.length === keptBytes) {
-      const copy = Buffer.allocUnsafe(bytes.length);
-      copy.set(bytes);
-      return copy;
+    try {
+      this.value(value);
+      return this.#joined();
+    } finally {
+      this.#at = 0;
+      if (this.#long.length > 0) this.#long = [];
+      if (this.#buffer.length > keptBytes) this.#buffer = Buffer.allocUnsafe(keptBytes);
     }
-    this.#buffer = Buffer.allocUnsafe(keptBytes);
-    return bytes;
+  }
+
+  #joined(): Uint8Array {
+    let length = this.#at;
+    for (const { bytes } of this.#long) length += bytes.length;
+    const joined = Buffer.allocUnsafe(length);
+    let from = 0;
+    let to = 0;
+    for (const { at, bytes } of this.#long) {
+      to += this.#buffer.copy(joined, to, from, at);
+      joined.set(bytes, to);
+      to += bytes.length;
+      from = at;
+    }
+    joined.set(this.#buffer.subarray(from, this.#at), to);
+    return joined;
   }
 
   #reserve(bytes: number): void {
     const needed = this.#at + bytes;
     if (needed <= this.#buffer.length) return;
-    // Something short mostly follows, for which a long value should not be copied again.
-    const larger = Buffer.allocUnsafe(Math.max(needed + keptBytes, 2 * this.#buffer.length));
+    const larger = Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length));
     this.#buffer.copy(larger, 0, 0, this.#at);
     this.#buffer = larger;
   }
@@ -104,11 +132,9 @@ class CborWriter {
       return this.#head(major.other, value ? simple.true : simple.false);
     if (value instanceof Uint8Array) {
       this.#head(major.bytes, value.length);
-      this.#reserve(value.length);
-      this.#buffer.set(value, this.#at);
-      this.#at += value.length;
-      return;
+      return this.#add(value);
     }
+    if (value instanceof EncodedCbor) return this.#add(value.bytes);
     if (Array.isArray(value)) {
       this.#head(major.array, value.length);
       for (const item of value) this.value(item);
@@ -124,6 +150,13 @@ class CborWriter {
       this.#text(name);
       this.value(field);
     }
+  }
+
+  #add(bytes: Uint8Array): void {
+    if (bytes.length >= longBytes) return void this.#long.push({ at: this.#at, bytes });
+    this.#reserve(bytes.length);
+    this.#buffer.set(bytes, this.#at);
+    this.#at += bytes.length;
   }
 
   #number(value: number): void {

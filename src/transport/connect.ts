@@ -11,6 +11,7 @@ import {
   type BinaryFormat,
   bytesOf,
   decodePacket,
+  EntryEncoder,
   encodePacket,
   messageFields,
   parseMessageFields,
@@ -83,13 +84,14 @@ export async function connect<Command, Result>(
     added: (peer) => relaying?.add(asNodeId(peer)),
     removed: (peer) => relaying?.remove(asNodeId(peer)),
   })) ?? { peers: [], send: () => {}, close: async () => {} };
+  const entries = new EntryEncoder(format.command);
   const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
       relaying?.noteBytes(to, bytes.length);
       links.send(to, bytes);
     },
-    encode: (message) => messageFields(message, format),
+    encode: (message) => messageFields(message, format, entries),
     decode: (from, fields) =>
       attempt(from, () => {
         if (fields.type === toldType) {

@@ -1,6 +1,7 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
 import { check, FieldFault } from '../raft/fields.ts';
+import type { Entry } from '../raft/index.ts';
 import {
   type Packet,
   type PeerMessage,
@@ -14,7 +15,7 @@ import {
   type TypedFields,
   typedFields,
 } from '../replica/relaying/packet-fields.ts';
-import { type CborValue, decodeCbor, encodeCbor } from './cbor.ts';
+import { type CborValue, decodeCbor, EncodedCbor, encodeCbor } from './cbor.ts';
 
 /** Converts commands and results to bytes and back. */
 export interface BinaryFormat<Command, Result> {
@@ -41,18 +42,48 @@ export function decodePacket(bytes: Uint8Array): Packet<TypedFields> {
   return parsePacket(typedFields(decodeCbor(bytes), 'a packet'));
 }
 
+/** For longer appends, one more copy costs more than it saves. */
+const maxSharedBytes = 64 * 1024;
+
+/** Encodes the entries of appends. Mostly all followers get the same, one after the other. */
+export class EntryEncoder<Command> {
+  readonly #format: Format<Command>;
+  #last: readonly Entry<Command>[] = [];
+  #encoded: CborValue = [];
+
+  constructor(format: Format<Command>) {
+    this.#format = format;
+  }
+
+  encode(entries: readonly Entry<Command>[]): CborValue {
+    const last = this.#last;
+    if (entries.length === last.length && entries.every((entry, at) => entry === last[at])) {
+      return this.#encoded;
+    }
+    let allBytes = 0;
+    const fields = entries.map((entry) => {
+      if (entry.kind !== 'command') return entry;
+      const { kind, index, term, bytes } = entry;
+      const command = this.#format.encode(entry.command);
+      allBytes += command.length;
+      return { kind, index, term, command, bytes };
+    }) as CborValue;
+    if (allBytes > maxSharedBytes) return fields;
+    this.#encoded = new EncodedCbor(fields);
+    this.#last = entries;
+    return this.#encoded;
+  }
+}
+
 /** A message's fields, with its commands and results as bytes. */
 export function messageFields<Command, Result>(
   message: PeerMessage<Command, Result>,
   { command, result }: BinaryFormat<Command, Result>,
+  entries: EntryEncoder<Command>,
 ): TypedFields {
   const fields = fieldsOf(message);
   if (message.kind === 'appendRequest') {
-    fields['entries'] = message.entries.map((entry) => {
-      if (entry.kind !== 'command') return entry;
-      const { kind, index, term, bytes } = entry;
-      return { kind, index, term, command: command.encode(entry.command), bytes };
-    });
+    fields['entries'] = entries.encode(message.entries);
   } else if (message.kind === 'forwardRequest') {
     fields['command'] = command.encode(message.command);
   } else if (message.kind === 'forwardResponse' && message.outcome.kind === 'done') {

@@ -43,8 +43,8 @@ export function sessionFormat<Command, Result>(
 /** Shorter commands are encoded again in less time than it takes to remember them. */
 const longBytes = 2048;
 
-/** The most bytes of long commands that are remembered. */
-const rememberedBytes = 1024 * 1024;
+/** The most bytes of long commands that are remembered: as much as may be on its way to a follower. */
+const rememberedBytes = 8 * 1024 * 1024;
 
 /** The bytes of recent long commands, because the log and every peer need the same, mostly soon. */
 class LongCommands<Command> {

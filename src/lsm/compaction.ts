@@ -24,6 +24,8 @@ export interface TableOptions {
   readonly tableBytes: number;
   readonly dropsDeletions: boolean;
   createNumber(): number;
+  /** The new tables have grown by so many bytes. */
+  onWritten?(bytes: number): void;
   /** Lets others have their turn. */
   pause(): Promise<void>;
 }
@@ -45,7 +47,9 @@ export async function writeTables(
     await source.start();
     while (!source.isAtEnd) {
       writer ??= await TableWriter.create(disk, createNumber());
+      const { size } = writer;
       await addSome(source, writer, dropsDeletions);
+      options.onWritten?.(writer.size - size);
       await writer.write();
       if (writer.size >= tableBytes) {
         tables.push(await writer.finish(pause));

@@ -8,7 +8,7 @@ import { type Compaction, levelsAfter, pickCompaction, type Shape, sorted } from
 import { RunCursor } from './run.ts';
 import type { TableInfo } from './table-format.ts';
 
-/** By these factors, level 0 may outgrow its usual size before merging hurries, and before writes wait. */
+/** By these factors, level 0 may outgrow its usual size before writes slow down, and before they stop. */
 const lagging = 4;
 const farBehind = 8;
 
@@ -16,12 +16,16 @@ export interface CompactorOptions {
   readonly levels: DurableLevels;
   readonly shape: Shape;
   readonly tables: Omit<TableOptions, 'dropsDeletions'>;
+  /** `isFarBehind` may have ended. */
+  onProgress(): void;
   onFailure(error: unknown): void;
 }
 
 export class Compactor {
   readonly #options: CompactorOptions;
   #running: Promise<void> | null = null;
+  /** How many bytes have to be merged to make up for recent writes. */
+  #owedBytes = 0;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -36,10 +40,26 @@ export class Compactor {
     return this.#newestTables >= lagging * this.#options.shape.newestTables;
   }
 
-  /** Whether level 0 has so many tables that they make reads slow. */
+  /** Whether writes should wait: they outrun the merging, or level 0 makes reads slow. */
   get isFarBehind(): boolean {
-    return this.#newestTables >= farBehind * this.#options.shape.newestTables;
+    const { shape, tables } = this.#options;
+    if (this.isLagging && this.#owedBytes > tables.tableBytes) return true;
+    return this.#newestTables >= farBehind * shape.newestTables;
   }
+
+  /**
+   * The more level 0 lags, the more must be merged for each write. So writes wait often and briefly,
+   * instead of once for a whole compaction, which can take seconds.
+   */
+  noteWrite(bytes: number): void {
+    const excess = this.#newestTables - lagging * this.#options.shape.newestTables;
+    this.#owedBytes = excess > 0 ? this.#owedBytes + excess * bytes : 0;
+  }
+
+  readonly #noteMerged = (bytes: number): void => {
+    this.#owedBytes = Math.max(0, this.#owedBytes - bytes);
+    this.#options.onProgress();
+  };
 
   /** Begins to compact, unless that is under way or not necessary. */
   start(): void {
@@ -93,6 +113,11 @@ export class Compactor {
     const { tables } = this.#options;
     // In level 0, every table costs each read.
     const tableBytes = target === 0 ? Number.POSITIVE_INFINITY : tables.tableBytes;
-    return writeTables(source, { ...tables, tableBytes, dropsDeletions: isDeepest });
+    return writeTables(source, {
+      ...tables,
+      tableBytes,
+      dropsDeletions: isDeepest,
+      onWritten: this.#noteMerged,
+    });
   }
 }

@@ -51,7 +51,9 @@ export class Engine {
   #isClosed = false;
   /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
   #isReplacing = false;
-  readonly #room = new Room();
+  readonly #room = new Room(
+    () => this.#flusher.memtables.length <= maxFull && !this.#compactor.isFarBehind,
+  );
 
   private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
     const { memtableBytes, tableBytes, pause } = options;
@@ -68,6 +70,7 @@ export class Engine {
       levels,
       shape: shapeFor(options),
       tables: { ...tables, tableBytes },
+      onProgress: () => this.#room.check(),
       onFailure: (error) => void this.#fail(error),
     });
     this.#position = levels.position;
@@ -144,6 +147,7 @@ export class Engine {
     for (const [key, value] of changes) checkSize(key.length + (value?.length ?? 0));
     for (const [key, value] of changes) {
       this.#memtable.set(key, hashKey(key, 0, key.length), value);
+      this.#compactor.noteWrite(key.length + (value?.length ?? 0));
     }
     this.#isWithinEntry = position === null;
     if (position === null) return;
@@ -185,17 +189,12 @@ export class Engine {
    * behind. Writes are still accepted, and use more and more memory.
    */
   room(): Promise<void> | null {
-    if (this.#failure !== null) return Promise.reject(this.#failure);
-    return this.#hasRoom ? null : this.#room.wait();
+    return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
   }
 
-  /** Whether compactions should hurry. Otherwise writes will soon have to wait for room. */
+  /** Whether compactions should hurry. Writes are slowed down to their pace. */
   get isLagging(): boolean {
     return this.#compactor.isLagging;
-  }
-
-  get #hasRoom(): boolean {
-    return this.#flusher.memtables.length <= maxFull && !this.#compactor.isFarBehind;
   }
 
   /** The value of a key: see `View.get`. */
@@ -226,7 +225,7 @@ export class Engine {
 
   #refresh(): void {
     this.#contents.refresh();
-    if (this.#hasRoom) this.#room.open();
+    this.#room.check();
   }
 
   /** Begins a new memtable, and flushes the old one. */

@@ -7,15 +7,23 @@ interface Waiter {
 
 export class Room {
   readonly #waiters: Waiter[] = [];
+  readonly #isFree: () => boolean;
 
-  wait(): Promise<void> {
+  constructor(isFree: () => boolean) {
+    this.#isFree = isFree;
+  }
+
+  /** Null if there is room. */
+  wait(): Promise<void> | null {
+    if (this.#isFree()) return null;
     return new Promise((resolve, reject) => {
       this.#waiters.push({ resolve, reject });
     });
   }
 
-  /** There is room again. */
-  open(): void {
+  /** There may be room again. */
+  check(): void {
+    if (!this.#isFree()) return;
     for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 

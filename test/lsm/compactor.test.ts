@@ -1,12 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Compactor, type CompactorOptions } from '../../src/lsm/compactor.ts';
+import { Engine } from '../../src/lsm/index.ts';
+import { MemoryDisk } from '../storage/memory-disk.ts';
 
-test('merging has to hurry long before writes have to wait for it', () => {
+test('merging has to hurry long before writes have to stop', () => {
   const stateWith = (newest: number) => {
     const levels = { current: { tables: [Array(newest), Array(100)] } };
     const shape = { newestTables: 4, firstBytes: 1, growth: 10 };
-    return new Compactor({ levels, shape } as unknown as CompactorOptions);
+    return new Compactor({
+      levels,
+      shape,
+      tables: { tableBytes: 1 },
+    } as unknown as CompactorOptions);
   };
   assert.deepEqual(
     [0, 15, 16, 31, 32].map((newest) => {
@@ -21,4 +28,24 @@ test('merging has to hurry long before writes have to wait for it', () => {
       [true, true],
     ],
   );
+});
+
+test('a writer that outruns the merging never waits for a whole compaction', async () => {
+  let steps = 0;
+  const pause = async (): Promise<void> => void (await setImmediate(steps++));
+  const options = { memtableBytes: 100_000, tableBytes: 100_000, pause };
+  const engine = await Engine.open(new MemoryDisk(), options);
+  const value = new Uint8Array(10_000);
+  let longest = 0;
+  let hasLagged = false;
+  for (let at = 0; at < 1500; at++) {
+    engine.write([[Buffer.from(`${(at * 769) % 1500}`), value]]);
+    const before = steps;
+    await engine.room();
+    longest = Math.max(longest, steps - before);
+    hasLagged ||= engine.isLagging;
+  }
+  await engine.close();
+  assert.ok(hasLagged);
+  assert.ok(longest <= 15, `it has waited for ${longest} steps`);
 });

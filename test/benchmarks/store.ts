@@ -1,5 +1,5 @@
 /**
- * Compares the store with etcd, where that is installed, and with a store that answers at once: three
+ * Compares the store with etcd, where that is installed, and with two stores without keys: three
  * members each, in turns.
  */
 
@@ -15,7 +15,7 @@ import { type StoreWork, storeWorks } from './store-works.ts';
 const rounds = 5;
 
 const etcd = process.env['ETCD'] ?? 'etcd';
-const instantStore = [
+const emptyStore = [
   process.execPath,
   fileURLToPath(new URL('empty-store-child.js', import.meta.url)),
 ];
@@ -29,11 +29,16 @@ export const store: Benchmark = {
   async measure(print) {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
     const hasEtcd = spawnSync(etcd, ['--version']).status === 0;
-    const programs = { own: ownStore, bound: instantStore, ...(hasEtcd && { etcd: [etcd] }) };
-    const clusters = new Map<string, StoreCluster>();
-    const figures: { readonly [name: string]: Figures } = {
-      ...{ own: new Map(), bound: new Map(), etcd: new Map() },
+    const programs = {
+      own: ownStore,
+      bare: [...emptyStore, '--replicated'],
+      instant: emptyStore,
+      ...(hasEtcd && { etcd: [etcd] }),
     };
+    const clusters = new Map<string, StoreCluster>();
+    const figures: { readonly [name: string]: Figures } = Object.fromEntries(
+      Object.keys(programs).map((name) => [name, new Map()]),
+    );
     try {
       for (const [name, program] of Object.entries(programs)) {
         clusters.set(name, await StoreCluster.start(program, join(directory, name), 3));
@@ -56,19 +61,25 @@ export const store: Benchmark = {
       const of = (name: string): number => median(figures[name]?.get(work) ?? []);
       const shown = (value: number): string =>
         work.isTime ? `${figure(value, 2)} ms` : figure(value);
-      const cells = [work.name, shown(of('own')), shown(of('bound'))];
-      if (!hasEtcd) return [...cells, 'not installed', '', ''];
+      const cells = [work.name, shown(of('own')), shown(of('bare')), shown(of('instant'))];
+      if (!hasEtcd) return [...cells, 'not installed', '', '', ''];
       const ratio = of('own') / of('etcd');
       const isMet = work.isTime ? ratio <= work.target : ratio >= work.target;
       const target = `${work.isTime ? '≤' : '≥'} ${work.target}`;
-      return [...cells, shown(of('etcd')), against(isMet, figure(ratio, 2)), target];
+      return [
+        ...cells,
+        shown(of('etcd')),
+        against(isMet, figure(ratio, 2)),
+        figure(of('bare') / of('etcd'), 2),
+        target,
+      ];
     };
     return `Three members on one machine, each write synced to disk, values of 256 bytes. 64 clients have 16 connections,
 if nothing else is said. Medians of ${rounds} rounds in turns. \`ETCD\` is the path of etcd 3.6, if it is not in \`PATH\`.
 
-The bound is what the same clients reach with three processes that answer at once, and neither keep nor replicate
-anything.
+Two stores without keys show the bounds. Both use this project's gRPC server. The *bare* one sends the messages and
+waits for the syncs that three members need, with a fixed leader and no Raft. The *instant* one answers at once.
 
-${table([['', 'raftwright', 'bound', 'etcd', 'ratio to etcd', 'target'], ...storeWorks.map(row)])}`;
+${table([['', 'raftwright', 'bare', 'instant', 'etcd', 'ratio to etcd', 'bare to etcd', 'target'], ...storeWorks.map(row)])}`;
   },
 };

@@ -1,4 +1,3 @@
-import { executionAsyncResource } from 'node:async_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { ifStillRunning } from '../rpc/timers.ts';
 
@@ -11,16 +10,11 @@ import { ifStillRunning } from '../rpc/timers.ts';
  *   processor time.
  * - V8 collects new objects with several threads. On busy processors, the node then waits for the
  *   slowest of them. With one thread, its pauses are less than half as long.
- * - `process.nextTick` makes an object for each call, as for each read from a socket. If none is alive
- *   at a full collection, V8 forgets their shape, and makes all later ones in a slow way. So one stays.
  */
 export function tuneGarbageCollector(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   setFlagsFromString('--no-parallel-scavenge');
-  process.nextTick(() => keptAlive.push(executionAsyncResource()));
 }
-
-const keptAlive: object[] = [];
 
 /** A heap below this size may grow to four times its size between two full collections. */
 const smallHeapBytes = 64 * 1024 * 1024;

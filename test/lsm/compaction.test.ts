@@ -117,3 +117,17 @@ test('long work has pauses, whatever it merges or reads', async () => {
   assert.ok(pauses >= 9, `${pauses} pauses in a count`);
   await engine.close();
 });
+
+test('tables that are read in many chunks are merged with all their values', async () => {
+  const engine = await Engine.open(nodeDisk(join(directory, 'large')));
+  const contentOf = (number: number): Buffer => Buffer.alloc(1000 * number, `${number} `);
+  for (let table = 0; table < 4; table++) {
+    for (let at = table; at < 120; at += 4) engine.write([[keyOf(at), contentOf(120 - at)]]);
+    await engine.flush();
+  }
+  await engine.compacted();
+  const entries = await engine.read(everything, Number.POSITIVE_INFINITY);
+  assert.equal(entries.length, 120);
+  assert.ok(entries.every(([, value], at) => contentOf(120 - at).equals(value)));
+  await engine.close();
+});

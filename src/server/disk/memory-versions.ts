@@ -14,6 +14,12 @@ import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 /** What an entry costs besides its key and value, in memory or in time, counted as bytes. */
 export const entryBytes = 100;
 
+/**
+ * One in so many unchanged entries is written again. The engine only pauses between entries, and to
+ * compare a million of them at once would block the event loop.
+ */
+const maxSkipped = 128;
+
 /** The versions at one moment. */
 export interface Checkpoint {
   readonly live: Tree<KeyValue>;
@@ -82,12 +88,15 @@ export class MemoryVersions implements Versions {
   /** What the engine lacks to be at this checkpoint, in the order of its keys. */
   *changesFor(target: EngineVersions, checkpoint: Checkpoint): Iterable<StoredChange> {
     const { live, old, changes, leased } = checkpoint;
+    let skipped = 0;
+    const maySkip = (): boolean => ++skipped % maxSkipped !== 0;
+    const isSame = (one: unknown, other: unknown): boolean => Object.is(one, other) && maySkip();
     const maps: readonly (readonly [EngineMap<unknown>, Iterable<Change<unknown>>])[] = [
-      [target.changes, changesBetween(this.changes.written, changes)],
-      [target.leased, changesBetween(this.#leased.written, leased)],
-      [target.keys, changesBetween(this.live.written, live, () => true)],
-      [target.live, changesBetween(this.live.written, live)],
-      [target.old, changesBetween(this.old.written, old)],
+      [target.changes, changesBetween(this.changes.written, changes, isSame)],
+      [target.leased, changesBetween(this.#leased.written, leased, isSame)],
+      [target.keys, changesBetween(this.live.written, live, maySkip)],
+      [target.live, changesBetween(this.live.written, live, isSame)],
+      [target.old, changesBetween(this.old.written, old, isSame)],
     ];
     for (const [map, changed] of maps) for (const change of changed) yield map.stored(change);
   }

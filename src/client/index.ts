@@ -82,6 +82,7 @@ export function connect(options: Omit<ConnectOptions<string>, 'codec'>): StoreCl
 export function connect<Value>(
   options: ConnectOptions<Value> & { readonly codec: Codec<Value> },
 ): StoreClient<Value>;
+/** @throws TypeError when an option cannot be used, or is misspelt */
 export function connect<Value>(options: ConnectOptions<Value>): StoreClient<Value> {
   checkOptionsOf('connect', options, optionKinds);
   const { endpoints, timeoutMs, tls, auth } = options;

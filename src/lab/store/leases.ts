@@ -200,7 +200,8 @@ export class LeaseTimes {
   }
 
   changed({ key, value, revision }: StoreEvent, nowMs: number): void {
-    if (value !== null) return;
+    // A key that has gone with its earlier lease is put again with this one.
+    if (value !== null) return void this.#gone.delete(key);
     this.#gone.set(key, { revision, ms: nowMs });
     const name = key.replace(/\/second$/, '');
     // Keys that go together are in order.

@@ -32,6 +32,12 @@ const memtableBytes = 32 * 1024;
 /** When to restart a member that has ended by itself, in milliseconds. */
 const restartMs = 1000;
 
+/**
+ * The last words of a member whose tables have met a failing disk. They are written in the background,
+ * so it ends at its next command, when the disk may work again.
+ */
+const tablesFailed = /"the member has stopped","reason":"EngineFault: [^"]*: (ENOSPC|EIO): /;
+
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
 export class StoreMembers {
@@ -44,6 +50,8 @@ export class StoreMembers {
   readonly #peerUrls = new Map<string, string>();
   /** Those that are killed, removed, or have a failing disk. */
   readonly #mayEnd = new Set<string>();
+  /** Processes whose disk was full or failing at some time. */
+  readonly #hadBadDisk = new WeakSet<ChildProcess>();
   /** What members have done as processes that they must not do. */
   readonly faults: string[] = [];
   #noteEnd: () => void = () => {};
@@ -120,26 +128,27 @@ export class StoreMembers {
     this.#mayEnd.delete(name);
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
-      this.faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
-      this.#noteEnd();
+      if (!this.#hadBadDisk.has(child) || !tablesFailed.test(this.#lastLines(name, 1).join())) {
+        this.faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
+        this.#noteEnd();
+      }
       this.#options.clock.after(restartMs, () => {
-        if (!this.#mayEnd.has(name)) this.restart(name);
+        if (!this.#mayEnd.has(name) && this.#processes.get(name) === child) this.restart(name);
       });
     });
   }
 
   /** The last lines that the members have written, of each one. */
   lastWords(): string {
-    const words = this.names.flatMap((name) => {
-      const text = readFileSync(join(this.#options.directory, `${name}.log`), 'utf8').trimEnd();
-      return text === ''
-        ? []
-        : text
-            .split('\n')
-            .slice(-3)
-            .map((line) => `  ${name}: ${line}`);
-    });
+    const words = this.names.flatMap((name) =>
+      this.#lastLines(name, 3).map((line) => `  ${name}: ${line}`),
+    );
     return words.join('\n') || '  they have written nothing';
+  }
+
+  #lastLines(name: string, count: number): readonly string[] {
+    const text = readFileSync(join(this.#options.directory, `${name}.log`), 'utf8').trimEnd();
+    return text === '' ? [] : text.split('\n').slice(-count);
   }
 
   /** From now on, it is no fault if the process ends. */
@@ -174,7 +183,9 @@ export class StoreMembers {
   /** Makes the disk of a member fail. Only for this package's own store. */
   breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
     this.letEnd(name);
-    this.#processes.get(name)?.send(state, () => {});
+    const child = this.#processes.get(name);
+    if (child && (state === 'full' || state === 'failing')) this.#hadBadDisk.add(child);
+    child?.send(state, () => {});
   }
 
   /** The disk works again. A member for which something has failed must have ended, and is restarted. */

@@ -81,3 +81,17 @@ test('a lease must have its keys, and no more time than it was granted', () => {
   assert.match(judge(15, ['a', 'a/second']), /was said to have 15 s of 5 s/);
   assert.match(judge(5, ['a']), /was said to have the keys a/);
 });
+
+test('a key that went with its earlier lease says nothing about the next one', () => {
+  const times = new LeaseTimes();
+  const change = (value: string | null, revision: number, nowMs: number): void =>
+    times.changed({ key: 'k', value, revision } as Parameters<LeaseTimes['changed']>[0], nowMs);
+  times.renewed('k', 2, 0);
+  change(null, 5, 3000);
+  change('x', 6, 3100);
+  times.renewed('k', 2, 4000);
+  assert.equal(times.faults.length, 0);
+  change(null, 7, 6500);
+  times.renewed('k', 2, 7000);
+  assert.match(times.faults.join(), /was renewed after it had ended/);
+});

@@ -9,15 +9,16 @@ import { realClock } from '../../../src/replica/index.ts';
 import { isDeep } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
 
-test('the store stands all faults together', async (t) => {
+test('the store stands all faults together', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
-  t.after(() => rmSync(directory, { recursive: true }));
   const flags = ['--time-limit', isDeep ? '3600' : '60'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), [
     ...['test', '-w', 'store', '--store', directory, ...flags],
   ]);
   assert.equal(status, 0, stdout);
   assert.match(stdout, /[1-9]\d* ok.*[1-9]\d* leases.*VALID/s);
+  // After a failure, the logs and the report stay, because the run cannot be repeated.
+  rmSync(directory, { recursive: true });
 });
 
 test('a program that cannot run the store ends the test at once, and says why', async (t) => {

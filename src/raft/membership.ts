@@ -27,6 +27,13 @@ export function membershipInEffect(state: RaftState<unknown>): Membership {
   return latestMembership(state).membership;
 }
 
+/** The latest membership known to be committed. That of a snapshot is, even before it is durable here. */
+export function committedMembership(state: RaftState<unknown>): Membership {
+  const known = state.memberships.findLast((it, at) => at === 0 || it.index <= state.commitIndex);
+  assert(known !== undefined, 'a log begins with a membership');
+  return known.membership;
+}
+
 /** The membership in effect at an index, for a snapshot that ends there. */
 export function membershipAt(state: RaftState<unknown>, index: LogIndex): MembershipAt {
   const at = state.memberships.findLast((it) => it.index <= index);

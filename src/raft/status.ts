@@ -2,7 +2,7 @@
 
 import type { RoleKind } from './contract.ts';
 import { firstIndex, lastIndex, lastTerm } from './log.ts';
-import { mayCampaign, membershipInEffect } from './membership.ts';
+import { committedMembership, mayCampaign, membershipInEffect } from './membership.ts';
 import { hearsLeader } from './roles.ts';
 import { knownLeader, type RaftState } from './state.ts';
 import { asLogIndex, type LogIndex, type Membership, type NodeId, type Term } from './types.ts';
@@ -36,6 +36,8 @@ export interface RaftStatus {
   readonly leader: NodeId | null;
   /** The membership in effect: the latest in the log, committed or not. */
   readonly membership: Membership;
+  /** The latest membership known to be committed. A new leader may still undo a later one. */
+  readonly committedMembership: Membership;
   /** The first entry in the log. A snapshot covers all earlier ones. */
   readonly firstIndex: LogIndex;
   /** The last entry in the log. */
@@ -102,6 +104,7 @@ function runningStatus(state: RaftState<unknown>): RaftStatus {
     votedFor: state.votedFor,
     leader: heardLeader(state),
     membership: membershipInEffect(state),
+    committedMembership: committedMembership(state),
     firstIndex: firstIndex(log),
     lastIndex: lastIndex(log),
     lastTerm: lastTerm(log),

@@ -32,6 +32,17 @@ test('voters and learners are replaced in one request, and everybody agrees on t
   assert.ok(answered.includes(requestId as never), 'and the request is answered');
 });
 
+test('the status tells a membership in effect from one that is committed', () => {
+  const world = cluster();
+  const leader = world.elect('n1');
+  leader.changeMembership(['n1', 'n2']);
+  world.deliverUntil(() => membershipOf(leader) === 'n1 n2 |  | ');
+  assert.deepEqual(leader.raft.status().committedMembership.outgoing, three);
+  world.run(2);
+  const { membership, committedMembership } = leader.raft.status();
+  assert.deepEqual(committedMembership, membership);
+});
+
 test('a leader that leaves hands over, and the others have a leader at once', () => {
   const world = cluster();
   world.elect('n1').changeMembership(['n2', 'n3']);

@@ -277,16 +277,22 @@ test('members are listed from the start, and until their vote counts no more', (
   before.publish({ node: 'c', name: 'third', clientURLs: [] });
   before.change({ kind: 'remove', node: 'c' });
   const roster = new Roster(JSON.parse(JSON.stringify(before.save())));
-  const listed = (voters: readonly string[], outgoing: readonly string[] = []) => {
-    const membership = { voters, outgoing, learners: [] };
-    const replica = { status: () => ({ membership }) };
+  const group = (voters: string, outgoing = '') => ({
+    voters: [...voters],
+    outgoing: [...outgoing],
+    learners: [],
+  });
+  const listed = (membership: object, committedMembership = membership) => {
+    const replica = { status: () => ({ membership, committedMembership }) };
     const firstPeerURLs = new Map([['a', ['http://a:1']]]);
     const member = { replica, machine: { roster }, idOfMember: () => 1n, firstPeerURLs };
     return membersOf(member as unknown as Parameters<typeof membersOf>[0]);
   };
   const still = { ID: 1n, name: 'third', peerURLs, clientURLs: [], isLearner: false };
-  assert.deepEqual(listed(['a', 'b', 'c'])[2], still);
-  assert.deepEqual(listed(['a', 'b'], ['a', 'b', 'c'])[2], still);
-  assert.equal(listed(['a', 'b']).length, 2);
-  assert.deepEqual(listed(['a'])[0]?.peerURLs, ['http://a:1']);
+  assert.deepEqual(listed(group('abc'))[2], still);
+  assert.deepEqual(listed(group('ab', 'abc'))[2], still);
+  assert.deepEqual(listed(group('ab'), group('ab', 'abc'))[2], still, 'it may be undone');
+  assert.equal(listed(group('ab')).length, 2);
+  assert.equal(listed(group('ab'), group('ab', 'a'))[1]?.isLearner, true, 'it may be undone');
+  assert.deepEqual(listed(group('a'))[0]?.peerURLs, ['http://a:1']);
 });

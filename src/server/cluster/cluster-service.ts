@@ -10,7 +10,7 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
-import type { Membership } from '../../raft/index.ts';
+import { type Membership, membersOf as raftMembersOf } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Method, UnaryCall } from '../../rpc/grpc/server.ts';
 import type { Member } from '../member.ts';
@@ -29,7 +29,7 @@ const patienceMs = 7000;
  * still needed: without them, the others may be too few.
  */
 export function membersOf(member: Member): MemberMessage[] {
-  const { membership } = member.replica.status();
+  const { committedMembership: committed } = member.replica.status();
   const { roster } = member.machine;
   return nodesOf(member).map((node) => {
     // One of the first members that has not started yet.
@@ -40,15 +40,15 @@ export function membersOf(member: Member): MemberMessage[] {
     };
     const { name, peerURLs, clientURLs } = roster.get(node) ?? unstarted;
     // A new member has no vote until it has the data.
-    const isLearner = !isVoter(membership, node) && !isIn(membership.outgoing, node);
+    const isLearner = !isVoter(committed, node) && !isIn(committed.outgoing, node);
     return { ID: member.idOfMember(node), name, peerURLs, clientURLs, isLearner };
   });
 }
 
 function nodesOf({ replica, machine: { roster } }: Member): string[] {
-  const { membership } = replica.status();
-  const { voters, outgoing, learners } = membership;
-  const needed = new Set([...voters, ...outgoing, ...learners]);
+  const { membership, committedMembership } = replica.status();
+  // A new leader may undo a removal that is not committed, and then needs that member again.
+  const needed = new Set([membership, committedMembership].flatMap(raftMembersOf));
   return [
     ...roster.nodesWith(membership),
     ...[...needed].filter((node) => roster.removed.has(node)),
@@ -88,12 +88,11 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
    */
   const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
     const untilMs = clock.now() + Math.min(call.timeoutMs, patienceMs);
-    let wantedAt: number | null = null;
+    const isThere = (membership: Membership): boolean =>
+      membership.outgoing.length === 0 && isWanted(membership);
     const look = (): void => {
-      const { membership, lastIndex, commitIndex } = replica.status();
-      const isThere = membership.outgoing.length === 0 && isWanted(membership);
-      wantedAt = isThere ? (wantedAt ?? lastIndex) : null;
-      if (wantedAt !== null && commitIndex >= wantedAt) replyList(call);
+      const { membership, committedMembership } = replica.status();
+      if (isThere(membership) && isThere(committedMembership)) replyList(call);
       else if (clock.now() > untilMs) call.fail(apiError('unhealthy'));
       else clock.after(lookMs, look);
     };

@@ -270,3 +270,20 @@ test('a large store ends when the disk is full, and the next start has everythin
   assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
   await again.close();
 });
+
+test('a large store goes on if its disk has room again before the next command', async () => {
+  const disks = { log: createDisk(), state: createDisk() };
+  const node = await Node.start(mounted(disks), 0);
+  for (let at = 0; at < 5; at++) await node.command();
+  disks.state.capacityBytes = 0;
+  await assert.rejects(async () => node.machine.files?.save(), /ENOSPC/);
+  disks.state.capacityBytes = Number.POSITIVE_INFINITY;
+  for (let at = 0; at < 5; at++) await node.command();
+  await node.snapshot();
+  await node.close();
+  const plain = new StoreMachine();
+  for (let index = 1; index <= node.index; index++) plain.apply(commandAt(index));
+  const again = await Node.start(mounted(disks), 0);
+  assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
+  await again.close();
+});

@@ -33,8 +33,8 @@ const memtableBytes = 32 * 1024;
 const restartMs = 1000;
 
 /**
- * The last log line of a member that could not write its tables. It writes them in the background, and
- * exits only at its next command. By then, the disk may work again.
+ * The last log line of a member that could not write its tables. Its disk may be mended between that
+ * failure and the exit.
  */
 const tablesFailed = /"the member has stopped","reason":"EngineFault: [^"]*: (ENOSPC|EIO): /;
 

@@ -7,7 +7,13 @@
  * it has become too large for that, it moves to the engine while it runs.
  */
 
-import { type Change, type Disk, type EngineOptions, MachineEngine } from '../../lsm/index.ts';
+import {
+  type Change,
+  type Disk,
+  EngineFault,
+  type EngineOptions,
+  MachineEngine,
+} from '../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../machine/machine.ts';
 import { KeyValueStore } from '../../mvcc/key-value-store.ts';
 import { type Pace, pauses } from '../pauses.ts';
@@ -188,10 +194,17 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
 
   /** For commands: see `Engine.room`. */
   #room(): Promise<void> | null {
-    const room = this.#files.engine.room();
+    const { engine } = this.#files;
+    const room = engine.room();
     if (room === null) return null;
     this.#isLate = true;
-    return room.finally(() => {
+    // Tables are written in the background, so the disk may work again by now.
+    const retry = async (error: unknown): Promise<void> => {
+      if (!(error instanceof EngineFault && error.problem === 'failed')) throw error;
+      await engine.flush();
+      await engine.room();
+    };
+    return room.catch(retry).finally(() => {
       this.#isLate = false;
     });
   }

@@ -33,10 +33,11 @@ const memtableBytes = 32 * 1024;
 const restartMs = 1000;
 
 /**
- * The last log line of a member that could not write its tables. Its disk may be mended between that
+ * Whether a member's last log line names a failure of its disk. The disk may be mended between that
  * failure and the exit.
  */
-const tablesFailed = /"the member has stopped","reason":"EngineFault: [^"]*: (ENOSPC|EIO): /;
+export const blamesDisk = (line: string): boolean =>
+  /^\{"level":"fatal",.*\b(ENOSPC|EIO): /.test(line);
 
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
@@ -128,7 +129,7 @@ export class StoreMembers {
     this.#mayEnd.delete(name);
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
-      if (!this.#hadBadDisk.has(child) || !tablesFailed.test(this.#lastLines(name, 1).join())) {
+      if (!this.#hadBadDisk.has(child) || !blamesDisk(this.#lastLines(name, 1).join())) {
         this.faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
         this.#noteEnd();
       }

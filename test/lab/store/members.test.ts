@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/client/index.ts';
-import { StoreMembers } from '../../../src/lab/store/members.ts';
+import { blamesDisk, StoreMembers } from '../../../src/lab/store/members.ts';
 import { sleep } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
 
@@ -41,6 +41,14 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
   await put();
   assert.equal(await others.get('count'), `${count}`);
   assert.deepEqual(members.faults, []);
+});
+
+test('only a failure of the disk excuses an exit after the disk was mended', () => {
+  const blames = (level: string, reason: string) => blamesDisk(JSON.stringify({ level, reason }));
+  assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
+  assert.ok(blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
+  assert.ok(!blames('fatal', 'EngineFault: data/state: the file has not arrived as it was sent'));
+  assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
 });
 
 test('a lease keeps its time when the clock is set ten years back', async (t) => {

@@ -9,6 +9,7 @@ import { logAbove } from '../server/log.ts';
 import { type RunningMember, serve } from '../server/serve.ts';
 import { apiVersion } from '../server/version.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
+import { compileEarly } from './compiler.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { letSmallHeapGrow } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';
@@ -86,6 +87,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   }
   if (flags.local > 0) return await runLocal(flags);
   letSmallHeapGrow();
+  compileEarly();
   const start = async (): Promise<RunningMember> => {
     const clusterToken = await clusterOf(flags.dataDir, flags.clusterToken);
     return await serve({ ...flags, clusterToken }, log, version);

@@ -1,0 +1,12 @@
+import { setFlagsFromString } from 'node:v8';
+
+/**
+ * Lets a busy member reach its full speed sooner. Node.js 20 has only one optimizing compiler. It is slow,
+ * and comes late to code that runs once for a batch of requests. With these flags it begins earlier, and
+ * saves time by inlining less. Later versions have a quick compiler, too, and other flags.
+ */
+export function compileEarly(): void {
+  if (!process.versions.node.startsWith('20.')) return;
+  setFlagsFromString('--interrupt-budget=8000');
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=250');
+}

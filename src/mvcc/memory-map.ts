@@ -3,7 +3,14 @@
  * the nodes that it changes, once.
  */
 
-import type { Change, Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
+import {
+  type Change,
+  type Entries,
+  everything,
+  type KeyRange,
+  type OrderedMap,
+  type View,
+} from './ordered-map.ts';
 import type { Tree } from './tree-changes.ts';
 
 const maxItems = 64;
@@ -31,10 +38,13 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   /** Where `get` has found the last key, which is often written next. */
   #foundLeaf: Leaf<Value> | null = null;
   #foundAt = 0;
+  /** No key or bound is greater. Keys with revisions are appended, and need no search. */
+  #greatest = '';
 
   /** @param shared the first contents, from `share` */
   constructor(shared?: Tree<Value>) {
     this.#root = (shared as Node<Value> | undefined) ?? emptyLeaf(this.#owner);
+    this.#greatest = this.read(everything, 1, true)[0]?.[0] ?? '';
   }
 
   get size(): number {
@@ -88,19 +98,21 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       return;
     }
     this.#root = this.#owned(this.#root);
-    const added = this.#insert(this.#root, key, value);
+    const isLast = key > this.#greatest;
+    if (isLast) this.#greatest = key;
+    const added = this.#insert(this.#root, key, value, isLast);
     if (added === null) return;
     const children = [this.#root, added];
-    const keys = children.map(({ keys }) => keys[0] as string);
+    const keys = [this.#root.keys[0] as string, added.keys[0] as string];
     const size = this.#root.size + added.size;
     this.#root = { owner: this.#owner, keys, values: null, children, size };
   }
 
   /** Returns the second half of the node, if it had to be split. */
-  #insert(node: Node<Value>, key: string, value: Value): Node<Value> | null {
+  #insert(node: Node<Value>, key: string, value: Value, isLast: boolean): Node<Value> | null {
     const { keys, values, children } = node;
     if (children === null) {
-      const at = firstFrom(keys, key);
+      const at = isLast ? keys.length : firstFrom(keys, key);
       if (at < keys.length && keys[at] === key) {
         (values as Value[])[at] = value;
         return null;
@@ -109,11 +121,11 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       insertAt(values as Value[], at, value);
       node.size++;
     } else {
-      const at = childAt(keys, key);
+      const at = isLast ? keys.length - 1 : childAt(keys, key);
       const child = this.#owned(children[at] as Node<Value>);
       children[at] = child;
       const sizeBefore = child.size;
-      const added = this.#insert(child, key, value);
+      const added = this.#insert(child, key, value, isLast);
       if (at === 0 && key < (keys[0] as string)) keys[0] = key;
       node.size += child.size - sizeBefore + (added?.size ?? 0);
       if (added !== null) {
@@ -198,8 +210,11 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 }
 
 function emptyLeaf<Value>(owner: object): Node<Value> {
-  return { owner, keys: [], values: [], children: null, size: 0 };
+  return { owner, keys: noItems(), values: noItems(), children: null, size: 0 };
 }
+
+/** `[]` would be an array of numbers to V8, and the first text in it would drop compiled code. */
+const noItems = <Item>(): Item[] => [null as Item].slice(1);
 
 function sizeOf(keys: readonly string[], children: readonly Node<unknown>[] | null): number {
   return children === null ? keys.length : children.reduce((sum, { size }) => sum + size, 0);
@@ -216,8 +231,6 @@ function insertAt<Item>(items: Item[], at: number, item: Item): void {
 function firstFrom(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
-  // Keys with revisions are appended.
-  if (high > 0 && (keys[high - 1] as string) < key) return high;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((keys[middle] as string) < key) low = middle + 1;
@@ -228,8 +241,15 @@ function firstFrom(keys: readonly string[], key: string): number {
 
 /** The child below which a key is, or would be. */
 function childAt(keys: readonly string[], key: string): number {
-  const at = firstFrom(keys, key);
-  return at < keys.length && keys[at] === key ? at : Math.max(0, at - 1);
+  // The first child also gets the keys before its bound.
+  let low = 1;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (key < (keys[middle] as string)) high = middle;
+    else low = middle + 1;
+  }
+  return low - 1;
 }
 
 /** The leaf that has a key, or would have it. */

@@ -67,6 +67,16 @@ test('keys in ascending order fill the nodes', () => {
   assert.deepEqual(map.read({ from: '00099999', to: null }, 5), [['00099999', 99_999]]);
 });
 
+test('a map that begins with the tree of another one keeps the order', () => {
+  const first = new MemoryMap<number>();
+  for (let at = 100; at < 300; at++) first.set(`k${at}`, at);
+  const second = new MemoryMap<number>(first.share());
+  for (const key of ['', 'k150x', 'k299', 'l']) second.set(key, 0);
+  const keys = second.read({ from: '', to: null }, 1e9).map(([key]) => key);
+  assert.deepEqual(keys, [...new Set(keys)].sort());
+  assert.equal(keys.length, 203);
+});
+
 test('the changes between two trees are those between two plain maps', () => {
   const random = createRandom(1);
   const map = new MemoryMap<number>();

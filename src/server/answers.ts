@@ -48,11 +48,40 @@ function toResponseOp(answer: OperationResult): ResponseOp {
   return op as ResponseOp;
 }
 
+/** The tags of the fields that nearly every answer has. A field table would take twice as long for them. */
+const tags = { header: 0x0a, revision: 0x18, raftTerm: 0x20 } as const;
+
+/**
+ * The first field of an answer.
+ *
+ * @param ids the encoded ids of the cluster and the member
+ */
+export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number): Uint8Array {
+  const writer = new Writer(Buffer.allocUnsafe(64));
+  writer.varint(tags.header);
+  // The length, which is below 128.
+  writer.varint(0);
+  writer.encoded(ids);
+  if (revision !== 0) writer.field(tags.revision, revision);
+  if (raftTerm !== 0) writer.field(tags.raftTerm, raftTerm);
+  const bytes = writer.finish();
+  bytes[1] = bytes.length - 2;
+  return bytes;
+}
+
+/** The last short answer with a single pair. Often many clients read the same key. */
+let last: { readonly kv: KeyValue; readonly parts: Parts } | null = null;
+
 /** A range's answer without its header. Its memory may be used again as soon as it is sent. */
 export function encodeRange({ kvs, more, count }: RangeResult): Parts {
   if (kvs.length > 1) return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
-  const memory = memoryOf(kvs.reduce((bytes, kv) => bytes + mostBytes(kv), otherBytes));
-  return [rangeResponse.encode({ kvs, more, count }, memory)];
+  const kv = kvs[0];
+  const isAlone = kv !== undefined && count === 1 && !more;
+  if (isAlone && last?.kv === kv) return last.parts;
+  const memory = memoryOf(otherBytes + (kv === undefined ? 0 : mostBytes(kv)));
+  const parts = [rangeResponse.encode({ kvs, more, count }, memory)];
+  if (isAlone && memory.length < blockBytes) last = { kv, parts };
+  return parts;
 }
 
 /** What a pair takes besides its key and value is less: five numbers, and seven tags and lengths. */

@@ -42,12 +42,14 @@ export class DirectoryLock {
   readonly #path: string;
   readonly #claim: Claim;
   readonly #socket: LivenessSocket | null;
-  /** Where the claim is in the file, in bytes. */
+  readonly #line: Buffer;
+  /** Where the line is in the file, in bytes. */
   readonly #position: number;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
     this.#path = path;
     this.#claim = claim;
+    this.#line = lineOf(claim);
     this.#socket = socket;
     this.#position = position;
   }
@@ -82,7 +84,7 @@ export class DirectoryLock {
 
   /** False when a process on another host has taken the directory, or it was replaced. */
   isHeld(): boolean {
-    return hasBytesAt(this.#path, this.#position, lineOf(this.#claim));
+    return hasBytesAt(this.#path, this.#position, this.#line);
   }
 
   /** Removes the file while this process is still alive: see `firstAlive`. */

@@ -1,11 +1,11 @@
-/** The answers to transactions. */
+/** The encoding of answers. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { txnResponse } from '../../src/api/kv.ts';
+import { headerResponse, rangeResponse, responseHeader, txnResponse } from '../../src/api/kv.ts';
 import type { TxnResult } from '../../src/mvcc/requests.ts';
 import { atOnce } from '../../src/mvcc/steps.ts';
-import { encodeTxn } from '../../src/server/answers.ts';
+import { encodeHeader, encodeRange, encodeTxn } from '../../src/server/answers.ts';
 
 test('the answer to a transaction is the same in parts, if it has many pairs', () => {
   const pairs = Array.from({ length: 2500 }, (_, at) => ({
@@ -41,4 +41,23 @@ test('the answer to a transaction is the same in parts, if it has many pairs', (
       name === 'kvs' || name === 'prevKvs' ? [] : typeof value === 'bigint' ? `${value}` : value,
     );
   assert.equal(withoutPairs(many.answer), withoutPairs(few.answer));
+});
+
+test('a header has the bytes that its field table gives', () => {
+  const ids = { clusterId: 2n ** 64n - 1n, memberId: 2n ** 63n };
+  for (const number of [0, 1, 128, Number.MAX_SAFE_INTEGER]) {
+    const header = { revision: number, raftTerm: number, ...ids };
+    const bytes = encodeHeader(responseHeader.encode(ids), number, number);
+    assert.deepEqual(bytes, headerResponse.encode({ header }));
+  }
+});
+
+test('ranges that find the same pair tell their own count', () => {
+  const kv = { key: 'k', value: 'v', createRevision: 2, modRevision: 3, version: 2, lease: 0n };
+  const alone = { kvs: [kv], more: false, count: 1 };
+  const changed = { ...alone, kvs: [{ ...kv, value: 'w' }] };
+  for (const found of [alone, alone, { ...alone, more: true, count: 2 }, alone, changed]) {
+    const parts = encodeRange({ revision: 3, ...found });
+    assert.deepEqual(rangeResponse.decode(Buffer.concat(parts)), rangeResponse.create(found));
+  }
 });

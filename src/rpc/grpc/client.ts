@@ -154,7 +154,7 @@ export class GrpcClient {
       cancelTimer = after(timeoutMs, () => cancel(codes.deadlineExceeded, 'no answer in time'));
     }
     return {
-      send: (message) => sendMessage(stream, message),
+      send: (message) => sendMessage(stream, [message]),
       end: () => stream.end(),
       cancel: () => cancel(codes.cancelled, 'cancelled'),
     };

@@ -7,6 +7,7 @@ import { codes, GrpcError } from './status.ts';
 const prefixBytes = 5;
 
 const prefix = Buffer.alloc(prefixBytes);
+const prefixView = new DataView(prefix.buffer, prefix.byteOffset);
 
 const nothing = Buffer.alloc(0);
 
@@ -15,11 +16,11 @@ const nothing = Buffer.alloc(0);
  *
  * @returns the length of the message
  */
-export function sendMessage(stream: Stream, ...parts: readonly Uint8Array[]): number {
+export function sendMessage(stream: Stream, parts: readonly Uint8Array[]): number {
   let length = 0;
-  for (const part of parts) length += part.length;
-  prefix.writeUInt32BE(length, 1);
-  if (stream.sendNow(prefixBytes + length, prefix, ...parts)) return length;
+  for (let at = 0; at < parts.length; at++) length += (parts[at] as Uint8Array).length;
+  prefixView.setUint32(1, length);
+  if (stream.sendNow(prefixBytes + length, prefix, parts)) return length;
   stream.sendData(Buffer.from(prefix));
   for (const part of parts) stream.sendData(part);
   return length;
@@ -51,17 +52,17 @@ export class MessageStream {
   }
 
   push(chunk: Buffer): void {
-    this.#attempt(() => this.#push(chunk));
+    try {
+      this.#push(chunk);
+    } catch (error) {
+      this.#report(error);
+    }
   }
 
   /** Reports messages that are too long, or compressed in an unknown way. */
-  #attempt(action: () => void): void {
-    try {
-      action();
-    } catch (error) {
-      if (!(error instanceof GrpcError)) throw error;
-      this.#options.onFault(error);
-    }
+  #report(error: unknown): void {
+    if (!(error instanceof GrpcError)) throw error;
+    this.#options.onFault(error);
   }
 
   #push(chunk: Buffer): void {
@@ -147,9 +148,11 @@ export class MessageStream {
       this.#isInflating = false;
       if (error !== null) return this.#options.onFault(fault);
       this.#options.onMessage(inflated);
-      this.#attempt(() => {
+      try {
         if (this.#bytes > 0) this.#takeKept();
-      });
+      } catch (error) {
+        this.#report(error);
+      }
       const ended = this.#hasEnded;
       this.#hasEnded = null;
       if (ended !== null) this.end(ended);

@@ -165,15 +165,19 @@ export class ServerCall implements StreamCall {
   }
 
   send(...parts: readonly Uint8Array[]): void {
+    this.#send(parts);
+  }
+
+  #send(parts: readonly Uint8Array[]): void {
     if (this.#isOver) return;
     this.accept();
-    const length = sendMessage(this.#stream, ...parts);
+    const length = sendMessage(this.#stream, parts);
     this.#observer?.onSent?.(length);
   }
 
   /** Sends the only or last message, which may come in several parts. */
   reply(...parts: readonly Uint8Array[]): void {
-    this.send(...parts);
+    this.#send(parts);
     this.end();
   }
 

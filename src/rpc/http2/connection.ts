@@ -6,6 +6,7 @@
  */
 
 import type { Socket } from 'node:net';
+import { onData } from '../../common/on-data.ts';
 import { TransientMap } from '../../common/transient-map.ts';
 import { after } from '../timers.ts';
 import { FloodMeter } from './flood-meter.ts';
@@ -36,6 +37,7 @@ import {
   preface,
   StreamFault,
   settings,
+  uint31At,
 } from './protocol.ts';
 import { checkNames, checkRequest } from './requests.ts';
 import { SendWindow } from './send-window.ts';
@@ -87,7 +89,7 @@ export class Connection implements StreamConnection {
     ]);
     this.output.windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    onData(socket, (chunk) => this.receive(chunk));
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
     socket.on('close', () => this.#ended());
@@ -155,7 +157,7 @@ export class Connection implements StreamConnection {
   }
 
   #dispatch(frame: Frame): void {
-    const { type, id, bytes, from, to } = frame;
+    const { type, id, bytes, from } = frame;
     checkFrame(frame);
     switch (type) {
       case frames.data:
@@ -174,11 +176,11 @@ export class Connection implements StreamConnection {
         throw new ConnectionFault(errors.protocolError, 'nothing can be pushed');
       case frames.ping:
         if (frame.flags & flags.ack) return this.#onPong?.();
-        return this.output.ping(bytes.subarray(from, to), true);
+        return this.output.answerPing(bytes, from);
       case frames.goAway:
-        return this.#goneAway(bytes.readUInt32BE(from) & 0x7fffffff);
+        return this.#goneAway(uint31At(bytes, from));
       case frames.windowUpdate:
-        return this.#windowUpdate(id, bytes.readUInt32BE(from) & 0x7fffffff);
+        return this.#windowUpdate(id, uint31At(bytes, from));
       default: // must be ignored
     }
   }
@@ -204,7 +206,7 @@ export class Connection implements StreamConnection {
       this.output.windowUpdate(0, connectionWindowBytes - this.#receiveWindow);
       this.#receiveWindow = connectionWindowBytes;
     }
-    const [start, end] = withoutPadding(flag, bytes, from, to);
+    const { start, end } = withoutPadding(flag, bytes, from, to);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.isRemoteClosed) {
       if (this.ids.isLate(id)) return;
@@ -244,7 +246,7 @@ export class Connection implements StreamConnection {
 
   #headers(frame: Frame): void {
     const { flags: flag, id, bytes } = frame;
-    const [first, end] = withoutPadding(flag, bytes, frame.from, frame.to);
+    const { start: first, end } = withoutPadding(flag, bytes, frame.from, frame.to);
     if (!(flag & flags.priority)) return this.#headerBlock(this.#blocks.begin(frame, first, end));
     if (end - first < 5) throw new ConnectionFault(errors.frameSizeError, 'HEADERS is too short');
     const dependency = bytes.readUInt32BE(first);

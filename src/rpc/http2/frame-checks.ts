@@ -23,6 +23,8 @@ const ofConnections: readonly number[] = [frames.settings, frames.ping, frames.g
 
 /** @throws ConnectionFault or StreamFault when the frame has a wrong length or stream */
 export function checkFrame({ type, id, from, to }: Frame): void {
+  // Nearly all frames end here.
+  if (id !== 0 && (type === frames.data || type === frames.headers)) return;
   checkLength(type, to - from);
   if (!(id === 0 ? ofStreams : ofConnections).includes(type)) return;
   throw new ConnectionFault(errors.protocolError, `a frame of type ${type} on stream ${id}`);
@@ -34,13 +36,13 @@ export function withoutPadding(
   bytes: Buffer,
   from: number,
   to: number,
-): [number, number] {
-  if (!(flag & flags.padded)) return [from, to];
+): { readonly start: number; readonly end: number } {
+  if (!(flag & flags.padded)) return { start: from, end: to };
   const padding = bytes[from] as number;
   if (to === from || padding >= to - from) {
     throw new ConnectionFault(errors.protocolError, 'more padding than payload');
   }
-  return [from + 1, to - padding];
+  return { start: from + 1, end: to - padding };
 }
 
 /** The exact lengths of some frames. */

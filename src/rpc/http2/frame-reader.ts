@@ -1,6 +1,13 @@
 /** Takes frames out of a stream of bytes, in place where a chunk has them whole. */
 
-import { ConnectionFault, errors, frameHeaderBytes, maxFrameBytes, preface } from './protocol.ts';
+import {
+  ConnectionFault,
+  errors,
+  frameHeaderBytes,
+  maxFrameBytes,
+  preface,
+  uint31At,
+} from './protocol.ts';
 
 /** A frame. Its payload lies in `bytes` between `from` and `to`, valid during the call only. */
 export interface Frame {
@@ -33,13 +40,16 @@ export class FrameReader {
       this.#bytes += chunk.length;
       if (this.#bytes < Math.max(this.#needs, frameHeaderBytes)) return;
       bytes = Buffer.concat(this.#parts);
+      this.#parts = [];
+      this.#bytes = 0;
     }
-    this.#parts = [];
-    this.#bytes = 0;
     let at = this.#skipPreface(bytes);
     this.#needs = frameHeaderBytes;
     while (bytes.length - at >= frameHeaderBytes) {
-      const length = bytes.readUIntBE(at, 3);
+      const length =
+        ((bytes[at] as number) << 16) |
+        ((bytes[at + 1] as number) << 8) |
+        (bytes[at + 2] as number);
       if (length > maxFrameBytes) {
         throw new ConnectionFault(errors.frameSizeError, `a frame of ${length} bytes`);
       }
@@ -47,7 +57,7 @@ export class FrameReader {
       const to = from + length;
       this.#needs = frameHeaderBytes + length;
       if (to > bytes.length) break;
-      const id = bytes.readUInt32BE(at + 5) & 0x7fffffff;
+      const id = uint31At(bytes, at + 5);
       const type = bytes[at + 3] as number;
       onFrame({ type, flags: bytes[at + 4] as number, id, bytes, from, to });
       at = to;

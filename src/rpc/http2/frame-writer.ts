@@ -1,10 +1,20 @@
 /** Writes frames. Those of one turn of the event loop go to the socket together. */
 
+import { ifStillRunning } from '../timers.ts';
 import { Output } from './output.ts';
 import { flags, frames, maxFrameBytes } from './protocol.ts';
 
+/** The payload of the pings by which grpc-go measures the bandwidth. (Its bdp_estimator.go) */
+const probe = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
+
+/** The answer to a probe waits for other frames once or twice this long, in milliseconds. */
+const probeMs = 25;
+
 export class FrameWriter extends Output {
   #hasNewData = false;
+  #owesProbe = false;
+  /** The probes since the timer was set, and the one before; 0 without a timer. */
+  #probes = 0;
 
   /** Whether there was data since the last call. */
   hasNewData(): boolean {
@@ -58,6 +68,37 @@ export class FrameWriter extends Output {
   ping(bytes: Uint8Array, isAnswer: boolean): void {
     this.frame(frames.ping, isAnswer ? flags.ack : 0, 0, 8);
     this.bytes(bytes);
+  }
+
+  /**
+   * Answers a ping. grpc-go sends a probe after nearly every message that it gets. Nothing waits for that
+   * answer, so it leaves with the next frames, and saves both sides a system call.
+   */
+  answerPing(bytes: Buffer, at: number): void {
+    const isProbe =
+      bytes.readInt32BE(at) === probe.readInt32BE(0) &&
+      bytes.readInt32BE(at + 4) === probe.readInt32BE(4);
+    if (!isProbe || this.#owesProbe) return this.ping(bytes.subarray(at, at + 8), true);
+    this.#owesProbe = true;
+    if (this.#probes++ === 0) this.#watchProbe();
+  }
+
+  /** Answers the last probe after a while, unless another one has come. That shows that it was answered. */
+  #watchProbe(): void {
+    this.#probes = 1;
+    ifStillRunning(probeMs, () => {
+      if (this.#probes > 1) return this.#watchProbe();
+      this.#probes = 0;
+      this.flush();
+    });
+  }
+
+  override flush(): void {
+    if (this.#owesProbe) {
+      this.#owesProbe = false;
+      this.ping(probe, true);
+    }
+    super.flush();
   }
 
   /** @param last the last stream that was or will be handled */

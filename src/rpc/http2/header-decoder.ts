@@ -7,6 +7,13 @@ import { ConnectionFault, errors } from './protocol.ts';
 /** Headers that are longer together are cut off, with the overhead that HPACK counts. */
 export const maxHeaderListBytes: number = 256 * 1024;
 
+/** The names that most calls have, each as the one text that the code has. That is compared fastest. */
+const usualNames: ReadonlyMap<string, string> = new Map(
+  ['client-api-version', 'grpc-accept-encoding', 'grpc-timeout', 'te'].map((name) => [name, name]),
+);
+
+const usualName = (name: string): string => usualNames.get(name) ?? name;
+
 const fault = (what: string): ConnectionFault => new ConnectionFault(errors.compressionError, what);
 
 export class HeaderDecoder {
@@ -61,7 +68,7 @@ export class HeaderDecoder {
   #literal(first: number): void {
     const isAdded = first >= 0x40;
     const index = this.#integer(isAdded ? 6 : 4);
-    const name = index === 0 ? this.#text() : this.#table.nameAt(index);
+    const name = index === 0 ? usualName(this.#text()) : this.#table.nameAt(index);
     if (name === undefined) throw fault(`there is no header ${index}`);
     const value = this.#text();
     if (isAdded) this.#table.add(name, value);

@@ -12,6 +12,17 @@ const maxShortBytes = 16 * 1024;
 
 const none = Buffer.alloc(0);
 
+/** The outputs that have something to write. */
+let due: Output[] = [];
+
+/** Writes what all connections have collected. Call it before long work, so that answers do not wait. */
+export function flushOutputs(): void {
+  if (due.length === 0) return;
+  const outputs = due;
+  due = [];
+  for (const output of outputs) output.flush();
+}
+
 export class Output {
   readonly #socket: Socket;
   #buffer: Buffer = none;
@@ -48,7 +59,10 @@ export class Output {
     buffer[at + 2] = length;
     buffer[at + 3] = type;
     buffer[at + 4] = flags;
-    buffer.writeUInt32BE(stream, at + 5);
+    buffer[at + 5] = stream >>> 24;
+    buffer[at + 6] = stream >>> 16;
+    buffer[at + 7] = stream >>> 8;
+    buffer[at + 8] = stream;
     this.#at = at + frameHeaderBytes;
   }
 
@@ -61,18 +75,23 @@ export class Output {
     const at = this.#frameAt;
     if (at === null) return false;
     const frame = this.#buffer;
+    if (frame[at + 3] !== type || frame[at + 4] !== 0) return false;
     const whole = frame.readUIntBE(at, 3) + length;
-    const isSame = frame[at + 3] === type && frame[at + 4] === 0;
-    if (!isSame || frame.readUInt32BE(at + 5) !== stream || whole > maxFrameBytes) return false;
+    if (frame.readUInt32BE(at + 5) !== stream || whole > maxFrameBytes) return false;
     frame.writeUIntBE(whole, at, 3);
     frame[at + 4] = flags;
     return true;
   }
 
   bytes(bytes: Uint8Array): void {
-    this.#reserve(bytes.length);
-    this.#buffer.set(bytes, this.#at);
-    this.#at += bytes.length;
+    const { length } = bytes;
+    this.#reserve(length);
+    const buffer = this.#buffer;
+    const at = this.#at;
+    // `set` takes longer than a few bytes do.
+    if (length > 8) buffer.set(bytes, at);
+    else for (let from = 0; from < length; from++) buffer[at + from] = bytes[from] as number;
+    this.#at = at + length;
   }
 
   uint32(value: number): void {
@@ -83,9 +102,12 @@ export class Output {
   #reserve(bytes: number): void {
     if (!this.#isDue) {
       this.#isDue = true;
-      setImmediate(() => this.flush());
+      if (due.push(this) === 1) setImmediate(flushOutputs);
     }
-    if (this.#at + bytes <= this.#buffer.length) return;
+    if (this.#at + bytes > this.#buffer.length) this.#grow(bytes);
+  }
+
+  #grow(bytes: number): void {
     if (this.#isBlock) this.#write();
     const needed = this.#at + bytes;
     const isLong = needed > maxShortBytes;

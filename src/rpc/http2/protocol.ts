@@ -70,3 +70,10 @@ export class StreamFault extends Error {
     this.code = code;
   }
 }
+
+/** A number of 31 bits behind a reserved one, as stream ids and credit are sent. */
+export const uint31At = (bytes: Uint8Array, at: number): number =>
+  (((bytes[at] as number) & 0x7f) << 24) |
+  ((bytes[at + 1] as number) << 16) |
+  ((bytes[at + 2] as number) << 8) |
+  (bytes[at + 3] as number);

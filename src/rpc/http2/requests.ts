@@ -13,13 +13,12 @@ const forbidden: ReadonlySet<string> = new Set([
 ]);
 
 /** Names that most gRPC calls have. They need no check. */
-const usual: ReadonlySet<string> = new Set([
-  'client-api-version',
-  'content-type',
-  'grpc-accept-encoding',
-  'grpc-timeout',
-  'user-agent',
-]);
+const isUsual = (name: string): boolean =>
+  name === 'content-type' ||
+  name === 'user-agent' ||
+  name === 'grpc-timeout' ||
+  name === 'grpc-accept-encoding' ||
+  name === 'client-api-version';
 
 const malformed = (what: string): StreamFault => new StreamFault(errors.protocolError, what);
 
@@ -40,9 +39,10 @@ export function headerOf(headers: Headers, name: string): string | undefined {
 export function checkRequest(headers: Headers): number | null {
   let seen = 0;
   let at = 0;
-  for (; at < headers.length && headers[at]?.startsWith(':'); at += 2) {
-    const bit = pseudo[headers[at] as string];
-    if (bit === undefined || (seen & bit) !== 0) throw malformed(`${headers[at]} is not expected`);
+  for (; at < headers.length; at += 2) {
+    const bit = bitOf(headers[at] as string);
+    if (bit === 0) break;
+    if ((seen & bit) !== 0) throw malformed(`${headers[at]} is not expected`);
     if (headers[at + 1] === '' && bit !== 8) throw malformed(`${headers[at]} is empty`);
     seen |= bit;
   }
@@ -54,22 +54,22 @@ export function checkRequest(headers: Headers): number | null {
   return Number(length);
 }
 
-/** The pseudo-headers of a request, each with a bit. The first three are necessary. */
-const pseudo: { readonly [name: string]: number } = Object.assign(Object.create(null), {
-  ':method': 1,
-  ':scheme': 2,
-  ':path': 4,
-  ':authority': 8,
-});
+/** A bit for each pseudo-header of a request, and 0 for other names. The first three are necessary. */
+function bitOf(name: string): number {
+  if (name === ':method') return 1;
+  if (name === ':scheme') return 2;
+  if (name === ':path') return 4;
+  return name === ':authority' ? 8 : 0;
+}
 
 /** @throws StreamFault when a field from `from` on may not be in a request */
 export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;
-    if (usual.has(name)) continue;
+    if (isUsual(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
     if (name.startsWith(':') || name === '') throw malformed(`${name} is not expected here`);
     if (/[A-Z]/.test(name)) throw malformed(`${name} has capital letters`);
     if (forbidden.has(name)) throw malformed(`${name} is of HTTP/1.1`);
-    if (name === 'te' && headers[at + 1] !== 'trailers') throw malformed('te must be trailers');
+    if (name === 'te') throw malformed('te must be trailers');
   }
 }

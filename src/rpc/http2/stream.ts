@@ -68,10 +68,10 @@ export class Stream {
   }
 
   /**
-   * Sends data of this length, which may come in several parts, and copies it. False when the windows
+   * Sends data of this length, which is a head and further parts, and copies it. False when the windows
    * do not allow that now.
    */
-  sendNow(length: number, ...parts: readonly Uint8Array[]): boolean {
+  sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[] = []): boolean {
     const { sendWindow, output } = this.#connection;
     const isWaiting = this.#waiting.length > 0 || this.#isEnding || this.isLocalClosed;
     const most = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
@@ -79,7 +79,8 @@ export class Stream {
     this.sendWindow -= length;
     sendWindow.left -= length;
     output.data(this.id, length, false);
-    for (const part of parts) output.bytes(part);
+    output.bytes(head);
+    for (let at = 0; at < parts.length; at++) output.bytes(parts[at] as Uint8Array);
     return true;
   }
 
@@ -105,7 +106,8 @@ export class Stream {
   /** Sends what the windows and the socket allow, and not much more than `mostBytes`. */
   pump(mostBytes: number = Number.POSITIVE_INFINITY): void {
     const connection = this.#connection;
-    if (!this.#sendWaiting(mostBytes)) return connection.sendWindow.wait(this);
+    if (this.#waiting.length > 0 && !this.#sendWaiting(mostBytes))
+      return connection.sendWindow.wait(this);
     if (!this.#isEnding || this.isLocalClosed) return;
     if (this.#trailers !== null) connection.sendHeaders(this.id, this.#trailers, true);
     else connection.output.data(this.id, 0, true);
@@ -162,10 +164,11 @@ export class Stream {
 
   /** Drops what waits, because the stream has ended. */
   drop(): void {
-    this.#waiting = [];
-    this.#countWaiting(-this.#waitingBytes);
     this.isLocalClosed = true;
     this.isRemoteClosed = true;
+    if (this.#waiting.length === 0) return;
+    this.#waiting = [];
+    this.#countWaiting(-this.#waitingBytes);
   }
 
   #closeLocal(): void {

@@ -47,6 +47,12 @@ export class Writer {
     buffer[this.#at++] = rest;
   }
 
+  /** A tag and its number. */
+  field(tag: number, value: number): void {
+    this.varint(tag);
+    this.varint(value);
+  }
+
   bigVarint(value: bigint): void {
     if (value >= 0n && value <= maxSafe) return this.varint(Number(value));
     this.#reserve(10);

@@ -3,6 +3,7 @@
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
+import { onData } from '../../common/on-data.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import { type Frame, FrameFault, FrameReader, frame } from './frames.ts';
 import { type Address, type Hello, maxHelloBytes, parseHello, shown } from './hello.ts';
@@ -168,7 +169,7 @@ export class Callers {
       this.#strangers--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;
     };
-    socket.on('data', (chunk: Buffer) => {
+    onData(socket, (chunk) => {
       if (socket.writableEnded) return;
       try {
         reader.push(chunk, take);

@@ -1,0 +1,57 @@
+/** When pings are answered. */
+
+import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { FrameReader } from '../../src/rpc/http2/frame-reader.ts';
+import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
+import { flushOutputs } from '../../src/rpc/http2/output.ts';
+import { FakeSocket } from './fake-socket.ts';
+
+const probe = '02041010090e0707';
+
+function setUp(context: TestContext) {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const socket = new FakeSocket();
+  const writer = new FrameWriter(socket as unknown as Socket);
+  /** Lets time pass, and returns the payloads of each write since the last call. */
+  const writtenAfter = (ms: number): string[][] => {
+    context.mock.timers.tick(ms);
+    flushOutputs();
+    return socket.written.splice(0).map((written) => {
+      const payloads: string[] = [];
+      new FrameReader(false).push(Buffer.from(written), ({ bytes, from, to }) =>
+        payloads.push(bytes.toString('hex', from, to)),
+      );
+      return payloads;
+    });
+  };
+  const ping = (hex: string): void => writer.answerPing(Buffer.from(`ff${hex}`, 'hex'), 1);
+  return { writer, ping, writtenAfter };
+}
+
+test('a ping that may keep a connection alive is answered at once', (context) => {
+  const { ping, writtenAfter } = setUp(context);
+  for (const payload of ['0000000000000000', '02041010090e0708']) {
+    ping(payload);
+    assert.deepEqual(writtenAfter(0), [[payload]]);
+  }
+});
+
+test('the answer to a probe of the bandwidth leaves with the next frames', (context) => {
+  const { writer, ping, writtenAfter } = setUp(context);
+  ping(probe);
+  assert.deepEqual(writtenAfter(1), []);
+  writer.windowUpdate(0, 1);
+  assert.deepEqual(writtenAfter(0), [['00000001', probe]]);
+  assert.deepEqual(writtenAfter(1000), []);
+});
+
+test('without other frames, each probe is answered within 50 ms', (context) => {
+  const { ping, writtenAfter } = setUp(context);
+  for (const count of [1, 3, 1]) {
+    for (let at = 0; at < count; at++) ping(probe);
+    const answers = [0, 25, 25].flatMap((ms) => writtenAfter(ms).flat());
+    assert.deepEqual(answers, Array(count).fill(probe));
+  }
+});

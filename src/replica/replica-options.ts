@@ -42,6 +42,11 @@ export interface ReplicaOptions<Command, Query, Result> {
    * the command, its client gets the same result from there. Default: none.
    */
   readonly isLargeResult?: (result: Result) => boolean;
+  /**
+   * Lets a client's command wait at the leader, so that it shares a write and a message with later ones. It
+   * must call `propose` once, now or soon. Default: no command waits.
+   */
+  readonly gather?: (command: Command, propose: () => void) => void;
   /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
   readonly store: Store<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
@@ -68,6 +73,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   machine: 'object',
   sizeOf: 'function',
   isLargeResult: 'function',
+  gather: 'function',
   store: 'object',
   transport: 'object',
   clock: 'object',

@@ -71,7 +71,7 @@ export class Replica<Command, Query, Result> {
       life: drawLife(createRandom(seed)),
       // After this time without an answer, the followers have not heard the leader either.
       patienceMs: () => core.view.electionTicks * tickMs,
-      canServe: (leader) => (leader === id ? this.#reachesQuorum() : this.#reaches(leader)),
+      canServe: (leader) => this.#canServe(leader),
       send: (message) => this.#send(message),
       propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
       read: (query, answer) => this.#read(query, answer),
@@ -172,15 +172,13 @@ export class Replica<Command, Query, Result> {
     this.stop();
   }
 
-  #reaches(node: NodeId): boolean {
-    return this.#options.transport.reaches?.(node) ?? true;
-  }
-
-  /** Whether this node can reach enough voters to commit an entry as leader. */
-  #reachesQuorum(): boolean {
+  /** Whether this node reaches the leader or, as the leader, enough voters to commit an entry. */
+  #canServe(leader: NodeId): boolean {
+    const { id, transport } = this.#options;
+    const reaches = (node: NodeId): boolean => node === id || (transport.reaches?.(node) ?? true);
+    if (leader !== id) return reaches(leader);
     const membership = this.#core.view.memberships.at(-1)?.membership;
-    if (membership === undefined) return false;
-    return hasQuorum(membership, (voter) => voter === this.#options.id || this.#reaches(voter));
+    return membership !== undefined && hasQuorum(membership, reaches);
   }
 
   #control(
@@ -394,6 +392,8 @@ export class Replica<Command, Query, Result> {
 
   #propose(command: SessionCommand<Command>, bytes: number, answer: Answer<Result>): void {
     const requestId = this.#coreRequests.open({ answer });
-    this.#step({ kind: 'propose', requestId, command, bytes: sessionBytes + bytes });
+    const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
+    if (!this.#options.gather || command.kind !== 'command') return this.#step(input);
+    this.#options.gather(command.command, () => this.#step(input));
   }
 }

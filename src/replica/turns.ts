@@ -6,7 +6,10 @@
 /** Commands up to this size are sent at once, and may be sent twice without harm; in bytes. */
 export const lightBytes = 1024;
 
-/** The most bytes of large commands on their way at a time. One command is always allowed. */
+/** Large commands up to this size have a queue of their own, so that they pass larger ones; in bytes. */
+export const mediumBytes: number = 16 * 1024;
+
+/** The most bytes of a queue that are on their way at a time. One command is always allowed. */
 const maxBytes = 2 * 1024 * 1024;
 
 export class Turns<Item extends { readonly bytes: number }> {

@@ -101,6 +101,16 @@ for (const [bytesPerMs, slowestMs] of [
   );
 }
 
+test('a command of some kilobytes passes a burst of large ones', async () => {
+  const cluster = await startCounts(100_000);
+  const [follower] = cluster.followers;
+  assert.ok(follower !== undefined);
+  const burst = Array.from({ length: 20 }, () => follower.command(large));
+  const medium = follower.command('x'.repeat(15_000));
+  await slowestSmall(cluster, [...burst, medium]);
+  assert.ok((await medium) < burst.length / 2, `it was command number ${await medium}`);
+});
+
 test('after a break only what was lost is sent again', async () => {
   const cluster = await startCounts(10_000);
   const { network, clock, followers } = cluster;

@@ -354,3 +354,21 @@ test('defaults leave room for a missed heartbeat, and for a process that is held
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.ok(electionTimeoutTicks.min > 2 * heartbeatTicks);
 });
+
+test('commands that the leader has gathered share an append, also forwarded ones', async () => {
+  const held: (() => void)[] = [];
+  const world = await withLeader(3, { gather: (_, propose) => held.push(propose) });
+  const { leader, follower } = leaderAndFollower(world);
+  const outcomes = [leader, follower].map(({ replica }) => watch(replica.submit(add(1), 1000)));
+  await world.clock.advance(20);
+  assert.deepEqual([held.length, leader.machine.total], [2, 0]);
+  world.sent.length = 0;
+  for (const propose of held) propose();
+  await world.clock.advance(20);
+  const sizes = world.sent.flatMap((it) => (it.kind === 'appendRequest' ? it.entries.length : []));
+  assert.deepEqual(sizes, [2, 2]);
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome()?.kind),
+    ['done', 'done'],
+  );
+});

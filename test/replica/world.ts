@@ -83,6 +83,7 @@ export interface WorldOptions {
   readonly delayMs?: number;
   readonly maxOpenRequests?: number;
   readonly isLargeResult?: (sum: number) => boolean;
+  readonly gather?: (command: number, propose: () => void) => void;
   readonly settings?: Settings;
   readonly limits?: Partial<SessionLimits>;
   /** Of all nodes, those that are voters from the beginning. Default: all. */
@@ -120,6 +121,7 @@ export async function start(size: number, options: WorldOptions = {}): Promise<W
       clock: ownClock,
       ...(options.observer === undefined ? {} : { observer: options.observer(id) }),
       ...(options.isLargeResult && { isLargeResult: options.isLargeResult }),
+      ...(options.gather && { gather: options.gather }),
       ...(options.settings === undefined ? {} : { settings: options.settings }),
       ...(options.maxOpenRequests === undefined
         ? {}

@@ -7,6 +7,7 @@ import { accessChangeOf } from './auth/access-changes.ts';
 import { tokenNote } from './auth/tokens.ts';
 import { decodeUserCommand } from './auth/user-command.ts';
 import { parseLevelRise, parseMemberChange, parsePublication } from './cluster/roster.ts';
+import { putsIn } from './plain-puts.ts';
 import { clientKinds, commandKinds, leaseExpiry } from './store-machine.ts';
 
 const knownKinds: ReadonlySet<unknown> = new Set(Object.values(commandKinds));
@@ -37,11 +38,19 @@ export function checkCommand(command: Uint8Array): void {
   if (command[0] === commandKinds.leaseExpire) leaseExpiry.decode(command.subarray(1));
 }
 
-/** The operation in a command; none for commands that read nothing. */
+/** The operations in a command; none for commands that read nothing. */
 export function operationOf(command: Uint8Array): Operation[] {
   const kind = command[0];
   const request = command.subarray(1);
   if (kind === commandKinds.asUser) return operationOf(decodeUserCommand(request).command);
+  if (kind === commandKinds.puts) {
+    return putsIn(command).map((requestPut) => ({
+      requestRange: undefined,
+      requestPut,
+      requestDeleteRange: undefined,
+      requestTxn: undefined,
+    }));
+  }
   const requestPut = kind === commandKinds.put ? putRequest.decode(request) : undefined;
   const requestDeleteRange =
     kind === commandKinds.delete ? deleteRangeRequest.decode(request) : undefined;

@@ -20,8 +20,10 @@ import { type Steps, stepByStep } from '../mvcc/steps.ts';
 import type { Method, UnaryCall } from '../rpc/grpc/server.ts';
 import { encodeKvs, encodeRange, encodeTxn } from './answers.ts';
 import { collecting } from './collecting.ts';
+import type { Gathering } from './gathering.ts';
 import type { Member } from './member.ts';
 import { pauses } from './pauses.ts';
+import { SharedPuts } from './shared-puts.ts';
 import { SharedReads } from './shared-reads.ts';
 import { type CommandKind, commandKinds } from './store-machine.ts';
 import { attempt, grpcErrorOf, unary } from './unary.ts';
@@ -38,11 +40,19 @@ const overheadBytes = 20;
 /** Longer ranges are read in steps. */
 const shortRange = 1000;
 
-export function kvService(member: Member, limits: KvLimits): [path: string, method: Method][] {
+export function kvService(
+  member: Member,
+  limits: KvLimits,
+  gathering: Gathering,
+): [path: string, method: Method][] {
   const { machine } = member;
   const reads = new SharedReads(member);
+  const puts = new SharedPuts(member, gathering);
+  const checkSize = ({ length }: Buffer): void => {
+    if (length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
+  };
   const write = (kind: CommandKind, request: Buffer, call: UnaryCall): void => {
-    if (request.length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
+    checkSize(request);
     member.answer(kind, request, call);
   };
   return [
@@ -59,9 +69,11 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
     [
       '/etcdserverpb.KV/Put',
       unary((bytes, call) => {
-        checkPut(putRequest.decode(bytes));
+        const request = putRequest.decode(bytes);
+        checkPut(request);
         member.checkSpace(limits.quotaBytes);
-        write(commandKinds.put, bytes, call);
+        checkSize(bytes);
+        puts.add(request, bytes, call);
       }),
     ],
     [

@@ -8,8 +8,9 @@ import { Rights } from '../mvcc/rights.ts';
 import type { Outcome, Replica } from '../replica/index.ts';
 import type { UnaryCall } from '../rpc/grpc/server.ts';
 import type { GrpcError } from '../rpc/grpc/status.ts';
-import { Writer } from '../rpc/protobuf/writer.ts';
+import { encodeHeader } from './answers.ts';
 import { encodeUserCommand } from './auth/user-command.ts';
+import { countPuts, leastPutBytes } from './plain-puts.ts';
 import { decodeResult } from './results.ts';
 import {
   type CommandKind,
@@ -114,20 +115,19 @@ export class Member {
     const known = this.#header;
     // Many answers tell the same revision.
     if (known.revision === revision && known.raftTerm === raftTerm) return known.bytes;
-    const writer = new Writer(Buffer.allocUnsafe(64));
-    writer.varint(0x0a);
-    writer.sized(() => {
-      writer.encoded(this.#ids);
-      responseHeader.write(writer, { revision, raftTerm });
-    });
-    const bytes = writer.finish();
+    const bytes = encodeHeader(this.#ids, revision, raftTerm);
     this.#header = { revision, raftTerm, bytes };
     return bytes;
   }
 
+  /** Whether all members understand such commands: see cluster/levels.ts. */
+  supports(kind: CommandKind): boolean {
+    return (this.#neededLevels.get(kind) ?? 0) <= this.machine.roster.level;
+  }
+
   /**
    * Carries out a command on all members, and hands over its answer without the header, and its log
-   * index. Refuses it while an older member would not understand it: see cluster/levels.ts.
+   * index. Refuses it while an older member would not understand it.
    */
   command(
     kind: CommandKind,
@@ -135,8 +135,7 @@ export class Member {
     call: Answering,
     done: (body: Uint8Array, revision: number, index: number) => void,
   ): void {
-    if ((this.#neededLevels.get(kind) ?? 0) > this.machine.roster.level)
-      return call.fail(apiError('notCapable'));
+    if (!this.supports(kind)) return call.fail(apiError('notCapable'));
     const sent = commandOf(kind, request);
     const { isEnabled } = this.machine.access;
     const command =
@@ -147,8 +146,9 @@ export class Member {
           )
         : sent;
     const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
+    const leastBytes = kind === commandKinds.puts ? leastPutBytes * countPuts(sent) : 0;
     void this.replica
-      .submit({ kind: 'command', command }, timeoutMs, command.length)
+      .submit({ kind: 'command', command }, timeoutMs, Math.max(command.length, leastBytes))
       .then((outcome) => {
         if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);

@@ -14,6 +14,7 @@ import {
   type SessionCommand,
   type SessionResult,
 } from '../replica/index.ts';
+import { flushOutputs } from '../rpc/http2/output.ts';
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../storage/index.ts';
 import { withLoading } from '../storage/with-loading.ts';
 import { type Connection, connect, TcpNetwork } from '../transport/index.ts';
@@ -27,14 +28,16 @@ import { stateDirectory } from './disk/state-directory.ts';
 import { StateOnDisk } from './disk/state-on-disk.ts';
 import type { MemberFlags } from './flags.ts';
 import { type Front, openFront } from './front.ts';
+import { Gathering } from './gathering.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { type Keys, readKeys } from './keys.ts';
 import type { Log } from './log.ts';
 import { Member } from './member.ts';
 import { registerStoreMetrics, type StoreMetrics } from './metrics.ts';
+import { measureShortage } from './processor-shortage.ts';
 import { raftSettings } from './raft-settings.ts';
 import { Services } from './services.ts';
-import { commandKinds, type StoreMachine, type StoreQuery } from './store-machine.ts';
+import { commandKinds, operationsIn, type StoreMachine, type StoreQuery } from './store-machine.ts';
 import { storedFormat, withSessions } from './stored-state.ts';
 import { withoutSync } from './without-sync.ts';
 
@@ -56,8 +59,18 @@ const largeResultBytes = 15 * 1024 * 1024;
 /** How long open calls have when the member ends, in milliseconds. */
 const graceMs = 3000;
 
-/** A busy member handles what all its clients have sent, and then writes and sends it together. */
-const clock: Clock = { ...realClock, defer: (action) => void setImmediate(action) };
+/**
+ * A busy member handles what all its clients have sent, and then writes and sends it together. Answers
+ * that are ready leave before that, so that their clients go on meanwhile.
+ */
+const clock: Clock = {
+  ...realClock,
+  defer: (action) =>
+    void setImmediate(() => {
+      flushOutputs();
+      action();
+    }),
+};
 
 export interface RunningMember {
   /** Resolves when the member has ended, with the reason if it was a failure. */
@@ -191,6 +204,7 @@ class Running implements RunningMember {
   #startReplica(): Promise<Replica<Uint8Array, StoreQuery, Uint8Array>> {
     const { flags, log, place } = this.#setup;
     const store = this.#store;
+    const gathering = new Gathering(clock, measureShortage(clock));
     return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
       id: asNodeId(place.node),
       membership: membershipOf(place.first.map(asNodeId)),
@@ -199,6 +213,7 @@ class Running implements RunningMember {
       machine: withSessions(this.#machine),
       sizeOf: ({ length }) => length,
       isLargeResult: ({ length }) => length > largeResultBytes,
+      gather: (command, propose) => gathering.add(operationsIn(command), propose),
       store: withLoading(store, {
         load: () => store.load(),
         loadLog: async () => {

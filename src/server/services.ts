@@ -19,6 +19,7 @@ import { keepMembers } from './cluster/steward.ts';
 import { collecting } from './collecting.ts';
 import { concurrencyServices } from './concurrency-service.ts';
 import type { MemberFlags } from './flags.ts';
+import { Gathering } from './gathering.ts';
 import { healthService } from './health-service.ts';
 import { kvService } from './kv-service.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
@@ -27,6 +28,7 @@ import { LeaseTimes } from './leases/lease-times.ts';
 import type { Log } from './log.ts';
 import { maintenanceServices } from './maintenance-service.ts';
 import type { Member } from './member.ts';
+import { measureShortage } from './processor-shortage.ts';
 import { rangeStream } from './range-stream.ts';
 import { commandKinds, leaseExpiry } from './store-machine.ts';
 import { WatchHub } from './watches/watch-hub.ts';
@@ -128,7 +130,7 @@ export class Services {
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
     const methods = [
-      ...kvService(member, flags),
+      ...kvService(member, flags, new Gathering(given, measureShortage(given))),
       rangeStream(member, clock),
       ...watchService(member, {
         hub,

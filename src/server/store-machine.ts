@@ -35,6 +35,7 @@ import {
   type RosterState,
 } from './cluster/roster.ts';
 import { OperationCounts } from './operation-counts.ts';
+import { countPuts, putsIn } from './plain-puts.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import { SnapshotReader, snapshotParts } from './store-snapshots.ts';
 
@@ -61,21 +62,23 @@ export const commandKinds = {
   corrupt: 14,
   /** All members understand more than before: see cluster/levels.ts. */
   level: 15,
+  /** The puts of several clients: see plain-puts.ts. The result has the revision of the last. */
+  puts: 16,
 } as const;
 
 export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
 
 /**
  * The level of the cluster that each newer kind needs, because older members stop at it. They would
- * overlook a new field of a request, so a request that has one needs a kind of its own. None does yet.
+ * overlook a new field of a request, so a request that has one needs a kind of its own.
  */
-export const neededLevels: ReadonlyMap<CommandKind, number> = new Map();
+export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([[commandKinds.puts, 2]]);
 
 /** The commands of clients, for which a user needs rights. */
 export const clientKinds: readonly number[] = [
   ...[commandKinds.put, commandKinds.delete, commandKinds.txn, commandKinds.compact],
   ...[commandKinds.leaseGrant, commandKinds.leaseRevoke, commandKinds.access],
-  commandKinds.memberChange,
+  ...[commandKinds.memberChange, commandKinds.puts],
 ];
 
 /** Commands stay in the log until a snapshot covers them. */
@@ -87,6 +90,10 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
   command.set(request, 1);
   return command;
 }
+
+/** How many operations of clients a command stands for. */
+export const operationsIn = (command: Uint8Array): number =>
+  command[0] === commandKinds.puts ? countPuts(command) : 1;
 
 /** The leader of a term ends leases, or only announces that it counts their time. */
 export interface LeaseExpiry {
@@ -179,8 +186,8 @@ export class StoreMachine
     this.#disk?.enter();
     try {
       const permitted = this.#permitted(command);
-      // The most frequent command needs no steps.
-      const isPut = permitted[0] === commandKinds.put;
+      // The most frequent commands need no steps.
+      const isPut = permitted[0] === commandKinds.put || permitted[0] === commandKinds.puts;
       const result = isPut ? this.#put(permitted) : atOnce(this.#carryOut(permitted));
       this.onChanged();
       return result;
@@ -206,6 +213,12 @@ export class StoreMachine
   }
 
   #put(command: Uint8Array): Uint8Array {
+    if (command[0] === commandKinds.puts) {
+      const puts = putsIn(command);
+      for (const put of puts) this.#store.put(put);
+      this.counts.puts += puts.length;
+      return encodeResult(this.#store.revision, nothing);
+    }
     const { revision, prevKv } = this.#store.put(putRequest.decode(command, 1));
     this.counts.puts++;
     return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
@@ -240,6 +253,7 @@ export class StoreMachine
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put:
+      case commandKinds.puts:
         return this.#put(command);
       case commandKinds.delete: {
         const result = yield* store.deleteInSteps(deleteRangeRequest.decode(request));

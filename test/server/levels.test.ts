@@ -55,7 +55,7 @@ test('a command that an older member does not understand is refused until that i
   levels.admit('c', levels.about);
   await clock.advance(1000);
   assert.equal(await put(), 'OK');
-  assert.equal(machine.roster.level, 1);
+  assert.equal(machine.roster.level, ownLevel);
   assert.throws(
     () => levels.admit('c', null),
     /too old for the cluster: start it with 2\.0\.0 or newer/,

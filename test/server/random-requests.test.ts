@@ -15,6 +15,7 @@ import type { Method, StreamCall } from '../../src/rpc/grpc/server.ts';
 import type { MessageType } from '../../src/rpc/protobuf/message-type.ts';
 import { encodeUserCommand } from '../../src/server/auth/user-command.ts';
 import { StateOnDisk } from '../../src/server/disk/state-on-disk.ts';
+import { Gathering } from '../../src/server/gathering.ts';
 import { kvService } from '../../src/server/kv-service.ts';
 import { Member } from '../../src/server/member.ts';
 import { rangeStream } from '../../src/server/range-stream.ts';
@@ -52,7 +53,8 @@ class Service {
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
     const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9 };
-    this.#methods = new Map([...kvService(member, limits), rangeStream(member, realClock)]);
+    const methods = kvService(member, limits, new Gathering(realClock, () => false));
+    this.#methods = new Map([...methods, rangeStream(member, realClock)]);
   }
 
   async apply(command: Uint8Array): Promise<Uint8Array> {

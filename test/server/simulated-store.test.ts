@@ -17,6 +17,7 @@ import type { StateMachine } from '../../src/machine/machine.ts';
 import { type KeyEvent, readHistory } from '../../src/mvcc/history.ts';
 import { atOnce } from '../../src/mvcc/steps.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
+import { joinPuts } from '../../src/server/plain-puts.ts';
 import { decodeResult } from '../../src/server/results.ts';
 import { commandKinds, commandOf, StoreMachine } from '../../src/server/store-machine.ts';
 import { isDeep } from '../deep.ts';
@@ -28,6 +29,8 @@ interface Change {
   readonly key: string;
   readonly value?: string;
   readonly end?: string;
+  /** Another client puts the same value at this key, in the same command. */
+  readonly other?: string;
 }
 
 interface Answer {
@@ -54,7 +57,8 @@ class JudgedStore implements StateMachine<Change, { readonly from: string }, Ans
   }
 
   apply(change: Change): Answer {
-    const { key, value, end = '' } = change;
+    const { key, value, end = '', other } = change;
+    if (other !== undefined) return this.#putBoth([key, other], value ?? '');
     const request =
       value === undefined
         ? deleteRangeRequest.encode({ key, rangeEnd: end, prevKv: true })
@@ -71,6 +75,16 @@ class JudgedStore implements StateMachine<Change, { readonly from: string }, Ans
     assert.deepEqual(answered, before);
     this.#watching.applied(this);
     return { revision, values: before.map((kv) => kv.value) };
+  }
+
+  #putBoth(keys: readonly string[], value: string): Answer {
+    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value }) }));
+    const command = commandOf(commandKinds.puts, joinPuts(puts));
+    const { revision } = decodeResult(this.#machine.apply(command));
+    for (const key of keys) this.#changePlain({ key, value });
+    assert.equal(revision, this.#plain.revision);
+    this.#watching.applied(this);
+    return { revision, values: [] };
   }
 
   #changePlain(change: Change) {
@@ -158,7 +172,11 @@ test('through crashes, partitions and snapshots, every answer is right', async (
         const key = keys[Math.floor(random() * keys.length)] ?? 'a';
         if (random() < 0.3) return { kind: 'query', query: { from: key } };
         if (random() < 0.2) return { kind: 'command', command: { key, end: 'd' } };
-        return { kind: 'command', command: { key, value: String(random()) } };
+        const value = String(random());
+        return {
+          kind: 'command',
+          command: random() < 0.3 ? { key, value, other: 'b' } : { key, value },
+        };
       },
       plan: {
         faultyMs: 2500,

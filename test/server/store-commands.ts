@@ -6,6 +6,7 @@ import { readHistory } from '../../src/mvcc/history.ts';
 import { readRange } from '../../src/mvcc/ranges.ts';
 import { stepByStep } from '../../src/mvcc/steps.ts';
 import { nextInteger, type Random } from '../../src/raft/index.ts';
+import { joinPuts } from '../../src/server/plain-puts.ts';
 import { commandKinds, commandOf, type StoreMachine } from '../../src/server/store-machine.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../mvcc/requests.ts';
 
@@ -17,6 +18,11 @@ export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
   const lease = draw(3) === 0 ? (ids[draw(ids.length + 1)] ?? 0n) : 0n;
   const put = putOf(key, 'v'.repeat(draw(100)), { prevKv: true, lease });
   const kind = draw(20);
+  if (kind < 2) {
+    const keys = [key, `k${draw(200)}`, key];
+    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value: put.value }) }));
+    return commandOf(commandKinds.puts, joinPuts(puts));
+  }
   if (kind < 12) return commandOf(commandKinds.put, putRequest.encode(put));
   if (kind < 14) {
     const rangeEnd = draw(2) === 0 ? '' : `${key}\xff`;

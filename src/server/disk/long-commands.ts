@@ -53,7 +53,7 @@ export function isLong(
   command: Uint8Array,
   shortKeys: number,
 ): boolean | Promise<boolean> {
-  if (command[0] === commandKinds.put) return false;
+  if (command[0] === commandKinds.put || command[0] === commandKinds.puts) return false;
   let keys = 0;
   for (const id of leasesEndedBy(command)) keys += store.leases.get(id)?.keys.size ?? 0;
   const requests = requestsIn(command);

@@ -1,0 +1,61 @@
+/**
+ * The request of the command `puts`: a protobuf message whose field 1 has the `PutRequest` of each client.
+ * Only their keys and values count, so none of them can be refused.
+ */
+
+import type { PutRequest } from '../api/kv.ts';
+import { ProtobufFault, Reader } from '../rpc/protobuf/reader.ts';
+import { Writer } from '../rpc/protobuf/writer.ts';
+
+/** Every member reads every put, so this does without a field table. */
+const tags = { put: 0x0a, key: 0x0a, value: 0x12 } as const;
+
+/**
+ * A put counts as at least so many bytes of the log. So at most some 100,000 stand between two snapshots,
+ * as with an entry for each, and a start takes no longer.
+ */
+export const leastPutBytes = 320;
+
+export function joinPuts(puts: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
+  // The writer wants ten bytes of room for each number.
+  const room = puts.reduce((sum, { bytes }) => sum + bytes.length + 4, 20);
+  const writer = new Writer(Buffer.allocUnsafe(room));
+  for (const { bytes } of puts) {
+    writer.field(tags.put, bytes.length);
+    writer.encoded(bytes);
+  }
+  return writer.finish();
+}
+
+/**
+ * @param command the kind, and the request
+ * @throws ProtobufFault when it is malformed
+ */
+export function putsIn(command: Uint8Array): PutRequest[] {
+  const puts: PutRequest[] = [];
+  const reader = new Reader(command);
+  for (reader.at = 1; reader.at < command.length; ) {
+    if (reader.uint32(command.length) !== tags.put) throw new ProtobufFault('this is no put');
+    const end = reader.length(command.length) + reader.at;
+    let key = '';
+    let value = '';
+    while (reader.at < end) {
+      const tag = reader.uint32(end);
+      if (tag === tags.key) key = reader.text(end, 'latin1');
+      else if (tag === tags.value) value = reader.text(end, 'latin1');
+      else reader.skip(tag, end);
+    }
+    puts.push({ key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false });
+  }
+  return puts;
+}
+
+/** The same as `putsIn(command).length`, with less work. */
+export function countPuts(command: Uint8Array): number {
+  const reader = new Reader(command);
+  let count = 0;
+  for (reader.at = 1; reader.at < command.length; count++) {
+    reader.skip(reader.uint32(command.length), command.length);
+  }
+  return count;
+}

@@ -106,6 +106,7 @@ class Running implements RunningMember {
   readonly #directory: Directory;
   readonly #levels: Levels;
   readonly #ending = new Ending();
+  readonly #isShort = measureShortage(clock);
   readonly #seed = randomInt(2 ** 32);
   readonly #fronts: Front[] = [];
   readonly #timers: Cancel[] = [];
@@ -204,7 +205,7 @@ class Running implements RunningMember {
   #startReplica(): Promise<Replica<Uint8Array, StoreQuery, Uint8Array>> {
     const { flags, log, place } = this.#setup;
     const store = this.#store;
-    const gathering = new Gathering(clock, measureShortage(clock));
+    const gathering = new Gathering(clock, this.#isShort);
     return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
       id: asNodeId(place.node),
       membership: membershipOf(place.first.map(asNodeId)),
@@ -280,6 +281,7 @@ class Running implements RunningMember {
       );
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
+      isShort: this.#isShort,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
       drain: () => this.#drain(),

@@ -28,7 +28,6 @@ import { LeaseTimes } from './leases/lease-times.ts';
 import type { Log } from './log.ts';
 import { maintenanceServices } from './maintenance-service.ts';
 import type { Member } from './member.ts';
-import { measureShortage } from './processor-shortage.ts';
 import { rangeStream } from './range-stream.ts';
 import { commandKinds, leaseExpiry } from './store-machine.ts';
 import { WatchHub } from './watches/watch-hub.ts';
@@ -40,6 +39,8 @@ export interface ServicesOptions {
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
+  /** Whether the machine is short of processors. */
+  readonly isShort: () => boolean;
   /** The size of the member's files, in bytes. */
   readonly storedBytes: () => number;
   /** Sends bytes to `receive` of another member. They may be lost. */
@@ -68,6 +69,7 @@ export class Services {
     flags,
     maxMessageBytes,
     clock: given,
+    isShort,
     storedBytes,
     tell,
     log,
@@ -130,7 +132,7 @@ export class Services {
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
     const methods = [
-      ...kvService(member, flags, new Gathering(given, measureShortage(given))),
+      ...kvService(member, flags, new Gathering(given, isShort)),
       rangeStream(member, clock),
       ...watchService(member, {
         hub,

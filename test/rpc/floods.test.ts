@@ -76,7 +76,7 @@ test('a client may answer everything that it is sent', (context) => {
   const client = new Client();
   client.open();
   for (let event = 0; event < 30_000; event++) {
-    client.answers[0]?.sendNow(1, Buffer.alloc(1));
+    client.answers[0]?.sendNow(1, Buffer.alloc(1), []);
     client.ping();
   }
   assert.ok(client.isServed);

@@ -71,7 +71,7 @@ export class Stream {
    * Sends data of this length, which is a head and further parts, and copies it. False when the windows
    * do not allow that now.
    */
-  sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[] = []): boolean {
+  sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[]): boolean {
     const { sendWindow, output } = this.#connection;
     const isWaiting = this.#waiting.length > 0 || this.#isEnding || this.isLocalClosed;
     const most = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);

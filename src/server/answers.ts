@@ -48,7 +48,7 @@ function toResponseOp(answer: OperationResult): ResponseOp {
   return op as ResponseOp;
 }
 
-/** The tags of the fields that nearly every answer has. A field table would take twice as long for them. */
+/** The tags of the fields that nearly every answer has. Each put needs a new header, so it uses no field table. */
 const tags = { header: 0x0a, revision: 0x18, raftTerm: 0x20 } as const;
 
 /**

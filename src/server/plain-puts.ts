@@ -12,7 +12,7 @@ const tags = { put: 0x0a, key: 0x0a, value: 0x12 } as const;
 
 /**
  * A put counts as at least so many bytes of the log. So at most some 100,000 stand between two snapshots,
- * as with an entry for each, and a start takes no longer.
+ * as with an entry for each. A start must apply them all.
  */
 export const leastPutBytes = 320;
 

@@ -1,5 +1,5 @@
 /**
- * Lets the plain puts of one turn of the event loop share a command. Most of the work for a short
+ * Lets plain puts that arrive together share a command. Most of the work for a short
  * command is the same as for a long one: its session, messages, record and checksum.
  */
 

@@ -83,7 +83,7 @@ export class FrameWriter extends Output {
     if (this.#probes++ === 0) this.#watchProbe();
   }
 
-  /** Answers the last probe after a while, unless another one has come. That shows that it was answered. */
+  /** Sends a waiting answer when no probe has come for a while. On a busy connection, other frames take it along. */
   #watchProbe(): void {
     this.#probes = 1;
     ifStillRunning(probeMs, () => {

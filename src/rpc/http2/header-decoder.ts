@@ -7,7 +7,7 @@ import { ConnectionFault, errors } from './protocol.ts';
 /** Headers that are longer together are cut off, with the overhead that HPACK counts. */
 export const maxHeaderListBytes: number = 256 * 1024;
 
-/** The names that most calls have, each as the one text that the code has. That is compared fastest. */
+/** Interned copies of the names that most calls have. V8 compares interned texts by their address. */
 const usualNames: ReadonlyMap<string, string> = new Map(
   ['client-api-version', 'grpc-accept-encoding', 'grpc-timeout', 'te'].map((name) => [name, name]),
 );

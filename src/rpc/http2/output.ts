@@ -88,7 +88,7 @@ export class Output {
     this.#reserve(length);
     const buffer = this.#buffer;
     const at = this.#at;
-    // `set` takes longer than a few bytes do.
+    // For a few bytes, a loop saves the call of `set`.
     if (length > 8) buffer.set(bytes, at);
     else for (let from = 0; from < length; from++) buffer[at + from] = bytes[from] as number;
     this.#at = at + length;

@@ -338,7 +338,7 @@ export class KeyValueStore {
     const replaced = before?.modRevision ?? 0;
     // A version of this same revision was never to be seen.
     const isHidden = before !== undefined && replaced === revision;
-    if (before !== undefined && !isHidden) old.set(oldKey(key, replaced), before);
+    if (before !== undefined && !isHidden) old.add(oldKey(key, replaced), before);
     if (isHidden) this.#bytes -= bytesOf(before);
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: before } : change;

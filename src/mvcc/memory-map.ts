@@ -11,22 +11,17 @@ import {
   type OrderedMap,
   type View,
 } from './ordered-map.ts';
-import type { Tree } from './tree-changes.ts';
+import { firstFrom, insertAt, sorted, type Tree } from './tree.ts';
 
 const maxItems = 64;
 
 /** A smaller node is merged with its neighbour, if both fit into one. */
 const minItems = 16;
 
-interface Node<Value> {
+interface Node<Value> extends Tree<Value> {
   /** A map with another owner must copy this node before it changes it, because a view may have it. */
   readonly owner: object;
-  /** For an inner node, a lower bound of the keys below each child. */
-  readonly keys: string[];
-  /** Of a leaf; otherwise null. */
-  readonly values: Value[] | null;
   readonly children: Node<Value>[] | null;
-  /** The number of entries below this node. */
   size: number;
 }
 
@@ -97,21 +92,41 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       leaf.values[this.#foundAt] = value;
       return;
     }
+    this.#put(key, value, false);
+  }
+
+  add(key: string, value: Value): void {
+    this.#put(key, value, true);
+  }
+
+  #put(key: string, value: Value, isNew: boolean): void {
     this.#root = this.#owned(this.#root);
     const isLast = key > this.#greatest;
     if (isLast) this.#greatest = key;
-    const added = this.#insert(this.#root, key, value, isLast);
+    const added = this.#insert(this.#root, key, value, isLast, isNew);
     if (added === null) return;
     const children = [this.#root, added];
     const keys = [this.#root.keys[0] as string, added.keys[0] as string];
     const size = this.#root.size + added.size;
-    this.#root = { owner: this.#owner, keys, values: null, children, size };
+    this.#root = { owner: this.#owner, keys, values: null, children, size, unsorted: 0 };
   }
 
   /** Returns the second half of the node, if it had to be split. */
-  #insert(node: Node<Value>, key: string, value: Value, isLast: boolean): Node<Value> | null {
+  #insert(
+    node: Node<Value>,
+    key: string,
+    value: Value,
+    isLast: boolean,
+    isNew: boolean,
+  ): Node<Value> | null {
     const { keys, values, children } = node;
-    if (children === null) {
+    if (children === null && isNew) {
+      keys.push(key);
+      (values as Value[]).push(value);
+      node.size++;
+      node.unsorted++;
+    } else if (children === null) {
+      sorted(node);
       const at = isLast ? keys.length : firstFrom(keys, key);
       if (at < keys.length && keys[at] === key) {
         (values as Value[])[at] = value;
@@ -125,7 +140,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       const child = this.#owned(children[at] as Node<Value>);
       children[at] = child;
       const sizeBefore = child.size;
-      const added = this.#insert(child, key, value, isLast);
+      const added = this.#insert(child, key, value, isLast, isNew);
       if (at === 0 && key < (keys[0] as string)) keys[0] = key;
       node.size += child.size - sizeBefore + (added?.size ?? 0);
       if (added !== null) {
@@ -134,6 +149,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       }
     }
     if (keys.length <= maxItems) return null;
+    sorted(node);
     // Ascending keys would leave all nodes half empty.
     const isAppended = key >= (keys[maxItems] as string);
     return this.#split(node, isAppended ? maxItems : keys.length >>> 1);
@@ -146,7 +162,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     const children = node.children?.splice(middle) ?? null;
     const size = sizeOf(keys, children);
     node.size -= size;
-    return { owner: this.#owner, keys, values, children, size };
+    return { owner: this.#owner, keys, values, children, size, unsorted: 0 };
   }
 
   delete(key: string): void {
@@ -160,7 +176,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     else if (children?.length === 0) this.#root = emptyLeaf(this.#owner);
   }
 
-  /** Removes a key that is there. */
+  /** Removes a key that `get` has found, and whose leaf is therefore sorted. */
   #remove(node: Node<Value>, key: string): void {
     const { keys, values, children } = node;
     node.size--;
@@ -186,8 +202,8 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     const second = children?.[at + 1];
     if (!children || !first || !second) return;
     if (first.keys.length + second.keys.length > maxItems) return;
-    const merged = this.#owned(first);
-    merged.keys.push(...second.keys);
+    const merged = sorted(this.#owned(first));
+    merged.keys.push(...sorted(second).keys);
     merged.values?.push(...(second.values ?? []));
     merged.children?.push(...(second.children ?? []));
     merged.size += second.size;
@@ -198,19 +214,20 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   /** The node itself, or a copy if others share it. */
   #owned(node: Node<Value>): Node<Value> {
     if (node.owner === this.#owner) return node;
-    const { keys, values, children, size } = node;
+    const { keys, values, children, size, unsorted } = node;
     return {
       owner: this.#owner,
       keys: keys.slice(),
       values: values?.slice() ?? null,
       children: children?.slice() ?? null,
       size,
+      unsorted,
     };
   }
 }
 
 function emptyLeaf<Value>(owner: object): Node<Value> {
-  return { owner, keys: noItems(), values: noItems(), children: null, size: 0 };
+  return { owner, keys: noItems(), values: noItems(), children: null, size: 0, unsorted: 0 };
 }
 
 /** `[]` would be an array of numbers to V8, and the first text in it would drop compiled code. */
@@ -218,25 +235,6 @@ const noItems = <Item>(): Item[] => [null as Item].slice(1);
 
 function sizeOf(keys: readonly string[], children: readonly Node<unknown>[] | null): number {
   return children === null ? keys.length : children.reduce((sum, { size }) => sum + size, 0);
-}
-
-/** The same as `splice`, which takes three times as long in such short arrays. */
-function insertAt<Item>(items: Item[], at: number, item: Item): void {
-  items.push(item);
-  for (let to = items.length - 1; to > at; to--) items[to] = items[to - 1] as Item;
-  items[at] = item;
-}
-
-/** The position of the first key that is not before `key`. */
-function firstFrom(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** The child below which a key is, or would be. */
@@ -256,7 +254,7 @@ function childAt(keys: readonly string[], key: string): number {
 function leafFor<Value>(root: Node<Value>, key: string): Leaf<Value> {
   let node = root;
   while (node.children !== null) node = node.children[childAt(node.keys, key)] as Node<Value>;
-  return node as Leaf<Value>;
+  return sorted(node as Leaf<Value>);
 }
 
 function get<Value>(root: Node<Value>, key: string): Value | undefined {
@@ -277,12 +275,13 @@ function read<Value>(
 }
 
 function collect<Value>(
-  { keys, values, children }: Node<Value>,
+  node: Node<Value>,
   range: KeyRange,
   limit: number,
   isReverse: boolean,
   found: (readonly [string, Value])[],
 ): void {
+  const { keys, values, children } = sorted(node);
   const { from, to } = range;
   const first = children === null ? firstFrom(keys, from) : childAt(keys, from);
   const end = to === null ? keys.length : firstFrom(keys, to);
@@ -310,5 +309,5 @@ function countBefore(root: Node<unknown>, key: string): number {
     if (next === undefined) return before;
     node = next;
   }
-  return before + firstFrom(node.keys, key);
+  return before + firstFrom(sorted(node).keys, key);
 }

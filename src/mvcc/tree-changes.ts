@@ -1,15 +1,7 @@
 /** Compares two B+ trees. It skips the nodes that they share, so it is quick if little has changed. */
 
 import type { Change } from './ordered-map.ts';
-
-/** A leaf has values, and an inner node has children. */
-export interface Tree<Value> {
-  readonly keys: readonly string[];
-  readonly values: readonly Value[] | null;
-  readonly children: readonly Tree<Value>[] | null;
-  /** The number of entries below this node. */
-  readonly size: number;
-}
+import { sorted, type Tree } from './tree.ts';
 
 /** The changes that lead from one tree to another, in the order of their keys. */
 export function* changesBetween<Value>(
@@ -82,7 +74,7 @@ class Walk<Value> {
 
   /** Goes down into the next node. */
   enter(): void {
-    const { keys, values, children } = this.ahead.pop() as Tree<Value>;
+    const { keys, values, children } = sorted(this.ahead.pop() as Tree<Value>);
     if (children !== null) return void this.ahead.push(...children.toReversed());
     this.#keys = keys;
     this.#values = values as readonly Value[];

@@ -58,6 +58,55 @@ test('it has what a plain map has, and a view what was there', () => {
   }
 });
 
+test('added keys are in their place for each kind of reader, whichever comes first', () => {
+  const random = createRandom(2);
+  const map = new MemoryMap<number>();
+  const plain = new Map<string, number>();
+  let [tree, plainThen, view] = [map.share(), new Map(plain), map.view()];
+  const readers = [
+    () => assertSame(map, plain, someRange(random, 20_000)),
+    () => assertSame(view, plainThen, { from: '', to: null }),
+    () => {
+      const range = someRange(random, 20_000);
+      assert.equal(map.count(range), plainRead(plain, range).length);
+    },
+    () => {
+      for (const [key, value] of plain) assert.equal(map.get(key), value);
+    },
+    () => {
+      for (const key of [...plain.keys()].slice(0, 20)) map.set(key, plain.get(key) as number);
+    },
+    () => {
+      // A leaf shrinks, and is merged with one that nobody has read.
+      for (const key of [...plain.keys()].sort().slice(100, 400)) {
+        map.delete(key);
+        plain.delete(key);
+      }
+    },
+    () => {
+      const changed = new Map(plainThen);
+      for (const [key, value] of changesBetween(tree, map.share())) {
+        if (value === undefined) changed.delete(key);
+        else changed.set(key, value);
+      }
+      assert.deepEqual(changed, plain);
+    },
+    () => {
+      [tree, plainThen, view] = [map.share(), new Map(plain), map.view()];
+    },
+  ];
+  for (let round = 0; round < 150; round++) {
+    for (let left = nextInteger(random, 0, 150); left > 0; left--) {
+      const key = someKey(random, 20_000);
+      if (plain.has(key)) continue;
+      map.add(key, round);
+      plain.set(key, round);
+    }
+    readers[nextInteger(random, 0, readers.length)]?.();
+  }
+  assertSame(map, plain, { from: '', to: null });
+});
+
 test('keys in ascending order fill the nodes', () => {
   const map = new MemoryMap<number>();
   for (let number = 0; number < 100_000; number++) {

@@ -5,7 +5,8 @@ import { bytesOf } from '../../mvcc/key-value-store.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { type Change, everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { changesBetween, type Tree } from '../../mvcc/tree-changes.ts';
+import type { Tree } from '../../mvcc/tree.ts';
+import { changesBetween } from '../../mvcc/tree-changes.ts';
 import type { ChangeRecord, Versions } from '../../mvcc/versions.ts';
 import type { EngineMap } from './engine-map.ts';
 import type { EngineVersions } from './engine-versions.ts';
@@ -125,6 +126,15 @@ export class TrackedMap<Value> extends MemoryMap<Value> {
 
   override set(key: string, value: Value): void {
     super.set(key, value);
+    this.#count(key, value);
+  }
+
+  override add(key: string, value: Value): void {
+    super.add(key, value);
+    this.#count(key, value);
+  }
+
+  #count(key: string, value: Value): void {
     this.changedBytes += entryBytes + key.length + this.#sizeOf(value);
   }
 

@@ -7,6 +7,6 @@ import { setFlagsFromString } from 'node:v8';
  */
 export function compileEarly(): void {
   if (!process.versions.node.startsWith('20.')) return;
-  setFlagsFromString('--interrupt-budget=8000');
+  setFlagsFromString('--interrupt-budget=2000');
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=250');
 }

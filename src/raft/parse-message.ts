@@ -278,30 +278,37 @@ function entries<Command>(
   format: MessageFormat<Command>,
 ): Entry<Command>[] {
   check(Array.isArray(value), 'entries is not an array');
+  // `map` makes another kind of array when V8 has compiled it, and all readers would be compiled again.
+  const parsed: Entry<Command>[] = [];
   let lastTerm = prevTerm;
-  return value.map((item: unknown, offset) => {
-    const fields = object(item, 'an entry');
-    const at = indexIn(fields, 'index');
-    const of = termIn(fields, 'term');
-    check(at === prevIndex + 1 + offset, 'entries leave a gap');
-    check(of >= lastTerm && of > 0, 'terms of entries decrease');
-    check(of <= leaderTerm, 'an entry is of a later term than its leader');
-    lastTerm = of;
-    switch (fields['kind']) {
-      case 'noop':
-        return { kind: 'noop', index: at, term: of, bytes: 0 };
-      case 'membership': {
-        const named = membership(object(fields['membership'], 'membership'));
-        return { kind: 'membership', index: at, term: of, membership: named, bytes: 0 };
-      }
-      case 'command': {
-        const command = opaque('command', () => format.parseCommand(fields['command']));
-        return { kind: 'command', index: at, term: of, command, bytes: count(fields, 'bytes') };
-      }
-      default:
-        throw new FieldFault('an entry has an unknown kind');
+  for (const item of value) {
+    const next = entry(object(item, 'an entry'), format);
+    check(next.index === prevIndex + 1 + parsed.length, 'entries leave a gap');
+    check(next.term >= lastTerm && next.term > 0, 'terms of entries decrease');
+    check(next.term <= leaderTerm, 'an entry is of a later term than its leader');
+    lastTerm = next.term;
+    parsed.push(next);
+  }
+  return parsed;
+}
+
+function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<Command> {
+  const index = indexIn(fields, 'index');
+  const term = termIn(fields, 'term');
+  switch (fields['kind']) {
+    case 'noop':
+      return { kind: 'noop', index, term, bytes: 0 };
+    case 'membership': {
+      const named = membership(object(fields['membership'], 'membership'));
+      return { kind: 'membership', index, term, membership: named, bytes: 0 };
     }
-  });
+    case 'command': {
+      const command = opaque('command', () => format.parseCommand(fields['command']));
+      return { kind: 'command', index, term, command, bytes: count(fields, 'bytes') };
+    }
+    default:
+      throw new FieldFault('an entry has an unknown kind');
+  }
 }
 
 /** Parses an opaque value with the driver's function. */

@@ -14,7 +14,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
   try {
     const file = openSync(path, 'r');
     try {
-      return readAt(file, position, expected.length).equals(expected);
+      return isAt(file, position, expected);
     } finally {
       closeSync(file);
     }
@@ -23,14 +23,15 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
   }
 }
 
-/** Reads `length` bytes, or fewer at the end of the file. */
-function readAt(file: number, position: number, length: number): Buffer {
-  const bytes = Buffer.allocUnsafe(length);
-  let done = 0;
-  while (done < length) {
-    const count = readSync(file, bytes, done, length - done, position + done);
-    if (count === 0) break;
-    done += count;
+/** This runs after each write, so it uses the same memory again and again. */
+const found = new Uint8Array(256);
+
+function isAt(file: number, position: number, expected: Uint8Array): boolean {
+  for (let done = 0; done < expected.length; ) {
+    const most = Math.min(found.length, expected.length - done);
+    const count = readSync(file, found, 0, most, position + done);
+    if (count === 0) return false;
+    for (let at = 0; at < count; at++) if (found[at] !== expected[done++]) return false;
   }
-  return bytes.subarray(0, done);
+  return true;
 }

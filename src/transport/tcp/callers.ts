@@ -2,6 +2,7 @@
 
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
+import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { onData } from '../../common/on-data.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
@@ -164,7 +165,7 @@ export class Callers {
         return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
       }
       const hello = this.#check(received);
-      caller = { name: hello.from, state: this.#takePlaceOf(hello, socket) };
+      caller = { name: interned(hello.from), state: this.#takePlaceOf(hello, socket) };
       cancel();
       this.#strangers--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;

@@ -7,7 +7,7 @@ import { accessChangeOf } from './auth/access-changes.ts';
 import { tokenNote } from './auth/tokens.ts';
 import { decodeUserCommand } from './auth/user-command.ts';
 import { parseLevelRise, parseMemberChange, parsePublication } from './cluster/roster.ts';
-import { putsIn } from './plain-puts.ts';
+import { countPuts, putsIn } from './plain-puts.ts';
 import { clientKinds, commandKinds, leaseExpiry } from './store-machine.ts';
 
 const knownKinds: ReadonlySet<unknown> = new Set(Object.values(commandKinds));
@@ -24,6 +24,7 @@ export function checkCommand(command: Uint8Array): void {
     return checkCommand(inner);
   }
   if (!knownKinds.has(command[0])) throw new Error(`a command has the unknown kind ${command[0]}`);
+  if (command[0] === commandKinds.puts) return void countPuts(command);
   operationOf(command);
   if (command[0] === commandKinds.access)
     accessChangeOf(command.subarray(1)).check(command.subarray(2));

@@ -20,8 +20,11 @@ const enough = 32;
 /** The longest wait, in milliseconds. */
 const patienceMs = 10;
 
+/** More rounds are expected for so long after the last, in milliseconds. */
+const busyMs = 50;
+
 export class Gathering {
-  readonly #clock: Pick<Clock, 'after' | 'defer'>;
+  readonly #clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly #isShort: () => boolean;
   #waiting: (() => void)[] = [];
   /** The operations of this round. */
@@ -29,15 +32,21 @@ export class Gathering {
   #wanted = 0;
   /** Whether this round has begun. The rest of the turn still belongs to it. */
   #hasBegun = false;
+  #endedMs = Number.NEGATIVE_INFINITY;
   #cancelTimer: Cancel | null = null;
 
   /**
    * @param clock its `defer` must wait for the end of the turn
    * @param isShort whether the machine is short of processors
    */
-  constructor(clock: Pick<Clock, 'after' | 'defer'>, isShort: () => boolean) {
+  constructor(clock: Pick<Clock, 'now' | 'after' | 'defer'>, isShort: () => boolean) {
     this.#clock = clock;
     this.#isShort = isShort;
+  }
+
+  /** Whether the next round is being gathered, or probably will be soon. */
+  get isBusy(): boolean {
+    return this.#wanted > 1 && this.#clock.now() - this.#endedMs < busyMs && this.#isShort();
   }
 
   /** Calls `go`, now or soon, for so many operations of clients. */
@@ -67,5 +76,6 @@ export class Gathering {
     this.#wanted = Math.min(enough, Math.max(this.#wanted, Math.floor(share * this.#operations)));
     this.#operations = 0;
     this.#hasBegun = false;
+    this.#endedMs = this.#clock.now();
   };
 }

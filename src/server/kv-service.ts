@@ -23,6 +23,7 @@ import { collecting } from './collecting.ts';
 import type { Gathering } from './gathering.ts';
 import type { Member } from './member.ts';
 import { pauses } from './pauses.ts';
+import { isPlainPut } from './plain-puts.ts';
 import { SharedPuts } from './shared-puts.ts';
 import { SharedReads } from './shared-reads.ts';
 import { type CommandKind, commandKinds } from './store-machine.ts';
@@ -69,11 +70,10 @@ export function kvService(
     [
       '/etcdserverpb.KV/Put',
       unary((bytes, call) => {
-        const request = putRequest.decode(bytes);
-        checkPut(request);
+        if (!isPlainPut(bytes)) checkPut(putRequest.decode(bytes));
         member.checkSpace(limits.quotaBytes);
         checkSize(bytes);
-        puts.add(request, bytes, call);
+        puts.add(bytes, call);
       }),
     ],
     [

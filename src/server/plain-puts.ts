@@ -16,6 +16,24 @@ const tags = { put: 0x0a, key: 0x0a, value: 0x12 } as const;
  */
 export const leastPutBytes = 320;
 
+/** Whether a `PutRequest` is a key, perhaps a value, and nothing else. @throws ProtobufFault */
+export function isPlainPut(request: Uint8Array): boolean {
+  const reader = new Reader(request);
+  if (lengthOfField(reader, tags.key) === 0) return false;
+  lengthOfField(reader, tags.value);
+  return reader.at === request.length;
+}
+
+/** Skips the next field if it has this tag. 0 if it has not. */
+function lengthOfField(reader: Reader, tag: number): number {
+  const end = reader.bytes.length;
+  if (reader.at === end || reader.bytes[reader.at] !== tag) return 0;
+  reader.at++;
+  const length = reader.length(end);
+  reader.at += length;
+  return length;
+}
+
 export function joinPuts(puts: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
   // The writer wants ten bytes of room for each number.
   const room = puts.reduce((sum, { bytes }) => sum + bytes.length + 4, 20);
@@ -35,8 +53,7 @@ export function putsIn(command: Uint8Array): PutRequest[] {
   const puts: PutRequest[] = [];
   const reader = new Reader(command);
   for (reader.at = 1; reader.at < command.length; ) {
-    if (reader.uint32(command.length) !== tags.put) throw new ProtobufFault('this is no put');
-    const end = reader.length(command.length) + reader.at;
+    const end = endOfPut(reader);
     let key = '';
     let value = '';
     while (reader.at < end) {
@@ -50,12 +67,20 @@ export function putsIn(command: Uint8Array): PutRequest[] {
   return puts;
 }
 
-/** The same as `putsIn(command).length`, with less work. */
+/** The same as `putsIn(command).length`, also for malformed ones, but it copies nothing. */
 export function countPuts(command: Uint8Array): number {
   const reader = new Reader(command);
   let count = 0;
   for (reader.at = 1; reader.at < command.length; count++) {
-    reader.skip(reader.uint32(command.length), command.length);
+    const end = endOfPut(reader);
+    while (reader.at < end) reader.skip(reader.uint32(end), end);
   }
   return count;
+}
+
+/** Goes into the next put. */
+function endOfPut(reader: Reader): number {
+  const { length } = reader.bytes;
+  if (reader.uint32(length) !== tags.put) throw new ProtobufFault('this is no put');
+  return reader.length(length) + reader.at;
 }

@@ -1,6 +1,7 @@
 /** Collects the requests of one turn of the event loop, so that they can be carried out together. */
 
 import { apiError } from '../api/errors.ts';
+import { grouping } from '../common/end-of-turn.ts';
 import { defaultTickMs } from '../replica/index.ts';
 import { defaultMaxOpenRequests } from '../replica/replica-options.ts';
 import type { Gathering } from './gathering.ts';
@@ -54,7 +55,7 @@ export class RequestGroups<Request extends { readonly call: Answering }> {
   readonly #beginSoon = (): void => {
     if (this.#isDue) return;
     this.#isDue = true;
-    setImmediate(() => {
+    grouping.add(() => {
       const arrived = this.#arrived;
       this.#arrived = new Map();
       this.#isDue = false;

@@ -2,6 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
+import { working, writing } from '../common/end-of-turn.ts';
 import { Ending } from '../common/ending.ts';
 import { Registry } from '../observe/metrics/index.ts';
 import { asNodeId, membershipOf, type RoleChange } from '../raft/index.ts';
@@ -14,7 +15,6 @@ import {
   type SessionCommand,
   type SessionResult,
 } from '../replica/index.ts';
-import { flushOutputs } from '../rpc/http2/output.ts';
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../storage/index.ts';
 import { withLoading } from '../storage/with-loading.ts';
 import { type Connection, connect, TcpNetwork } from '../transport/index.ts';
@@ -24,6 +24,7 @@ import { Directory } from './cluster/directory.ts';
 import { Levels } from './cluster/levels.ts';
 import { ask, findPlace, hostOf, type Place, portOf } from './cluster/place.ts';
 import { checkCommand } from './commands.ts';
+import { holdingHints } from './commit-hints.ts';
 import { stateDirectory } from './disk/state-directory.ts';
 import { StateOnDisk } from './disk/state-on-disk.ts';
 import type { MemberFlags } from './flags.ts';
@@ -59,18 +60,8 @@ const largeResultBytes = 15 * 1024 * 1024;
 /** How long open calls have when the member ends, in milliseconds. */
 const graceMs = 3000;
 
-/**
- * A busy member handles what all its clients have sent, and then writes and sends it together. Answers
- * that are ready leave before that, so that their clients go on meanwhile.
- */
-const clock: Clock = {
-  ...realClock,
-  defer: (action) =>
-    void setImmediate(() => {
-      flushOutputs();
-      action();
-    }),
-};
+/** A busy member handles what all its clients have sent, and then writes and sends it together. */
+const clock: Clock = { ...realClock, defer: working.add };
 
 export interface RunningMember {
   /** Resolves when the member has ended, with the reason if it was a failure. */
@@ -206,6 +197,10 @@ class Running implements RunningMember {
     const { flags, log, place } = this.#setup;
     const store = this.#store;
     const gathering = new Gathering(clock, this.#isShort);
+    // Writes that are ready begin first, so that the disk and the others work meanwhile.
+    this.#machine.onApplying = () => {
+      if (this.#isShort()) writing.run();
+    };
     return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
       id: asNodeId(place.node),
       membership: membershipOf(place.first.map(asNodeId)),
@@ -225,7 +220,11 @@ class Running implements RunningMember {
         },
       }),
       transport: {
-        send: (message) => this.#links?.transport.send(message),
+        send: holdingHints(
+          (message) => this.#links?.transport.send(message),
+          clock,
+          () => gathering.isBusy,
+        ),
         reaches: (peer) => this.#links?.transport.reaches(peer) ?? false,
         stop: () => void this.#end(),
       },

@@ -80,10 +80,10 @@ export class Services {
     const clock = new TimerScope(given);
     // Otherwise what waits and tries again would do so for ever, and the process could not end.
     this.stop = () => clock.end();
-    // Events leave together with the answer to the write.
+    // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
     const soon: Pick<Clock, 'after' | 'defer'> = {
       after: (ms, action) => clock.after(ms, action),
-      defer: queueMicrotask,
+      defer: (action) => void Promise.resolve().then(action),
     };
     const hub = new WatchHub({ store: () => machine.store, clock: soon, log });
     const leaseClock = new LeaseClock({

@@ -3,11 +3,10 @@
  * command is the same as for a long one: its session, messages, record and checksum.
  */
 
-import type { PutRequest } from '../api/kv.ts';
 import type { UnaryCall } from '../rpc/grpc/server.ts';
 import type { Gathering } from './gathering.ts';
 import type { Member } from './member.ts';
-import { joinPuts, leastPutBytes } from './plain-puts.ts';
+import { isPlainPut, joinPuts, leastPutBytes } from './plain-puts.ts';
 import { type Group, RequestGroups } from './request-groups.ts';
 import { commandKinds } from './store-machine.ts';
 
@@ -35,13 +34,12 @@ export class SharedPuts {
     });
   }
 
-  /** Like `Member.answer`. @param put what the bytes mean */
-  add(put: PutRequest, bytes: Uint8Array, call: UnaryCall): void {
+  /** Like `Member.answer`. */
+  add(bytes: Uint8Array, call: UnaryCall): void {
     const member = this.#member;
-    const isPlain = put.lease === 0n && !put.prevKv && !put.ignoreValue && !put.ignoreLease;
     // A command has one user.
     const mayShare = !member.machine.access.isEnabled && member.supports(commandKinds.puts);
-    if (!isPlain || !mayShare || bytes.length > maxPutBytes) {
+    if (!mayShare || bytes.length > maxPutBytes || !isPlainPut(bytes)) {
       return member.answer(commandKinds.put, bytes, call);
     }
     this.#groups.add({ bytes: Buffer.from(bytes), call }, Math.max(bytes.length, leastPutBytes));

@@ -144,6 +144,8 @@ export class StoreMachine
   onCompacted: () => void = () => {};
   /** Called after a command, and after another state was restored. */
   onChanged: () => void = () => {};
+  /** Called before a command, unless it is carried out in steps. */
+  onApplying: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
   onToken: (note: TokenNote) => void = () => {};
   /** The roster may have changed. */
@@ -183,6 +185,7 @@ export class StoreMachine
   }
 
   apply(command: Uint8Array): Uint8Array {
+    this.onApplying();
     this.#disk?.enter();
     try {
       const permitted = this.#permitted(command);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { withOtherWrites } from '../common/end-of-turn.ts';
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './fail-stop-disk.ts';
@@ -212,7 +213,7 @@ export class FileStore<Command> implements Store<Command> {
     if (this.#isBusy) return;
     this.#isBusy = true;
     // All writes of the current turn go into one sync.
-    queueMicrotask(() => this.#work());
+    withOtherWrites(() => this.#work(), queueMicrotask);
   }
 
   #work(): void {
@@ -291,7 +292,7 @@ export class FileStore<Command> implements Store<Command> {
       done(failure === null ? null : this.#fail(failure));
       // The clients that were waiting may write again now. Those writes go into the next sync
       // together.
-      queueMicrotask(() => this.#work());
+      withOtherWrites(() => this.#work(), queueMicrotask);
     });
   }
 

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { writing } from '../../src/common/end-of-turn.ts';
 import { FrameReader } from '../../src/rpc/http2/frame-reader.ts';
 import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
-import { flushOutputs } from '../../src/rpc/http2/output.ts';
 import { FakeSocket } from './fake-socket.ts';
 
 const probe = '02041010090e0707';
@@ -17,7 +17,7 @@ function setUp(context: TestContext) {
   /** Lets time pass, and returns the payloads of each write since the last call. */
   const writtenAfter = (ms: number): string[][] => {
     context.mock.timers.tick(ms);
-    flushOutputs();
+    writing.run();
     return socket.written.splice(0).map((written) => {
       const payloads: string[] = [];
       new FrameReader(false).push(Buffer.from(written), ({ bytes, from, to }) =>

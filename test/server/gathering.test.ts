@@ -52,6 +52,21 @@ test('when the other clients have left, the last one waits once, for 10 ms', asy
   assert.equal(await turn(1), 1);
 });
 
+test('it is busy for a while after a round of many operations, if processors are short', async () => {
+  for (const [isShort, operations, ms, expected] of [
+    [true, 20, 10, true],
+    [true, 20, 100, false],
+    [true, 2, 10, false],
+    [false, 20, 10, false],
+  ] as const) {
+    const clock = new VirtualClock();
+    const gathering = new Gathering(clock, () => isShort);
+    gathering.add(operations, () => {});
+    await clock.advance(ms);
+    assert.equal(gathering.isBusy, expected);
+  }
+});
+
 test('processors are short while the process waits for them for a tenth of the time', async () => {
   const clock = new VirtualClock();
   let sumMs = 5000;

@@ -7,7 +7,7 @@ import { mediumBytes } from '../../src/replica/turns.ts';
 import type { UnaryCall } from '../../src/rpc/grpc/server.ts';
 import { checkCommand } from '../../src/server/commands.ts';
 import { Member } from '../../src/server/member.ts';
-import { joinPuts, leastPutBytes } from '../../src/server/plain-puts.ts';
+import { isPlainPut, joinPuts, leastPutBytes } from '../../src/server/plain-puts.ts';
 import { decodeResult } from '../../src/server/results.ts';
 import { SharedPuts } from '../../src/server/shared-puts.ts';
 import { commandKinds, commandOf, StoreMachine } from '../../src/server/store-machine.ts';
@@ -43,7 +43,7 @@ function setUp({ isNew = true, isLost = false } = {}) {
         fail: ({ message }) => resolve(message),
       };
       const bytes = putRequest.encode(fields);
-      puts.add(putRequest.create(fields), bytes, call as UnaryCall);
+      puts.add(bytes, call as UnaryCall);
       // The bytes of a request are only lent.
       bytes.fill(0);
     });
@@ -77,6 +77,38 @@ test('a put has its own command if it has options, is long, or has another timeo
   const [noLease, noKey] = ['etcdserver: requested lease not found', 'etcdserver: key not found'];
   assert.deepEqual(answers, [4, noLease, noKey, noKey, 2, 3, 6, 5]);
   assert.deepEqual(kinds(), [single, single, single, single, single, shared, single]);
+});
+
+test('a put is plain if it is a key that is not empty, and perhaps a value', () => {
+  const isPlain = (hex: string): boolean => isPlainPut(Buffer.from(hex, 'hex'));
+  for (const hex of ['0a0161', '0a01611200', '0a0161120162']) assert.ok(isPlain(hex), hex);
+  // The last has a second key, which counts, and is empty.
+  const others = ['', '0a00', '120162', '0a01611807', '0a01611201622001', '0a01611201620a00'];
+  for (const hex of others) assert.ok(!isPlain(hex), hex);
+  for (const hex of ['0a', '0a0261', '0a01611202']) assert.throws(() => isPlain(hex), /cut off/);
+});
+
+test('forwarded puts are refused exactly when they could not be applied', () => {
+  const bytes = putRequest.encode({ key: 'a', value: 'bc' });
+  const valid = commandOf(shared, joinPuts([{ bytes }, { bytes }]));
+  const fails = (action: () => unknown): boolean => {
+    try {
+      action();
+      return false;
+    } catch {
+      return true;
+    }
+  };
+  const { machine } = setUp();
+  for (let at = 1; at < valid.length; at++) {
+    for (let byte = 0; byte < 256; byte++) {
+      const command = Uint8Array.from(valid).fill(byte, at, at + 1);
+      assert.equal(
+        fails(() => checkCommand(command)),
+        fails(() => machine.apply(command)),
+      );
+    }
+  }
 });
 
 test('puts share nothing while a member is older', async () => {

@@ -1,6 +1,7 @@
 /** Collects the frames of one turn of the event loop, and writes them to the socket together. */
 
 import type { Socket } from 'node:net';
+import { writing } from '../../common/end-of-turn.ts';
 import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
@@ -12,17 +13,6 @@ const maxShortBytes = 16 * 1024;
 
 const none = Buffer.alloc(0);
 
-/** The outputs that have something to write. */
-let due: Output[] = [];
-
-/** Writes what all connections have collected. Call it before long work, so that answers do not wait. */
-export function flushOutputs(): void {
-  if (due.length === 0) return;
-  const outputs = due;
-  due = [];
-  for (const output of outputs) output.flush();
-}
-
 export class Output {
   readonly #socket: Socket;
   #buffer: Buffer = none;
@@ -30,6 +20,7 @@ export class Output {
   /** Where the last frame begins. Nothing follows it. Null when that part is written already. */
   #frameAt: number | null = null;
   #isDue = false;
+  readonly #flush = (): void => this.flush();
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -102,7 +93,7 @@ export class Output {
   #reserve(bytes: number): void {
     if (!this.#isDue) {
       this.#isDue = true;
-      if (due.push(this) === 1) setImmediate(flushOutputs);
+      writing.add(this.#flush);
     }
     if (this.#at + bytes > this.#buffer.length) this.#grow(bytes);
   }

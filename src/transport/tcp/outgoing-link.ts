@@ -7,6 +7,7 @@
  */
 
 import type { Socket } from 'node:net';
+import { withOtherWrites } from '../../common/end-of-turn.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
@@ -81,7 +82,7 @@ export class OutgoingLink {
       this.#hasLost = true;
       return observer.onMessageLost?.(to, 'waiting');
     }
-    if (this.#unsent.length === 0) process.nextTick(() => this.#flush(socket));
+    if (this.#unsent.length === 0) withOtherWrites(() => this.#flush(socket), process.nextTick);
     this.#unsent.push(message);
     this.#unsentBytes += headerBytes + message.length;
   }

@@ -1,0 +1,72 @@
+/**
+ * What a busy node does once for all events of a turn of the event loop. It does so in stages, and what
+ * one stage leaves for a later one is done in the same turn. With an immediate for each stage, the loop
+ * would go round between them, and a peer would get several writes instead of one.
+ */
+
+type Action = () => void;
+
+class Stage {
+  #actions: Action[] = [];
+
+  get isEmpty(): boolean {
+    return this.#actions.length === 0;
+  }
+
+  /** Calls `action` at the end of this turn, or of the next one if this stage has begun. */
+  readonly add = (action: Action): void => {
+    this.#actions.push(action);
+    schedule();
+  };
+
+  /** Calls the waiting actions now. */
+  run(): void {
+    if (this.isEmpty) return;
+    const actions = this.#actions;
+    this.#actions = [];
+    for (const action of actions) action();
+  }
+}
+
+/** First, requests that have arrived together become one operation. */
+export const grouping: Stage = new Stage();
+
+/** Then the replica carries out its effects. */
+export const working: Stage = new Stage();
+
+/** Writes to sockets and files. They begin before the work, which may take long, and again after it. */
+export const writing: Stage = new Stage();
+
+let isDue = false;
+
+/** Lets a write go with the others of this turn. If there are none, `otherwise` schedules it. */
+export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
+  if (isDue) writing.add(write);
+  else otherwise(write);
+}
+
+function schedule(): void {
+  if (isDue) return;
+  isDue = true;
+  setImmediate(begin);
+}
+
+/** `queueMicrotask` would take several times as long as its `then`. */
+const resolved = Promise.resolve();
+
+function begin(): void {
+  try {
+    grouping.run();
+    writing.run();
+    working.run();
+  } finally {
+    // Promises that the work has settled come first, because they send answers.
+    void resolved.then(end);
+  }
+}
+
+function end(): void {
+  isDue = false;
+  if (!grouping.isEmpty || !working.isEmpty) schedule();
+  writing.run();
+}

@@ -1,0 +1,57 @@
+/** The order of the work at the end of a turn. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { grouping, withOtherWrites, working, writing } from '../../src/common/end-of-turn.ts';
+
+function setUp() {
+  const done: string[] = [];
+  const note = (name: string) => (): void => void done.push(name);
+  const turn = async (): Promise<string[]> => {
+    await setImmediate();
+    return done.splice(0);
+  };
+  return { done, note, turn };
+}
+
+test('what a stage leaves for later ones is done in the same turn', async () => {
+  const { done, note, turn } = setUp();
+  writing.add(note('ready answer'));
+  grouping.add(() => {
+    done.push('group');
+    working.add(() => {
+      done.push('work');
+      writing.add(note('message'));
+      void Promise.resolve().then(() => writing.add(note('answer')));
+    });
+  });
+  assert.deepEqual(done, []);
+  assert.deepEqual(await turn(), ['group', 'ready answer', 'work', 'message', 'answer']);
+});
+
+test('a stage that adds to itself lets the event loop go on first', async () => {
+  for (const stage of [grouping, working, writing]) {
+    const { done, turn } = setUp();
+    let left = 5;
+    const again = (): void => {
+      done.push('again');
+      if (--left > 0) stage.add(again);
+    };
+    stage.add(again);
+    let calls = (await turn()).length;
+    assert.ok(calls <= 2, `${calls} calls`);
+    for (let turns = 0; turns < 10; turns++) calls += (await turn()).length;
+    assert.equal(calls, 5);
+  }
+});
+
+test('a write waits for the end of the turn only if other work does', async () => {
+  const { done, note, turn } = setUp();
+  const atOnce = (write: () => void): void => write();
+  withOtherWrites(note('alone'), atOnce);
+  working.add(note('work'));
+  withOtherWrites(note('together'), atOnce);
+  assert.deepEqual(done, ['alone']);
+  assert.deepEqual(await turn(), ['alone', 'together', 'work']);
+});

@@ -39,6 +39,8 @@ export class KeyValueStore {
   #bytes = 0;
   #revision = 1;
   #compactRevision = 0;
+  /** A restored version may have a mark of a deletion in its place in `old`. Later ones have none. */
+  #restoredRevision = 0;
   readonly #collector = new Collector(
     () => this.#versions,
     (version) => {
@@ -99,6 +101,7 @@ export class KeyValueStore {
   /** For `KeyValueStore` from a snapshot. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
+    this.#restoredRevision = revision;
     this.#compactRevision = compactRevision;
   }
 
@@ -338,8 +341,12 @@ export class KeyValueStore {
     const replaced = before?.modRevision ?? 0;
     // A version of this same revision was never to be seen.
     const isHidden = before !== undefined && replaced === revision;
-    if (before !== undefined && !isHidden) old.add(oldKey(key, replaced), before);
     if (isHidden) this.#bytes -= bytesOf(before);
+    else if (before !== undefined) {
+      const at = oldKey(key, replaced);
+      if (replaced > this.#restoredRevision) old.add(at, before);
+      else old.set(at, before);
+    }
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: before } : change;
     changes.set(changeKey(revision, this.#changes++), record);

@@ -74,6 +74,19 @@ test('every state and event that a store still knows is in its backup', () => {
   }
 });
 
+test('a key that one revision has deleted and put again can be replaced after a restore', () => {
+  const store = new KeyValueStore();
+  store.put(putOf('a', 'first'));
+  const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
+  const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];
+  atOnce(store.transactInSteps(txnOf({ success })));
+  const [expected, found] = [store, restored(store)].map((each) => {
+    each.put(putOf('a', 'third'));
+    return each.versions.old.read({ from: '', to: null }, 10);
+  });
+  assert.deepEqual(found, expected);
+});
+
 test('a store can be restored to its newest state alone', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const store = randomStore(createRandom(seed));

@@ -76,13 +76,13 @@ test('added keys are in their place for each kind of reader, whichever comes fir
     () => {
       for (const key of [...plain.keys()].slice(0, 20)) map.set(key, plain.get(key) as number);
     },
-    () => {
-      // A leaf shrinks, and is merged with one that nobody has read.
-      for (const key of [...plain.keys()].sort().slice(100, 400)) {
+    // A leaf shrinks, and is merged with an unread one: the first with the next, others with the one before.
+    ...[0, 100].map((first) => () => {
+      for (const key of [...plain.keys()].sort().slice(first, first + 150)) {
         map.delete(key);
         plain.delete(key);
       }
-    },
+    }),
     () => {
       const changed = new Map(plainThen);
       for (const [key, value] of changesBetween(tree, map.share())) {

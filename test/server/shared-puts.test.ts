@@ -88,29 +88,6 @@ test('a put is plain if it is a key that is not empty, and perhaps a value', () 
   for (const hex of ['0a', '0a0261', '0a01611202']) assert.throws(() => isPlain(hex), /cut off/);
 });
 
-test('forwarded puts are refused exactly when they could not be applied', () => {
-  const bytes = putRequest.encode({ key: 'a', value: 'bc' });
-  const valid = commandOf(shared, joinPuts([{ bytes }, { bytes }]));
-  const fails = (action: () => unknown): boolean => {
-    try {
-      action();
-      return false;
-    } catch {
-      return true;
-    }
-  };
-  const { machine } = setUp();
-  for (let at = 1; at < valid.length; at++) {
-    for (let byte = 0; byte < 256; byte++) {
-      const command = Uint8Array.from(valid).fill(byte, at, at + 1);
-      assert.equal(
-        fails(() => checkCommand(command)),
-        fails(() => machine.apply(command)),
-      );
-    }
-  }
-});
-
 test('puts share nothing while a member is older', async () => {
   const { put, kinds } = setUp({ isNew: false });
   assert.deepEqual(await Promise.all([put({ key: 'a' }), put({ key: 'b' })]), [2, 3]);

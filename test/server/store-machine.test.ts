@@ -21,6 +21,7 @@ import { asNodeId, membershipOf, Replica, realClock } from '../../src/replica/in
 import { collecting } from '../../src/server/collecting.ts';
 import { checkCommand } from '../../src/server/commands.ts';
 import { Loading } from '../../src/server/disk/loading.ts';
+import { joinPuts } from '../../src/server/plain-puts.ts';
 import { decodeResult } from '../../src/server/results.ts';
 import {
   commandKinds,
@@ -83,8 +84,8 @@ test('a command that is not known stops the node', () => {
   assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
 });
 
-test('a command of another member is refused if, and only if, it would stop the node', () => {
-  const random = createRandom(1);
+/** Checks that `checkCommand` refuses exactly what `apply` throws at, and that both cases are frequent. */
+function assertSameRefusals(commands: readonly Uint8Array[]): void {
   const isFine = (action: () => unknown): boolean => {
     try {
       action();
@@ -94,21 +95,30 @@ test('a command of another member is refused if, and only if, it would stop the 
     }
   };
   const seen = { accepted: 0, refused: 0 };
-  for (let round = 0; round < 20_000; round++) {
-    const length = nextInteger(random, 1, 8);
-    const command = Uint8Array.from({ length }, () => nextInteger(random, 0, 20));
-    // Whose command it is makes a difference: see the next test.
-    if (command[0] === commandKinds.asUser) continue;
+  for (const command of commands) {
     const isAccepted = isFine(() => checkCommand(command));
-    const machine = new StoreMachine();
-    assert.equal(
-      isAccepted,
-      isFine(() => machine.apply(command)),
-      `${command}`,
-    );
+    const isApplied = isFine(() => new StoreMachine().apply(command));
+    assert.equal(isAccepted, isApplied, `${command}`);
     seen[isAccepted ? 'accepted' : 'refused']++;
   }
   assert.ok(Math.min(seen.accepted, seen.refused) > 1000, JSON.stringify(seen));
+}
+
+test('a command of another member is refused if, and only if, it would stop the node', () => {
+  const random = createRandom(1);
+  const commands = Array.from({ length: 20_000 }, () =>
+    Uint8Array.from({ length: nextInteger(random, 1, 8) }, () => nextInteger(random, 0, 20)),
+  );
+  // With a user, the outcome also depends on that user's rights.
+  assertSameRefusals(commands.filter(([kind]) => kind !== commandKinds.asUser));
+});
+
+test('shared puts with a changed byte are refused if, and only if, they would stop the node', () => {
+  const bytes = putRequest.encode({ key: 'a', value: 'bc' });
+  const valid = commandOf(commandKinds.puts, joinPuts([{ bytes }, { bytes }]));
+  const changedAt = (at: number): Uint8Array[] =>
+    Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
+  assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
 });
 
 function randomCommand(random: Random, at: number): Uint8Array {

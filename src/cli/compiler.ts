@@ -3,8 +3,8 @@ import { setFlagsFromString } from 'node:v8';
 /**
  * Lets a busy member reach its full speed sooner. Node.js 20 has only one optimizing compiler. It is slow,
  * and comes late to code that runs once for a batch of requests. With these flags it begins earlier, and
- * saves time by inlining less. It also knows what the code has done at the start, such as heartbeats and new
- * connections, and need not compile again when these return. Later versions have a quick compiler, too, and
+ * saves time by inlining less. V8 also records types from a function's first call on, so that a later
+ * heartbeat or connection does not make it compile again. Later versions have a quick compiler, too, and
  * other flags.
  */
 export function compileEarly(): void {

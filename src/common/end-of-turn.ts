@@ -13,7 +13,7 @@ class Stage {
     return this.#actions.length === 0;
   }
 
-  /** Calls `action` at the end of this turn, or of the next one if this stage has begun. */
+  /** Calls `action` when this stage runs next: at the end of this turn, or of the next one. */
   readonly add = (action: Action): void => {
     this.#actions.push(action);
     schedule();
@@ -39,7 +39,7 @@ export const writing: Stage = new Stage();
 
 let isDue = false;
 
-/** Lets a write go with the others of this turn. If there are none, `otherwise` schedules it. */
+/** Lets a write go with the others of this turn. If no stage has work, `otherwise` schedules it. */
 export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
   if (isDue) writing.add(write);
   else otherwise(write);
@@ -51,7 +51,7 @@ function schedule(): void {
   setImmediate(begin);
 }
 
-/** `queueMicrotask` would take several times as long as its `then`. */
+/** Its `then` queues a microtask without the `AsyncResource` that `queueMicrotask` creates. */
 const resolved = Promise.resolve();
 
 function begin(): void {

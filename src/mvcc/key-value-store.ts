@@ -39,7 +39,10 @@ export class KeyValueStore {
   #bytes = 0;
   #revision = 1;
   #compactRevision = 0;
-  /** A restored version may have a mark of a deletion in its place in `old`. Later ones have none. */
+  /**
+   * If one revision has deleted a key and put it again, a store from a backup keeps the mark of the deletion
+   * in `old`, under the key that this version gets when it is replaced. After this revision, no such mark stays.
+   */
   #restoredRevision = 0;
   readonly #collector = new Collector(
     () => this.#versions,

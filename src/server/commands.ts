@@ -24,6 +24,7 @@ export function checkCommand(command: Uint8Array): void {
     return checkCommand(inner);
   }
   if (!knownKinds.has(command[0])) throw new Error(`a command has the unknown kind ${command[0]}`);
+  // Counting checks them, and copies no keys or values.
   if (command[0] === commandKinds.puts) return void countPuts(command);
   operationOf(command);
   if (command[0] === commandKinds.access)

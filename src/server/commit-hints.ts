@@ -11,12 +11,13 @@ type Message = Pick<PeerMessage<unknown, unknown>, 'kind' | 'to'>;
 /** The longest time that a hint is held, in milliseconds. */
 const holdMs = 20;
 
-/** Returns a function that is like `send`, apart from that. */
+/** Wraps `send`. While `isBusy`, a hint waits until an append replaces it or the time is over. */
 export function holdingHints<Sent extends Message>(
   send: (message: Sent) => void,
   clock: Pick<Clock, 'after'>,
   isBusy: () => boolean,
 ): (message: Sent) => void {
+  /** Null for a replaced hint. The timer runs while there is any entry. */
   const held = new Map<NodeId, Sent | null>();
   const release = (): void => {
     for (const hint of held.values()) if (hint !== null) send(hint);

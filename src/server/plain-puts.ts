@@ -24,7 +24,7 @@ export function isPlainPut(request: Uint8Array): boolean {
   return reader.at === request.length;
 }
 
-/** Skips the next field if it has this tag. 0 if it has not. */
+/** Skips the next field if it has this tag, and returns its length; otherwise 0. */
 function lengthOfField(reader: Reader, tag: number): number {
   const end = reader.bytes.length;
   if (reader.at === end || reader.bytes[reader.at] !== tag) return 0;
@@ -67,7 +67,7 @@ export function putsIn(command: Uint8Array): PutRequest[] {
   return puts;
 }
 
-/** The same as `putsIn(command).length`, also for malformed ones, but it copies nothing. */
+/** The same as `putsIn(command).length`, but it copies nothing. @throws ProtobufFault like `putsIn` */
 export function countPuts(command: Uint8Array): number {
   const reader = new Reader(command);
   let count = 0;
@@ -78,7 +78,7 @@ export function countPuts(command: Uint8Array): number {
   return count;
 }
 
-/** Goes into the next put. */
+/** Reads the tag and length of the next put, and returns where it ends. */
 function endOfPut(reader: Reader): number {
   const { length } = reader.bytes;
   if (reader.uint32(length) !== tags.put) throw new ProtobufFault('this is no put');

@@ -6,7 +6,8 @@
 import fs from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { FrameReader, frames, maxFrameBytes } from '../../src/transport/tcp/frames.ts';
+import { writeNow } from '../../src/common/write-now.ts';
+import { FrameReader, maxFrameBytes, writeFrames } from '../../src/transport/tcp/frames.ts';
 
 export interface Replication {
   /** Calls `done` when a majority has the command on disk, and this member has applied it. */
@@ -29,6 +30,9 @@ function messageOf(kind: number, number: number, command?: Buffer): Buffer {
 
 /** The log is overwritten again and again, so that no sync has to allocate blocks. */
 const logBytes = 8 * 1024 * 1024;
+
+/** The messages of a turn to one member. */
+const joined = Buffer.alloc(1024 * 1024);
 
 interface Link {
   readonly socket: Socket;
@@ -151,7 +155,8 @@ export class BareReplication implements Replication {
       }
       this.#isFlushDue = false;
       for (const { socket, unsent } of this.#links) {
-        if (unsent.length > 0) socket.write(frames('message', unsent.splice(0)));
+        const length = writeFrames(joined, 'message', unsent.splice(0));
+        if (length > 0) writeNow(socket, joined, length);
       }
       this.#persist();
     });

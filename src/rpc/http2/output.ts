@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { writing } from '../../common/end-of-turn.ts';
+import { writeNow } from '../../common/write-now.ts';
 import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
@@ -122,14 +123,14 @@ export class Output {
   #write(): void {
     const buffer = this.#buffer;
     const isBlock = this.#isBlock;
-    const written = buffer.subarray(0, this.#at);
-    // The socket keeps the memory until it is sent, so only what is left of it is used again.
-    this.#buffer = isBlock ? none : buffer.subarray(this.#at);
+    const length = this.#at;
+    // The socket keeps a block until it is sent.
+    if (isBlock) this.#buffer = none;
     this.#at = 0;
     this.#frameAt = null;
     if (this.#socket.destroyed || !this.#socket.writable) return;
-    if (!isBlock) return void this.#socket.write(written);
-    this.#socket.write(written, (error) => {
+    if (!isBlock) return writeNow(this.#socket, buffer, length);
+    this.#socket.write(buffer.subarray(0, length), (error) => {
       if (!error) giveBack(buffer);
     });
   }

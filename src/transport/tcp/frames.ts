@@ -63,22 +63,21 @@ function writeHeader(bytes: Buffer, at: number, kind: FrameKind, bodyBytes: numb
   bytes[at + lengthBytes] = letters[kind].charCodeAt(0);
 }
 
-/** A frame for each body, one after the other. */
-export function frames(kind: FrameKind, bodies: readonly Uint8Array[]): Uint8Array {
-  const bytes = Buffer.allocUnsafe(
-    bodies.reduce((sum, { length }) => sum + headerBytes + length, 0),
-  );
+/** Writes a frame for each body, one after the other. Returns how many bytes they take. */
+export function writeFrames(bytes: Buffer, kind: FrameKind, bodies: readonly Uint8Array[]): number {
   let at = 0;
   for (const body of bodies) {
     writeHeader(bytes, at, kind, body.length);
     bytes.set(body, at + headerBytes);
     at += headerBytes + body.length;
   }
-  return bytes;
+  return at;
 }
 
 export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Uint8Array {
-  return frames(kind, [body]);
+  const bytes = Buffer.allocUnsafe(headerBytes + body.length);
+  writeFrames(bytes, kind, [body]);
+  return bytes;
 }
 
 /** The other side has broken the protocol, so the connection cannot be used any more. */

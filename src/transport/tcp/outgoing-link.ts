@@ -9,9 +9,10 @@
 import type { Socket } from 'node:net';
 import { withOtherWrites } from '../../common/end-of-turn.ts';
 import { messageOf } from '../../common/message-of.ts';
+import { writeNow } from '../../common/write-now.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
-import { type Frame, FrameReader, frame, frameHeader, frames, headerBytes } from './frames.ts';
+import { type Frame, FrameReader, frame, frameHeader, headerBytes, writeFrames } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import {
   closingMs,
@@ -44,8 +45,8 @@ export interface OutgoingLinkOptions {
   readonly onLost: () => void;
 }
 
-/** Up to this many bytes are copied into one write, which costs less than several. */
-const maxJoinedBytes = 64 * 1024;
+/** Messages that fit are copied here for one write, which costs less than several. */
+const joined = Buffer.allocUnsafeSlow(64 * 1024);
 
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
@@ -93,9 +94,9 @@ export class OutgoingLink {
     if (this.#socket !== socket || this.#unsent.length === 0) return;
     const messages = this.#unsent;
     this.#unsent = [];
-    const isShort = this.#unsentBytes <= maxJoinedBytes;
+    const isShort = this.#unsentBytes <= joined.length;
     this.#unsentBytes = 0;
-    if (isShort) socket.write(frames('message', messages));
+    if (isShort) writeNow(socket, joined, writeFrames(joined, 'message', messages));
     else {
       socket.cork();
       for (const message of messages) {

@@ -38,20 +38,27 @@ test('a ping that may keep a connection alive is answered at once', (context) =>
   }
 });
 
-test('the answer to a probe of the bandwidth leaves with the next frames', (context) => {
+test('the answer to a probe of the bandwidth leaves after 32 KiB of data, each time', (context) => {
   const { writer, ping, writtenAfter } = setUp(context);
-  ping(probe);
-  assert.deepEqual(writtenAfter(1), []);
-  writer.windowUpdate(0, 1);
-  assert.deepEqual(writtenAfter(0), [['00000001', probe]]);
-  assert.deepEqual(writtenAfter(1000), []);
+  /** Returns whether the answer went with so much data. */
+  const isAnsweredBy = (bytes: number): boolean => {
+    writer.data(1, bytes, true);
+    writer.bytes(Buffer.alloc(bytes));
+    return writtenAfter(0).flat().includes(probe);
+  };
+  for (let round = 0; round < 2; round++) {
+    ping(probe);
+    assert.deepEqual(writtenAfter(1), []);
+    assert.deepEqual([16_384, 16_383, 1, 1].map(isAnsweredBy), [false, false, true, false]);
+  }
+  assert.deepEqual([250, 250].flatMap(writtenAfter), []);
 });
 
-test('without other frames, each probe is answered within 50 ms', (context) => {
+test('without data, each probe is answered within half a second', (context) => {
   const { ping, writtenAfter } = setUp(context);
   for (const count of [1, 3, 1]) {
     for (let at = 0; at < count; at++) ping(probe);
-    const answers = [0, 25, 25].flatMap((ms) => writtenAfter(ms).flat());
+    const answers = [0, 250, 250].flatMap((ms) => writtenAfter(ms).flat());
     assert.deepEqual(answers, Array(count).fill(probe));
   }
 });

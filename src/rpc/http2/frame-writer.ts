@@ -7,12 +7,19 @@ import { flags, frames, maxFrameBytes } from './protocol.ts';
 /** The payload of the pings by which grpc-go measures the bandwidth. (Its bdp_estimator.go) */
 const probe = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
 
-/** The answer to a probe waits for other frames once or twice this long, in milliseconds. */
-const probeMs = 25;
+/**
+ * The answer to a probe waits until this much data has been sent. grpc-go only widens its windows when it
+ * gets two thirds of one between a probe and its answer, and they begin with 64 KiB.
+ */
+const probeBytes = 32 * 1024;
+
+/** Without that data, it waits once or twice this long, in milliseconds. */
+const probeMs = 250;
 
 export class FrameWriter extends Output {
   #hasNewData = false;
-  #owesProbe = false;
+  /** How much data the answer to a probe still waits for; null without a probe. */
+  #probeLeft: number | null = null;
   /** The probes since the timer was set, and the one before; 0 without a timer. */
   #probes = 0;
 
@@ -26,6 +33,7 @@ export class FrameWriter extends Output {
   /** Exactly `length` bytes of data must follow. */
   data(id: number, length: number, isEnd: boolean): void {
     this.#hasNewData = true;
+    if (this.#probeLeft !== null) this.#probeLeft -= length;
     const end = isEnd ? flags.endStream : 0;
     if (!this.extendFrame(frames.data, end, id, length)) this.frame(frames.data, end, id, length);
   }
@@ -71,15 +79,15 @@ export class FrameWriter extends Output {
   }
 
   /**
-   * Answers a ping. grpc-go sends a probe after nearly every message that it gets. Nothing waits for that
-   * answer, so it leaves with the next frames, and saves both sides a system call.
+   * Answers a ping. grpc-go sends a probe with the first message after each answer to one. No call waits for
+   * that answer, so it leaves later and with other frames, which saves both sides work.
    */
   answerPing(bytes: Buffer, at: number): void {
     const isProbe =
       bytes.readInt32BE(at) === probe.readInt32BE(0) &&
       bytes.readInt32BE(at + 4) === probe.readInt32BE(4);
-    if (!isProbe || this.#owesProbe) return this.ping(bytes.subarray(at, at + 8), true);
-    this.#owesProbe = true;
+    if (!isProbe || this.#probeLeft !== null) return this.ping(bytes.subarray(at, at + 8), true);
+    this.#probeLeft = probeBytes;
     if (this.#probes++ === 0) this.#watchProbe();
   }
 
@@ -89,13 +97,14 @@ export class FrameWriter extends Output {
     ifStillRunning(probeMs, () => {
       if (this.#probes > 1) return this.#watchProbe();
       this.#probes = 0;
+      if (this.#probeLeft !== null) this.#probeLeft = 0;
       this.flush();
     });
   }
 
   override flush(): void {
-    if (this.#owesProbe) {
-      this.#owesProbe = false;
+    if (this.#probeLeft !== null && this.#probeLeft <= 0) {
+      this.#probeLeft = null;
       this.ping(probe, true);
     }
     super.flush();

@@ -11,6 +11,7 @@ import {
   type Clock,
   joinObservers,
   Replica,
+  type ReplicaMessage,
   realClock,
   type SessionCommand,
   type SessionResult,
@@ -24,12 +25,12 @@ import { Directory } from './cluster/directory.ts';
 import { Levels } from './cluster/levels.ts';
 import { ask, findPlace, hostOf, type Place, portOf } from './cluster/place.ts';
 import { checkCommand } from './commands.ts';
-import { holdingHints } from './commit-hints.ts';
 import { stateDirectory } from './disk/state-directory.ts';
 import { StateOnDisk } from './disk/state-on-disk.ts';
 import type { MemberFlags } from './flags.ts';
 import { type Front, openFront } from './front.ts';
 import { Gathering } from './gathering.ts';
+import { HeldMessages } from './held-messages.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { type Keys, readKeys } from './keys.ts';
 import type { Log } from './log.ts';
@@ -197,6 +198,12 @@ class Running implements RunningMember {
     const { flags, log, place } = this.#setup;
     const store = this.#store;
     const gathering = new Gathering(clock, this.#isShort);
+    const held = new HeldMessages<ReplicaMessage<Uint8Array, Uint8Array>>({
+      send: (message) => this.#links?.transport.send(message),
+      clock,
+      isShort: this.#isShort,
+      isGathering: () => gathering.isBusy,
+    });
     // Writes that are ready begin first, so that the disk and the others work meanwhile.
     this.#machine.onApplying = () => {
       if (this.#isShort()) writing.run();
@@ -220,16 +227,12 @@ class Running implements RunningMember {
         },
       }),
       transport: {
-        send: holdingHints(
-          (message) => this.#links?.transport.send(message),
-          clock,
-          () => gathering.isBusy,
-        ),
+        send: (message) => held.send(message),
         reaches: (peer) => this.#links?.transport.reaches(peer) ?? false,
         stop: () => void this.#end(),
       },
       clock,
-      observer: joinObservers(this.#metrics.observer, {
+      observer: joinObservers(this.#metrics.observer, held.observer, {
         onRoleChange: (change) => this.#noteRole(change),
         onHalted: (reason) => {
           log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });

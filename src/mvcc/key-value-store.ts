@@ -11,6 +11,7 @@ import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
 import { type Entries, everything, type KeyRange, restOf, type View } from './ordered-map.ts';
 import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
+import { type PlainPut, writePuts } from './plain-puts.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
   type DeleteRequest,
@@ -171,6 +172,19 @@ export class KeyValueStore {
     const result = this.#put(request);
     this.#endRevision();
     return result;
+  }
+
+  /** The same as `put` for each. The maps may get them later, but before anything reads them. */
+  putAll(puts: readonly PlainPut[]): void {
+    const { leases } = this;
+    const versions = this.#versions;
+    const plain = { puts, first: this.#revision + 1, restoredRevision: this.#restoredRevision };
+    this.#revision += puts.length;
+    for (const put of puts) this.#bytes += bytesOf(put);
+    const write = (): void => writePuts(versions, leases, plain);
+    // A put takes its key off a lease, and leases are read without the maps.
+    if (versions.postpone === undefined || leases.size > 0) write();
+    else versions.postpone(write, puts.length);
   }
 
   /** For `inSteps`, like the other functions with such a name; or for `atOnce`. */
@@ -375,6 +389,6 @@ export class KeyValueStore {
 }
 
 /** The size of a version, with what the maps need for it. */
-export function bytesOf({ key, value }: KeyValue): number {
+export function bytesOf({ key, value }: PlainPut): number {
   return 2 * key.length + value.length + 200;
 }

@@ -49,7 +49,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   get(key: string): Value | undefined {
     const leaf = leafFor(this.#root, key);
     const at = firstFrom(leaf.keys, key);
-    if (leaf.keys[at] !== key) return undefined;
+    if (at === leaf.keys.length || leaf.keys[at] !== key) return undefined;
     this.#foundLeaf = leaf;
     this.#foundAt = at;
     return leaf.values[at];
@@ -87,6 +87,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 
   set(key: string, value: Value): void {
     const leaf = this.#foundLeaf;
+    this.#foundLeaf = null;
     // If no view has a leaf, none has the nodes above it.
     if (leaf !== null && leaf.owner === this.#owner && leaf.keys[this.#foundAt] === key) {
       leaf.values[this.#foundAt] = value;

@@ -31,6 +31,8 @@ export interface Versions {
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** A key now ends with another lease than before. 0 stands for none. */
   noteLease?(key: string, before: bigint, after: bigint): void;
+  /** Calls `write`, which makes so many changes, later: at the latest when a map is asked for. */
+  postpone?(write: () => void, changes: number): void;
   /**
    * Only there if the maps are partly on disk. They cannot wait for it, so they only answer what was
    * loaded. Their views answer everything, by a promise if necessary.

@@ -46,9 +46,9 @@ export function operationOf(command: Uint8Array): Operation[] {
   const request = command.subarray(1);
   if (kind === commandKinds.asUser) return operationOf(decodeUserCommand(request).command);
   if (kind === commandKinds.puts) {
-    return putsIn(command).map((requestPut) => ({
+    return putsIn(command).map(({ key, value }) => ({
       requestRange: undefined,
-      requestPut,
+      requestPut: { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false },
       requestDeleteRange: undefined,
       requestTxn: undefined,
     }));

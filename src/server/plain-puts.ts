@@ -3,7 +3,7 @@
  * Only their keys and values count, so none of them can be refused.
  */
 
-import type { PutRequest } from '../api/kv.ts';
+import type { PlainPut } from '../mvcc/plain-puts.ts';
 import { ProtobufFault, Reader } from '../rpc/protobuf/reader.ts';
 import { Writer } from '../rpc/protobuf/writer.ts';
 
@@ -49,8 +49,8 @@ export function joinPuts(puts: readonly { readonly bytes: Uint8Array }[]): Uint8
  * @param command the kind, and the request
  * @throws ProtobufFault when it is malformed
  */
-export function putsIn(command: Uint8Array): PutRequest[] {
-  const puts: PutRequest[] = [];
+export function putsIn(command: Uint8Array): PlainPut[] {
+  const puts: PlainPut[] = [];
   const reader = new Reader(command);
   for (reader.at = 1; reader.at < command.length; ) {
     const end = endOfPut(reader);
@@ -62,7 +62,7 @@ export function putsIn(command: Uint8Array): PutRequest[] {
       else if (tag === tags.value) value = reader.text(end, 'latin1');
       else reader.skip(tag, end);
     }
-    puts.push({ key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false });
+    puts.push({ key, value });
   }
   return puts;
 }

@@ -218,7 +218,7 @@ export class StoreMachine
   #put(command: Uint8Array): Uint8Array {
     if (command[0] === commandKinds.puts) {
       const puts = putsIn(command);
-      for (const put of puts) this.#store.put(put);
+      this.#store.putAll(puts);
       this.counts.puts += puts.length;
       return encodeResult(this.#store.revision, nothing);
     }

@@ -21,6 +21,12 @@ export const entryBytes = 100;
  */
 const maxSkipped = 128;
 
+/**
+ * So many changes are made together. Then the upper nodes of the trees stay in the processor's cache, which
+ * other work would have emptied between two commands.
+ */
+const maxPostponed = 256;
+
 /** The versions at one moment. */
 export interface Checkpoint {
   readonly live: Tree<KeyValue>;
@@ -34,12 +40,43 @@ export interface Checkpoint {
 const valueBytes = ({ value }: KeyValue): number => value.length;
 
 export class MemoryVersions implements Versions {
-  readonly live: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
-  readonly old: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
-  readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(({ key }) => key.length);
+  readonly #live = new TrackedMap(valueBytes);
+  readonly #old = new TrackedMap(valueBytes);
+  readonly #changes = new TrackedMap<ChangeRecord>(({ key }) => key.length);
   readonly #leased = new TrackedMap<true>(() => 0);
   /** `changedBytes` of the checkpoint that the engine has. */
   #writtenBytes = 0;
+  #postponed: (() => void)[] = [];
+  #postponedChanges = 0;
+
+  get live(): TrackedMap<KeyValue> {
+    this.#catchUp();
+    return this.#live;
+  }
+
+  get old(): TrackedMap<KeyValue> {
+    this.#catchUp();
+    return this.#old;
+  }
+
+  get changes(): TrackedMap<ChangeRecord> {
+    this.#catchUp();
+    return this.#changes;
+  }
+
+  postpone(write: () => void, changes: number): void {
+    this.#postponed.push(write);
+    this.#postponedChanges += changes;
+    if (this.#postponedChanges >= maxPostponed) this.#catchUp();
+  }
+
+  #catchUp(): void {
+    const writes = this.#postponed;
+    if (writes.length === 0) return;
+    this.#postponed = [];
+    this.#postponedChanges = 0;
+    for (const write of writes) write();
+  }
 
   /** Loads all from the engine. False if that takes more than so many bytes of memory. */
   async fill(source: EngineVersions, maxBytes: number): Promise<boolean> {

@@ -9,7 +9,8 @@
  */
 export class TransientMap<Key, Value> {
   #map: Map<Key, Value>;
-  #deletions = 0;
+  /** The first new Map comes early, so that V8 has seen that branch before it compiles the callers. */
+  #deletions = minDeletions;
 
   constructor(entries: Iterable<readonly [Key, Value]> = []) {
     this.#map = new Map(entries);

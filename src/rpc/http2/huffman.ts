@@ -1,5 +1,7 @@
 /** The Huffman code of HPACK (RFC 7541, appendix B), and its decoder. */
 
+import { latin1 } from '../../common/latin1.ts';
+
 /**
  * The symbols by the length of their code, in bits. Codes are assigned in this order, so that the
  * lengths determine them.
@@ -116,7 +118,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
     // At the end there may be fewer than eight bits. Zeros fill them up.
     const isEnd = heldBits < 8;
     // The rest is padding with ones.
-    if (isEnd && held === (1 << heldBits) - 1) return text.toString('latin1', 0, length);
+    if (isEnd && held === (1 << heldBits) - 1) return latin1(text, 0, length);
     const entry = short[isEnd ? held << (8 - heldBits) : held >>> (heldBits - 8)] as number;
     const bits = entry >>> 8;
     if (entry !== 0 && bits <= heldBits) {

@@ -1,5 +1,7 @@
 /** Reads the parts of a protobuf message from bytes. */
 
+import { latin1 } from '../../common/latin1.ts';
+
 /** The bytes are not a protobuf message. */
 export class ProtobufFault extends Error {
   override readonly name: string = 'ProtobufFault';
@@ -77,6 +79,7 @@ export class Reader {
     if (length === 0) return '';
     const start = this.at;
     this.at = start + length;
+    if (encoding === 'latin1') return latin1(this.bytes, start, this.at);
     return this.bytes.toString(encoding, start, this.at);
   }
 

@@ -1,0 +1,11 @@
+/** For each short length, an array of so many character codes. */
+const codesOf = Array.from({ length: 25 }, (_, length) => Array.from({ length }, () => 0));
+
+/** The same as `bytes.toString('latin1', from, to)`. For a short text, that call takes longer than a loop. */
+export function latin1(bytes: Buffer, from: number, to: number): string {
+  const length = to - from;
+  if (length >= codesOf.length) return bytes.toString('latin1', from, to);
+  const codes = codesOf[length] as number[];
+  for (let at = 0; at < length; at++) codes[at] = bytes[from + at] as number;
+  return String.fromCharCode.apply(null, codes);
+}

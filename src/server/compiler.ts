@@ -26,7 +26,7 @@ export function compileEarly(): void {
   rehearsePuts();
 }
 
-/** Counts a client's call. After the first ones, V8 waits about as long as it usually does. */
+/** Counts a client's call. After the first ones, V8 compiles only functions that run very often. */
 export function noteCall(): void {
   if (callsLeft === 0 || --callsLeft > 0) return;
   setFlagsFromString('--ticks-before-optimization=40');

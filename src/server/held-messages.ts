@@ -5,7 +5,7 @@
  * - A commit hint waits while the next round is gathered, because its append tells the commit index, too.
  *   So a follower applies one round while its disk writes the next.
  * - A read needs the answers of a quorum only. So frequent heartbeats go at once to the followers that were
- *   heard last. These are alive, and often get another message in the same write.
+ *   heard last. These are probably alive, and often get another message in the same write.
  */
 
 import { hasQuorum, type NodeId, type RaftView } from '../raft/index.ts';

@@ -1,9 +1,9 @@
 /** Metrics of this node's campaigns, and of its answers to other nodes' campaigns. */
 
 import type { NodeId } from '../../raft/index.ts';
-import type { Observer } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import { counterOf, snakeCase } from './label-values.ts';
 import { PeerMap } from './peer-map.ts';
 import type { RaftSource } from './raft-source.ts';
@@ -14,7 +14,7 @@ type Kind = (typeof kinds)[number];
 
 const results = ['granted', 'refused', 'ignored'] as const;
 
-export function registerElections(registry: Registry, source: RaftSource): Observer {
+export function registerElections(registry: Registry, source: RaftSource): Instrument {
   const started = counterOf(
     registry,
     {
@@ -52,9 +52,7 @@ export function registerElections(registry: Registry, source: RaftSource): Obser
   };
 }
 
-function registerVoteRequests(
-  registry: Registry,
-): Pick<Observer, 'onReceived' | 'onSent' | 'onDropped'> {
+function registerVoteRequests(registry: Registry): Instrument {
   const requests = registry.counter({
     name: 'raft_vote_requests_total',
     help: "Requests of other nodes for this node's vote, by answer. They are ignored while this node has contact with a leader, or if their term is older.",
@@ -69,13 +67,12 @@ function registerVoteRequests(
   const answered = (kind: Kind, granted: boolean): void =>
     requests.labels(snakeCase(kind), granted ? 'granted' : 'refused').inc();
   return {
-    onReceived(message) {
-      if (message.kind !== 'voteRequest') return;
-      asked.set(message.from, message.isTransfer ? 'transfer' : 'vote');
+    received: {
+      voteRequest: ({ from, isTransfer }) => asked.set(from, isTransfer ? 'transfer' : 'vote'),
     },
-    onSent(message) {
-      if (message.kind === 'preVoteResponse') answered('preVote', message.granted);
-      if (message.kind === 'voteResponse') answered(kindOf(message.to), message.granted);
+    sent: {
+      preVoteResponse: ({ granted }) => answered('preVote', granted),
+      voteResponse: ({ to, granted }) => answered(kindOf(to), granted),
     },
     onDropped(kind, from) {
       if (kind === 'preVoteRequest') requests.labels('pre_vote', 'ignored').inc();

@@ -1,8 +1,8 @@
 /** Metrics of how this node's leadership ended, and of its transfers. */
 
 import type { RequestId } from '../../raft/index.ts';
-import type { Observer } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import { counterOf } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
@@ -17,7 +17,7 @@ const reasons = [
 
 const results = ['done', 'timedOut', 'leadershipLost', 'refused'] as const;
 
-export function registerLeadership(registry: Registry, source: RaftSource): Observer {
+export function registerLeadership(registry: Registry, source: RaftSource): Instrument {
   const stepDowns = counterOf(
     registry,
     {
@@ -41,20 +41,18 @@ export function registerLeadership(registry: Registry, source: RaftSource): Obse
   /** Requests for a transfer that the core has not answered; an operator makes few. */
   const asked = new Set<RequestId>();
   return {
-    onStep(input, { role }) {
-      if (input.kind === 'transferLeadership') asked.add(input.requestId);
+    inputs: { transferLeadership: ({ requestId }) => void asked.add(requestId) },
+    onStep(_, { role }) {
       // If the role has changed, onRoleChange reports how the transfer ended.
       if (role.kind !== 'leader' || role.transfer === underWay) return;
       if (underWay !== null) transfers.timedOut.inc();
       underWay = role.transfer;
     },
-    onDrain(effects) {
-      if (asked.size === 0) return;
-      for (const effect of effects) {
-        if (effect.kind === 'transferred') asked.delete(effect.requestId);
-        if (effect.kind !== 'refuse' || !asked.delete(effect.requestId)) continue;
-        if (effect.refusal.definite) transfers.refused.inc();
-      }
+    effects: {
+      transferred: ({ requestId }) => void asked.delete(requestId),
+      refuse({ requestId, refusal }) {
+        if (asked.delete(requestId) && refusal.definite) transfers.refused.inc();
+      },
     },
     onRoleChange({ previousRole, reason }) {
       if (previousRole !== 'leader') return;

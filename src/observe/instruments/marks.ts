@@ -1,8 +1,8 @@
 /** Metrics of the positions in this node's log, and of its size. */
 
 import type { RaftStatus } from '../../raft/index.ts';
-import type { Observer } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import type { RaftSource } from './raft-source.ts';
 
 const marks: [name: string, help: string, read: (status: RaftStatus) => number][] = [
@@ -34,7 +34,7 @@ const marks: [name: string, help: string, read: (status: RaftStatus) => number][
   ],
 ];
 
-export function registerMarks(registry: Registry, source: RaftSource): Observer {
+export function registerMarks(registry: Registry, source: RaftSource): Instrument {
   for (const [name, help, read] of marks) {
     registry.collectGauge({ name, help }, () => {
       const now = source.status();
@@ -58,14 +58,15 @@ export function registerMarks(registry: Registry, source: RaftSource): Observer 
     onLoaded(core) {
       base = core.log.baseIndex;
     },
-    onDrain(effects, core) {
-      for (const effect of effects) {
-        // A snapshot from the leader replaces the log. That does not count as compaction.
-        if (effect.kind === 'restore') base = core.log.baseIndex;
-        if (effect.kind !== 'compact') continue;
-        compacted.inc(Math.max(0, effect.index - base));
-        base = effect.index;
-      }
+    effects: {
+      // A snapshot from the leader replaces the log. That does not count as compaction.
+      restore(_, core) {
+        base = core.log.baseIndex;
+      },
+      compact({ index }) {
+        compacted.inc(Math.max(0, index - base));
+        base = index;
+      },
     },
   };
 }

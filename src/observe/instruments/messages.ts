@@ -1,20 +1,22 @@
 /** Metrics of messages between nodes: their number and size. */
 
-import { type Observer, peerMessageKinds } from '../../replica/index.ts';
+import { peerMessageKinds } from '../../replica/index.ts';
+import type { Counter } from '../metrics/counter.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import { forKinds, type Instrument } from './instrument.ts';
 import { counterOf } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
 const dropReasons = ['stale', 'leaderIsAlive', 'impossible', 'malformed'] as const;
 
-/** A replica's observer, with an event that only the transport sees. */
-export interface MessageObserver extends Observer {
+/** An instrument, with an event that only the transport sees. */
+export interface MessageInstrument extends Instrument {
   /** A malformed message from a peer was dropped before it reached the replica. */
   onMalformedPeerMessage(): void;
 }
 
-export function registerMessages(registry: Registry, source: RaftSource): MessageObserver {
+export function registerMessages(registry: Registry, source: RaftSource): MessageInstrument {
   const sent = counterOf(
     registry,
     {
@@ -56,17 +58,24 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
     onLoaded() {
       for (const peer of source.peers) rejections.labels(peer);
     },
-    onSent(message) {
-      sent[message.kind].inc();
-      if (message.kind !== 'appendRequest' || message.entries.length === 0) return;
-      batches.observe(message.entries.length);
+    sent: {
+      ...forKinds(peerMessageKinds, (kind) => counting(sent[kind])),
+      appendRequest({ entries }) {
+        sent.appendRequest.inc();
+        if (entries.length > 0) batches.observe(entries.length);
+      },
     },
-    onReceived(message) {
-      received[message.kind].inc();
-      if (message.kind !== 'appendResponse' || message.result.kind !== 'inconsistent') return;
-      if (message.term === source.core?.currentTerm) rejections.labels(message.from).inc();
+    received: {
+      ...forKinds(peerMessageKinds, (kind) => counting(received[kind])),
+      appendResponse({ from, term, result }) {
+        received.appendResponse.inc();
+        if (result.kind !== 'inconsistent' || term !== source.core?.currentTerm) return;
+        rejections.labels(from).inc();
+      },
     },
     onDropped: (_kind, _from, reason) => dropped[reason].inc(),
     onMalformedPeerMessage: () => dropped.malformed.inc(),
   };
 }
+
+const counting = (counter: Counter) => (): void => counter.inc();

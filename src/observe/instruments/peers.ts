@@ -1,8 +1,9 @@
 /** Metrics of the other nodes: their log positions, and when they were last heard. */
 
-import { type PeerStatus, quorumValue } from '../../raft/index.ts';
-import type { Observer, PeerMessageKind } from '../../replica/index.ts';
+import { type NodeId, type PeerStatus, quorumValue } from '../../raft/index.ts';
+import { type PeerMessageKind, peerMessageKinds } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
+import { forKinds, type Instrument } from './instrument.ts';
 import { PeerMap } from './peer-map.ts';
 import type { RaftSource } from './raft-source.ts';
 
@@ -25,7 +26,7 @@ const followerKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
   'readIndexRequest',
 ]);
 
-export function registerPeers(registry: Registry, source: RaftSource): Observer {
+export function registerPeers(registry: Registry, source: RaftSource): Instrument {
   registerProgress(registry, source);
   /** When each node was last heard, and when it last showed that it follows this leader. */
   const heardMs = new PeerMap<number>();
@@ -70,15 +71,18 @@ export function registerPeers(registry: Registry, source: RaftSource): Observer 
     },
   );
   return {
-    onReceived(message) {
-      const { from, kind } = message;
-      const nowMs = source.now();
-      heardMs.set(from, nowMs);
-      if (!('term' in message) || source.core === null) return;
-      const { currentTerm } = source.core;
-      if (leaderKinds.has(kind) && message.term >= currentTerm) leaderHeardMs = nowMs;
-      if (followerKinds.has(kind) && message.term === currentTerm) followedMs.set(from, nowMs);
-    },
+    received: forKinds(peerMessageKinds, (kind) => {
+      const isOfLeader = leaderKinds.has(kind);
+      const isOfFollower = followerKinds.has(kind);
+      return ({ from, term }: { readonly from: NodeId; readonly term?: number }) => {
+        const nowMs = source.now();
+        heardMs.set(from, nowMs);
+        if (term === undefined || source.core === null) return;
+        const { currentTerm } = source.core;
+        if (isOfLeader && term >= currentTerm) leaderHeardMs = nowMs;
+        if (isOfFollower && term === currentTerm) followedMs.set(from, nowMs);
+      };
+    }),
     onRoleChange({ role, previousRole }) {
       if (role === 'leader') followedMs.clear();
       // Until now this node knew the leader: itself.

@@ -1,10 +1,11 @@
 /** Metrics of commands: proposed, committed and applied here, or forwarded to other nodes. */
 
 import { TransientMap } from '../../common/transient-map.ts';
-import type { Effect, RequestId } from '../../raft/index.ts';
+import type { RequestId } from '../../raft/index.ts';
 import type { Observer } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import { counterOf, snakeCase } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
@@ -30,7 +31,7 @@ const forwardResults = [
   'forgotten',
 ] as const;
 
-export function registerProposals(registry: Registry, source: RaftSource): Observer {
+export function registerProposals(registry: Registry, source: RaftSource): Instrument {
   const proposed = registry.counter({
     name: 'raft_proposals_total',
     help: 'Commands that the core of this node was asked to replicate, its own and those that other nodes forwarded.',
@@ -56,27 +57,27 @@ export function registerProposals(registry: Registry, source: RaftSource): Obser
     exemplarLabel: 'log_index',
   });
   const sinceMs = new TransientMap<RequestId, number>();
-  const onEffect = (effect: Effect<unknown>): void => {
-    if (effect.kind === 'refuse' && sinceMs.delete(effect.requestId)) {
-      failed.labels(snakeCase(effect.refusal.kind)).inc();
-    }
-    if (effect.kind !== 'apply' || sinceMs.size === 0) return;
-    const nowMs = source.now();
-    effect.requestIds.forEach((requestId, position) => {
-      const startMs = requestId === null ? undefined : sinceMs.get(requestId);
-      if (requestId === null || startMs === undefined) return;
-      sinceMs.delete(requestId);
-      durations.observe((nowMs - startMs) / 1000, effect.entries[position]?.index);
-    });
-  };
   return {
-    onStep(input) {
-      if (input.kind !== 'propose') return;
-      proposed.inc();
-      sinceMs.set(input.requestId, source.now());
+    inputs: {
+      propose({ requestId }) {
+        proposed.inc();
+        sinceMs.set(requestId, source.now());
+      },
     },
-    onDrain(effects) {
-      for (const effect of effects) onEffect(effect);
+    effects: {
+      refuse({ requestId, refusal }) {
+        if (sinceMs.delete(requestId)) failed.labels(snakeCase(refusal.kind)).inc();
+      },
+      apply({ requestIds, entries }) {
+        if (sinceMs.size === 0) return;
+        const nowMs = source.now();
+        requestIds.forEach((requestId, position) => {
+          const startMs = requestId === null ? undefined : sinceMs.get(requestId);
+          if (requestId === null || startMs === undefined) return;
+          sinceMs.delete(requestId);
+          durations.observe((nowMs - startMs) / 1000, entries[position]?.index);
+        });
+      },
     },
     onHalted: () => sinceMs.clear(),
   };

@@ -1,11 +1,12 @@
 /** All metrics of a replica, whatever state machine it has. */
 
 import type { NodeId, RaftStatus } from '../../raft/index.ts';
-import { type Clock, joinObservers, type Observer, realClock } from '../../replica/index.ts';
+import { type Clock, type Observer, realClock } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 import { registerElections } from './elections.ts';
 import { nodeHealth } from './health.ts';
+import { type Instrument, observerOf } from './instrument.ts';
 import { registerLeadership } from './leadership.ts';
 import { registerMarks } from './marks.ts';
 import { registerMessages } from './messages.ts';
@@ -47,7 +48,7 @@ export function registerRaftMetrics(
   const source = new RaftSource(clock);
   registry.addHealthChecks(nodeHealth(() => source.status()));
   // In the order in which families are shown.
-  const observers: Observer[] = [
+  const instruments: Instrument[] = [
     source.observer,
     registerRole(registry, source, version),
     registerElections(registry, source),
@@ -61,9 +62,9 @@ export function registerRaftMetrics(
     registerRoundTrips(registry, source),
   ];
   const messages = registerMessages(registry, source);
-  observers.push(messages, registerSnapshots(registry, source), registerTiming(registry));
+  instruments.push(messages, ...registerSnapshots(registry, source), registerTiming(registry));
   return {
-    observer: joinObservers(...observers),
+    observer: observerOf(instruments),
     onMalformedPeerMessage: messages.onMalformedPeerMessage,
     attach: (replica) => source.attach(replica),
     peers: () => source.peers,

@@ -2,9 +2,9 @@
 
 import { TransientMap } from '../../common/transient-map.ts';
 import type { RaftView, RequestId } from '../../raft/index.ts';
-import type { Observer } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import { snakeCase } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
@@ -16,7 +16,7 @@ interface OpenRead {
   readonly sinceMs: number;
 }
 
-export function registerReads(registry: Registry, source: RaftSource): Observer {
+export function registerReads(registry: Registry, source: RaftSource): Instrument {
   const reads = registry.counter({
     name: 'raft_reads_total',
     help: 'Reads that the core of this node was asked for, by mode (an index that a majority has confirmed, or the lease of the leader) and result. Refused reads are retried, normally around a change of leader.',
@@ -40,25 +40,23 @@ export function registerReads(registry: Registry, source: RaftSource): Observer 
     return read;
   };
   return {
-    onStep(input, core) {
-      if (input.kind !== 'read') return;
-      const mode = isServedAtOnce(core, input.requestId) ? 'lease' : 'read_index';
-      open.set(input.requestId, { mode, sinceMs: source.now() });
+    inputs: {
+      read({ requestId }, core) {
+        const mode = isServedAtOnce(core, requestId) ? 'lease' : 'read_index';
+        open.set(requestId, { mode, sinceMs: source.now() });
+      },
     },
-    onDrain(effects) {
-      if (open.size === 0) return;
-      for (const effect of effects) {
-        if (effect.kind !== 'readReady' && effect.kind !== 'refuse') continue;
-        const read = take(effect.requestId);
-        if (read === undefined) continue;
-        if (effect.kind === 'refuse') {
-          reads.labels(read.mode, snakeCase(effect.refusal.kind)).inc();
-          continue;
-        }
+    effects: {
+      readReady({ requestId }) {
+        const read = take(requestId);
+        if (read === undefined) return;
         served[read.mode].inc();
-        if (read.mode === 'lease') continue;
-        durations.observe((source.now() - read.sinceMs) / 1000);
-      }
+        if (read.mode !== 'lease') durations.observe((source.now() - read.sinceMs) / 1000);
+      },
+      refuse({ requestId, refusal }) {
+        const read = take(requestId);
+        if (read !== undefined) reads.labels(read.mode, snakeCase(refusal.kind)).inc();
+      },
     },
     onHalted: () => open.clear(),
   };

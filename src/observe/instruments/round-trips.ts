@@ -7,9 +7,9 @@
  */
 
 import type { AppendResponse, HeartbeatResponse, NodeId } from '../../raft/index.ts';
-import type { Observer } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** A request that waits for its answer. */
@@ -20,7 +20,7 @@ interface Question {
   readonly lastIndex: number | null;
 }
 
-export function registerRoundTrips(registry: Registry, source: RaftSource): Observer {
+export function registerRoundTrips(registry: Registry, source: RaftSource): Instrument {
   const times = registry.histogram({
     name: 'raft_peer_round_trip_time_seconds',
     help: 'Time until a follower answered a heartbeat or an append of this leader, including its write to disk and the wait for other messages on the link, in seconds. Only on the leader.',
@@ -29,29 +29,30 @@ export function registerRoundTrips(registry: Registry, source: RaftSource): Obse
     upperBounds: exponentialBuckets(0.0005, 2, 14),
   });
   const timed = new Map<NodeId, Question>();
+  const asked = (to: NodeId, round: number, lastIndex: number | null): void => {
+    const question = timed.get(to);
+    if (question === undefined) timed.set(to, { round, sentMs: source.now(), lastIndex });
+    else if (isSentAgain(question, lastIndex)) timed.delete(to);
+  };
+  const answered = (message: HeartbeatResponse | AppendResponse): void => {
+    const { from } = message;
+    const question = timed.get(from);
+    if (question === undefined || message.term !== source.core?.currentTerm) return;
+    const match = matchOf(message, question);
+    if (match === 'earlier') return;
+    timed.delete(from);
+    if (match === 'answer') times.labels(from).observe((source.now() - question.sentMs) / 1000);
+  };
   return {
     onLoaded() {
       for (const peer of source.peers) times.labels(peer);
     },
-    onSent(message) {
-      if (message.kind !== 'heartbeatRequest' && message.kind !== 'appendRequest') return;
-      const { to, round } = message;
-      const lastIndex =
-        message.kind === 'appendRequest' ? message.prevIndex + message.entries.length : null;
-      const question = timed.get(to);
-      if (question === undefined) timed.set(to, { round, sentMs: source.now(), lastIndex });
-      else if (isSentAgain(question, lastIndex)) timed.delete(to);
+    sent: {
+      heartbeatRequest: ({ to, round }) => asked(to, round, null),
+      appendRequest: ({ to, round, prevIndex, entries }) =>
+        asked(to, round, prevIndex + entries.length),
     },
-    onReceived(message) {
-      if (message.kind !== 'heartbeatResponse' && message.kind !== 'appendResponse') return;
-      const { from } = message;
-      const question = timed.get(from);
-      if (question === undefined || message.term !== source.core?.currentTerm) return;
-      const match = matchOf(message, question);
-      if (match === 'earlier') return;
-      timed.delete(from);
-      if (match === 'answer') times.labels(from).observe((source.now() - question.sentMs) / 1000);
-    },
+    received: { heartbeatResponse: answered, appendResponse: answered },
     onRoleChange() {
       timed.clear();
     },

@@ -1,16 +1,16 @@
 /** Metrics of snapshots that this node takes, receives and sends. */
 
 import type { NodeId, RaftView } from '../../raft/index.ts';
-import { joinObservers, type Observer } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import type { Instrument } from './instrument.ts';
 import { counterOf } from './label-values.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** From ten milliseconds to almost three minutes. */
 const upperBounds = exponentialBuckets(0.01, 2, 15);
 
-export function registerSnapshots(registry: Registry, source: RaftSource): Observer {
+export function registerSnapshots(registry: Registry, source: RaftSource): Instrument[] {
   registry.collectGauge(
     {
       name: 'raft_snapshot_last_index',
@@ -18,25 +18,29 @@ export function registerSnapshots(registry: Registry, source: RaftSource): Obser
     },
     () => source.status()?.snapshotIndex,
   );
-  return joinObservers(
-    registerSizeAndTaking(registry),
+  return [
+    registerSizeAndTaking(registry, source),
     registerInstalling(registry, source),
     registerSending(registry, source),
-  );
+  ];
 }
 
-function registerSizeAndTaking(registry: Registry): Observer {
+function registerSizeAndTaking(registry: Registry, source: RaftSource): Instrument {
   let latestBytes: number | null = null;
   /** The sizes of durable snapshots. The core decides which of them is current. */
   let takenBytes = 0;
   let received: { readonly index: number; readonly bytes: number } | null = null;
+  const currentBytes = (): number | null =>
+    received !== null && received.index === source.core?.snapshots.latest?.index
+      ? received.bytes
+      : latestBytes;
   registry.collectGauge(
     {
       name: 'raft_snapshot_size_bytes',
       help: 'Size of the newest snapshot of this node, in bytes; absent when there is none.',
       unit: 'bytes',
     },
-    () => latestBytes ?? undefined,
+    () => currentBytes() ?? undefined,
   );
   const durations = registry.histogram({
     name: 'raft_snapshot_create_duration_seconds',
@@ -48,18 +52,18 @@ function registerSizeAndTaking(registry: Registry): Observer {
     onSnapshotLoaded(bytes) {
       latestBytes = bytes;
     },
-    onDrain(effects) {
-      for (const effect of effects) {
-        if (effect.kind !== 'persist' || effect.snapshotChunk?.isLast !== true) continue;
-        const { snapshot, offset, data } = effect.snapshotChunk;
+    effects: {
+      persist({ snapshotChunk }) {
+        if (snapshotChunk?.isLast !== true) return;
+        const { snapshot, offset, data } = snapshotChunk;
+        latestBytes = currentBytes();
         received = { index: snapshot.index, bytes: offset + data.length };
-      }
+      },
     },
-    onStep(input, { snapshots: { latest } }) {
-      if (input.kind === 'snapshotTaken' && latest?.index === input.index) latestBytes = takenBytes;
-      if (received === null || latest?.index !== received.index) return;
-      latestBytes = received.bytes;
-      received = null;
+    inputs: {
+      snapshotTaken({ index }, { snapshots: { latest } }) {
+        if (latest?.index === index) latestBytes = takenBytes;
+      },
     },
     onSnapshotTaken(bytes, durationMs) {
       takenBytes = bytes;
@@ -75,7 +79,7 @@ interface Incoming {
   readonly sinceMs: number;
 }
 
-function registerInstalling(registry: Registry, source: RaftSource): Observer {
+function registerInstalling(registry: Registry, source: RaftSource): Instrument {
   const durations = registry.histogram({
     name: 'raft_snapshot_install_duration_seconds',
     help: 'Time from the arrival of the first part of a snapshot until the state machine was restored from it, in seconds. Until then, the node serves no clients.',
@@ -94,14 +98,14 @@ function registerInstalling(registry: Registry, source: RaftSource): Observer {
   let incoming: Incoming | null = null;
   return {
     onStep(input, core) {
-      if (input.kind !== 'receive' && incoming === null) return;
+      const now = incomingOf(core);
+      if (incoming === null && (now === null || input.kind !== 'receive')) return;
       if (incoming !== null && input.kind === 'applied' && input.index >= incoming.index) {
         installed.installed.inc();
         durations.observe((source.now() - incoming.sinceMs) / 1000);
         incoming = null;
         return;
       }
-      const now = incomingOf(core);
       if (now?.index === incoming?.index && now?.term === incoming?.term) return;
       // After the last part, the core is finished and the driver does the rest.
       if (now === null && core.snapshots.latest?.index === incoming?.index) return;
@@ -121,7 +125,7 @@ function incomingOf({ snapshots }: RaftView): Omit<Incoming, 'sinceMs'> | null {
   return snapshot === undefined ? null : { index: snapshot.index, term: snapshot.term };
 }
 
-function registerSending(registry: Registry, source: RaftSource): Observer {
+function registerSending(registry: Registry, source: RaftSource): Instrument {
   const sent = registry.counter({
     name: 'raft_snapshots_sent_total',
     help: 'Snapshots that this leader began to send to a follower, and what became of them, "installed" or "abandoned": it was replaced by a newer one, or this node lost the leadership.',
@@ -138,17 +142,18 @@ function registerSending(registry: Registry, source: RaftSource): Observer {
         for (const result of ['installed', 'abandoned']) sent.labels(peer, result);
       }
     },
-    onSent(message) {
-      if (message.kind !== 'snapshotRequest') return;
-      const { to, snapshot } = message;
-      if (onTheirWay.get(to) === snapshot.index) return;
-      end(to, 'abandoned');
-      onTheirWay.set(to, snapshot.index);
+    sent: {
+      snapshotRequest({ to, snapshot }) {
+        if (onTheirWay.get(to) === snapshot.index) return;
+        end(to, 'abandoned');
+        onTheirWay.set(to, snapshot.index);
+      },
     },
-    onReceived(message) {
-      if (message.kind !== 'snapshotResponse' || message.result.kind !== 'installed') return;
-      const { from, snapshotIndex } = message;
-      if (onTheirWay.get(from) === snapshotIndex) end(from, 'installed');
+    received: {
+      snapshotResponse({ from, snapshotIndex, result }) {
+        if (result.kind !== 'installed' || onTheirWay.get(from) !== snapshotIndex) return;
+        end(from, 'installed');
+      },
     },
     onRoleChange({ previousRole }) {
       if (previousRole !== 'leader') return;

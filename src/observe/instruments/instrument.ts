@@ -1,0 +1,66 @@
+/**
+ * Passes each event to the instruments for its kind. Most instruments count rare events, and to ask them all
+ * about each message would slow a busy node.
+ */
+
+import type { Effect, Input, RaftView } from '../../raft/index.ts';
+import { joinObservers, type Observer, type PeerMessage } from '../../replica/index.ts';
+
+type Message = PeerMessage<unknown, unknown>;
+
+interface Event {
+  readonly kind: string;
+}
+
+/** Hooks for some kinds of an event. */
+type ByKind<Of extends Event, Core> = {
+  readonly [Kind in Of['kind']]?: (event: Extract<Of, { kind: Kind }>, core: Core) => void;
+};
+
+/** An observer that may take messages, inputs and effects by their kind. */
+export interface Instrument extends Pick<Observer, Exclude<keyof Observer, ByKindOnly>> {
+  readonly sent?: ByKind<Message, null>;
+  readonly received?: ByKind<Message, null>;
+  readonly inputs?: ByKind<Input<unknown>, RaftView>;
+  readonly effects?: ByKind<Effect<unknown>, RaftView>;
+}
+
+type ByKindOnly = 'onSent' | 'onReceived' | 'onDrain';
+
+/** The hooks that `hookOf` makes for these kinds. */
+export function forKinds<Kind extends string, Hook>(
+  kinds: readonly Kind[],
+  hookOf: (kind: Kind) => Hook,
+): { [K in Kind]: Hook } {
+  return Object.fromEntries(kinds.map((kind) => [kind, hookOf(kind)])) as { [K in Kind]: Hook };
+}
+
+export function observerOf(instruments: readonly Instrument[]): Observer {
+  const sent = tableOf(instruments.map(({ sent }) => sent));
+  const received = tableOf(instruments.map(({ received }) => received));
+  const inputs = tableOf(instruments.map(({ inputs }) => inputs));
+  const effects = tableOf(instruments.map(({ effects }) => effects));
+  return joinObservers(...instruments, {
+    onSent: (message) => tell(sent, message, null),
+    onReceived: (message) => tell(received, message, null),
+    onStep: (input, core) => tell(inputs, input, core),
+    onDrain(drained, core) {
+      for (const effect of drained) tell(effects, effect, core);
+    },
+  });
+}
+
+type Hook = (event: Event, core: RaftView | null) => void;
+
+function tableOf(hookSets: readonly (object | undefined)[]): ReadonlyMap<string, readonly Hook[]> {
+  const table = new Map<string, readonly Hook[]>();
+  for (const [kind, hook] of hookSets.flatMap((hooks) => Object.entries(hooks ?? {}))) {
+    table.set(kind, [...(table.get(kind) ?? []), hook]);
+  }
+  return table;
+}
+
+function tell(table: ReturnType<typeof tableOf>, event: Event, core: RaftView | null): void {
+  const hooks = table.get(event.kind);
+  if (hooks !== undefined) for (const hook of hooks) hook(event, core);
+}

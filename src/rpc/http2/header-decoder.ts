@@ -1,6 +1,12 @@
 /** Decodes blocks of header fields (HPACK, RFC 7541). */
 
-import { defaultTableBytes, entryBytes, type Headers, HeaderTable } from './header-table.ts';
+import {
+  defaultTableBytes,
+  type Field,
+  fieldOf,
+  type Headers,
+  HeaderTable,
+} from './header-table.ts';
 import { decodeHuffman } from './huffman.ts';
 import { ConnectionFault, errors } from './protocol.ts';
 
@@ -21,9 +27,6 @@ export class HeaderDecoder {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
   #end = 0;
-  /** The last field. */
-  #name = '';
-  #value = '';
 
   /**
    * Every block must be decoded, also of streams that are refused, because blocks change the table.
@@ -48,32 +51,26 @@ export class HeaderDecoder {
         continue;
       }
       hasField = true;
-      if (first >= 0x80) this.#indexed();
-      else this.#literal(first);
-      listBytes += entryBytes(this.#name, this.#value);
-      if (listBytes <= maxHeaderListBytes) headers.push(this.#name, this.#value);
+      const field = first >= 0x80 ? this.#entry(this.#integer(7)) : this.#literal(first);
+      listBytes += field.bytes;
+      if (listBytes <= maxHeaderListBytes) headers.push(field.name, field.value);
     }
     return listBytes <= maxHeaderListBytes ? headers : null;
   }
 
-  #indexed(): void {
-    const index = this.#integer(7);
-    const name = this.#table.nameAt(index);
-    const value = this.#table.valueAt(index);
-    if (name === undefined || value === undefined) throw fault(`there is no header ${index}`);
-    this.#name = name;
-    this.#value = value;
+  #entry(index: number): Field {
+    const field = this.#table.at(index);
+    if (field === undefined) throw fault(`there is no header ${index}`);
+    return field;
   }
 
-  #literal(first: number): void {
+  #literal(first: number): Field {
     const isAdded = first >= 0x40;
     const index = this.#integer(isAdded ? 6 : 4);
-    const name = index === 0 ? usualName(this.#text()) : this.#table.nameAt(index);
-    if (name === undefined) throw fault(`there is no header ${index}`);
-    const value = this.#text();
-    if (isAdded) this.#table.add(name, value);
-    this.#name = name;
-    this.#value = value;
+    const name = index === 0 ? usualName(this.#text()) : this.#entry(index).name;
+    const field = fieldOf(name, this.#text());
+    if (isAdded) this.#table.add(field);
+    return field;
   }
 
   /** A number that begins with the lowest bits of a byte. (5.1) */

@@ -1,6 +1,6 @@
 /** Encodes blocks of header fields (HPACK, RFC 7541), without the Huffman code. */
 
-import { defaultTableBytes, type Headers, HeaderTable } from './header-table.ts';
+import { defaultTableBytes, fieldOf, type Headers, HeaderTable } from './header-table.ts';
 
 /** These differ in each block, so they are not worth a place in the table. */
 const changing: ReadonlySet<string> = new Set([
@@ -55,7 +55,7 @@ export class HeaderEncoder {
     if (nameIndex === 0) this.#text(name);
     this.#text(value);
     if (!isAdded) return;
-    this.#table.add(name, value);
+    this.#table.add(fieldOf(name, value));
     this.#known = new WeakMap();
   }
 

@@ -26,14 +26,28 @@ export const defaultTableBytes = 4096;
 
 const entryOverheadBytes = 32;
 
-export const entryBytes = (name: string, value: string): number =>
-  name.length + value.length + entryOverheadBytes;
+export const fieldOf = (name: string, value: string): Field => ({
+  name,
+  value,
+  bytes: name.length + value.length + entryOverheadBytes,
+});
+
+const staticFields: readonly Field[] = Array.from({ length: staticEntries }, (_, at) =>
+  fieldOf(staticTable[2 * at] as string, staticTable[2 * at + 1] as string),
+);
+
+/** An entry of the tables. */
+export interface Field {
+  readonly name: string;
+  readonly value: string;
+  /** Its size, as HPACK counts it. */
+  readonly bytes: number;
+}
 
 /** The static table, and after it the dynamic one, whose newest entry comes first. */
 export class HeaderTable {
   /** The dynamic entries from the oldest on, after some that were evicted. */
-  #names: string[] = [];
-  #values: string[] = [];
+  #fields: Field[] = [];
   #evicted = 0;
   #bytes = 0;
   #maxBytes: number = defaultTableBytes;
@@ -48,51 +62,37 @@ export class HeaderTable {
   }
 
   /** An entry that is larger than the table only empties it. */
-  add(name: string, value: string): void {
-    const bytes = entryBytes(name, value);
-    this.#evict(bytes);
-    if (bytes > this.#maxBytes) return;
-    this.#names.push(name);
-    this.#values.push(value);
-    this.#bytes += bytes;
+  add(field: Field): void {
+    this.#evict(field.bytes);
+    if (field.bytes > this.#maxBytes) return;
+    this.#fields.push(field);
+    this.#bytes += field.bytes;
   }
 
   #evict(neededBytes: number): void {
-    const names = this.#names;
-    const values = this.#values;
-    while (this.#evicted < names.length && this.#bytes + neededBytes > this.#maxBytes) {
-      const at = this.#evicted++;
-      this.#bytes -= entryBytes(names[at] as string, values[at] as string);
+    const fields = this.#fields;
+    while (this.#evicted < fields.length && this.#bytes + neededBytes > this.#maxBytes) {
+      this.#bytes -= (fields[this.#evicted++] as Field).bytes;
     }
     // Clients add an entry with each request, so the rest is moved only now and then.
-    if (2 * this.#evicted <= names.length) return;
-    this.#names = names.slice(this.#evicted);
-    this.#values = values.slice(this.#evicted);
+    if (2 * this.#evicted <= fields.length) return;
+    this.#fields = fields.slice(this.#evicted);
     this.#evicted = 0;
   }
 
-  /** The position of a dynamic entry, or -1. */
-  #at(index: number): number {
-    const at = this.#names.length - (index - staticEntries);
-    return at < this.#evicted ? -1 : at;
-  }
-
   /** @returns undefined when there is no entry with this index, from 1 */
-  nameAt(index: number): string | undefined {
-    return index <= staticEntries ? staticTable[2 * index - 2] : this.#names[this.#at(index)];
-  }
-
-  valueAt(index: number): string | undefined {
-    return index <= staticEntries ? staticTable[2 * index - 1] : this.#values[this.#at(index)];
+  at(index: number): Field | undefined {
+    if (index <= staticEntries) return staticFields[index - 1];
+    const at = this.#fields.length - (index - staticEntries);
+    return at < this.#evicted ? undefined : this.#fields[at];
   }
 
   /** The index of an entry with this name and value; 0 for none. */
   find(name: string, value: string): number {
-    const names = this.#names;
-    for (let at = names.length - 1; at >= this.#evicted; at--) {
-      if (names[at] === name && this.#values[at] === value) {
-        return staticEntries + names.length - at;
-      }
+    const fields = this.#fields;
+    for (let at = fields.length - 1; at >= this.#evicted; at--) {
+      const field = fields[at] as Field;
+      if (field.name === name && field.value === value) return staticEntries + fields.length - at;
     }
     return staticIndices.get(`${name}\0${value}`) ?? 0;
   }

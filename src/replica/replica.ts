@@ -112,7 +112,7 @@ export class Replica<Command, Query, Result> {
     return this.#dispatcher.size + this.#forwarded.size;
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.openRequests >= (this.#options.maxOpenRequests ?? defaultMaxOpenRequests);
   }
 
@@ -146,7 +146,7 @@ export class Replica<Command, Query, Result> {
         observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       };
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
-      if (this.#isFull) return settle({ kind: 'refused', reason: 'overloaded' });
+      if (this.#isFull()) return settle({ kind: 'refused', reason: 'overloaded' });
       this.#dispatcher.submit(operation, startMs + timeoutMs, bytes, settle);
       this.#setTimer();
     });
@@ -195,7 +195,7 @@ export class Replica<Command, Query, Result> {
     observer?.onReceived?.(message);
     switch (message.kind) {
       case 'forwardRequest':
-        return this.#forwarded.receive(message, clock.now(), this.leader === id, this.#isFull);
+        return this.#forwarded.receive(message, clock.now(), this.leader === id, this.#isFull());
       case 'forwardQuestion':
         return this.#forwarded.receiveQuestion(message, clock.now());
       case 'forwardResponse':

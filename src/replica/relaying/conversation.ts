@@ -50,7 +50,7 @@ const answersOfForbearance = 5000;
 const firstPatienceMs = 250;
 
 /** Messages longer than this delay later ones, by a millisecond for each `slowestBytesPerMs`. */
-const longBytes = 16 * 1024;
+export const longBytes: number = 16 * 1024;
 const slowestBytesPerMs = 1000;
 
 export class Conversation {
@@ -68,7 +68,7 @@ export class Conversation {
   /** When the peer will be doubted if it does not answer; null when no question is open. */
   get doubtAtMs(): number | null {
     if (this.#askedAtMs === null) return null;
-    return Math.max(this.#askedAtMs + this.#patienceMs, this.#heldUpUntilMs);
+    return Math.max(this.#askedAtMs + this.#patienceMs(), this.#heldUpUntilMs);
   }
 
   /** Whether messages to the peer may be late only because much was sent. */
@@ -76,14 +76,13 @@ export class Conversation {
     return nowMs < this.#heldUpUntilMs;
   }
 
-  /** Records the size of a message that was sent to the peer. */
+  /** Records the size of a long message that was sent to the peer. */
   noteBytes(bytes: number, nowMs: number): void {
-    if (bytes < longBytes) return;
     const untilMs = Math.max(nowMs, this.#heldUpUntilMs) + bytes / slowestBytesPerMs;
     this.#heldUpUntilMs = Math.min(untilMs, nowMs + maxPatienceMs);
   }
 
-  get #patienceMs(): number {
+  #patienceMs(): number {
     return this.#meanMs === null ? firstPatienceMs : this.usualPatienceMs;
   }
 

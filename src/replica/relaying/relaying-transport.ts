@@ -15,7 +15,7 @@ import type { NodeId } from '../../raft/index.ts';
 import { numbersPerLife } from '../../raft/life.ts';
 import type { Cancel, Clock } from '../clock.ts';
 import type { PeerMessageKind } from '../parse-peer-message.ts';
-import { Conversation, RecentNumbers } from './conversation.ts';
+import { Conversation, longBytes, RecentNumbers } from './conversation.ts';
 import type { Packet, RelayedPacket } from './packet.ts';
 import { Survey, type SurveyWord } from './survey.ts';
 
@@ -169,6 +169,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   /** Records how much was sent to a peer. Long messages delay those sent after them. */
   noteBytes(to: NodeId, bytes: number): void {
+    if (bytes < longBytes) return;
     this.#peers.get(to)?.conversation.noteBytes(bytes, this.#options.clock.now());
   }
 

@@ -100,7 +100,7 @@ export class Output {
   }
 
   #grow(bytes: number): void {
-    if (this.#isBlock) this.#write();
+    if (this.#isBlock()) this.#write();
     const needed = this.#at + bytes;
     const isLong = needed > maxShortBytes;
     const larger = isLong
@@ -116,13 +116,13 @@ export class Output {
   }
 
   /** Other buffers are shorter. */
-  get #isBlock(): boolean {
+  #isBlock(): boolean {
     return this.#buffer.length === blockBytes;
   }
 
   #write(): void {
     const buffer = this.#buffer;
-    const isBlock = this.#isBlock;
+    const isBlock = this.#isBlock();
     const length = this.#at;
     // The socket keeps a block until it is sent.
     if (isBlock) this.#buffer = none;

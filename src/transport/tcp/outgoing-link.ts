@@ -106,7 +106,7 @@ export class OutgoingLink {
       socket.uncork();
     }
     // There is no `drain` after a write that the system takes at once.
-    if (!socket.writableNeedDrain) this.#caughtUp();
+    if (this.#hasLost && !socket.writableNeedDrain) this.#caughtUp();
   }
 
   /** Connects at once, because the peer has just connected to this node and so must be running. */

@@ -1,4 +1,4 @@
-const slabBytes = 32 * 1024;
+const slabBytes = 64 * 1024;
 
 /**
  * Memory for buffers that live about equally long. One buffer from Node.js's own pool keeps a whole
@@ -10,12 +10,18 @@ export class Slabs {
 
   /** The bytes are not cleared. */
   take(bytes: number): Buffer {
-    if (bytes > slabBytes / 8) return Buffer.allocUnsafeSlow(bytes);
+    if (bytes > slabBytes / 4) return Buffer.allocUnsafeSlow(bytes);
     if (this.#used + bytes > this.#slab.length) {
       this.#slab = Buffer.allocUnsafeSlow(slabBytes);
       this.#used = 0;
     }
     this.#used += bytes;
     return this.#slab.subarray(this.#used - bytes, this.#used);
+  }
+
+  copy(bytes: Uint8Array): Buffer {
+    const copy = this.take(bytes.length);
+    copy.set(bytes);
+    return copy;
   }
 }

@@ -5,16 +5,15 @@ import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal
 import {
   type Counter,
   exponentialBuckets,
-  type Histogram,
   type ReadValue,
   type Registry,
   registerNodejsFamilies,
   registerProcessFamilies,
 } from '../observe/metrics/index.ts';
 import type { Clock, Observer } from '../replica/index.ts';
-import type { CallObserver, Method } from '../rpc/grpc/server.ts';
+import type { CallObserver, Method, OnHandled } from '../rpc/grpc/server.ts';
 import { codeName } from '../rpc/grpc/status.ts';
-import type { Network } from '../transport/index.ts';
+import { borrowing, isBorrowing, type Network, type NetworkPlace } from '../transport/network.ts';
 import type { Member } from './member.ts';
 import type { Services } from './services.ts';
 import { apiVersion } from './version.ts';
@@ -58,23 +57,20 @@ export function registerStoreMetrics(
     labels,
     upperBounds: exponentialBuckets(0.0001, 2, 18),
   });
-  /** What is counted of each method. To look it up by its labels would cost each call more. */
-  const known = new Map<string, Calls>();
-  const callsOf = (path: string, method: Method): Calls => {
-    let calls = known.get(path);
-    if (calls === undefined) {
-      const values = labelsOf(path, method);
-      calls = {
-        labels: values,
-        started: started.labels(...values),
-        handled: new Map(),
-        durations: durations.labels(...values),
-      };
-      // Only paths of methods come here, so there are few.
-      known.set(path, calls);
-    }
-    return calls;
+  const count = (values: CallLabels): Calls => {
+    const times = durations.labels(...values);
+    const byCode: Pick<Counter, 'inc'>[] = [];
+    return {
+      started: started.labels(...values),
+      onHandled(code, durationMs) {
+        byCode[code] ??= handled.labels(...values, codeName(code));
+        byCode[code].inc();
+        times.observe(durationMs / 1000);
+      },
+    };
   };
+  /** By the paths of methods. To look them up by their labels would cost each call more. */
+  const known = new Map<string, Calls>();
   const traffic = (name: string, help: string): Counter =>
     registry.counter({ name: `etcd_network_${name}_bytes_total`, help, unit: 'bytes' });
   const fromClients = traffic('client_grpc_received', 'Messages of gRPC clients, in bytes.');
@@ -100,16 +96,14 @@ export function registerStoreMetrics(
       },
     },
     calls: {
-      onStarted: (path, method) => callsOf(path, method).started.inc(),
-      onHandled(path, method, code, durationMs) {
-        const calls = callsOf(path, method);
-        let count = calls.handled.get(code);
-        if (count === undefined) {
-          count = handled.labels(...calls.labels, codeName(code));
-          calls.handled.set(code, count);
+      onStarted(path, method) {
+        let calls = known.get(path);
+        if (calls === undefined) {
+          calls = count(labelsOf(path, method));
+          known.set(path, calls);
         }
-        count.inc();
-        calls.durations.observe(durationMs / 1000);
+        calls.started.inc();
+        return calls.onHandled;
       },
       onReceived: (bytes) => fromClients.inc(bytes),
       onSent: (bytes) => toClients.inc(bytes),
@@ -117,12 +111,13 @@ export function registerStoreMetrics(
     measured: (network) => ({
       maxMessageBytes: network.maxMessageBytes,
       async open(place) {
+        const receive: NetworkPlace['receive'] = (from, message) => {
+          fromPeers.inc(message.length);
+          place.receive(from, message);
+        };
         const links = await network.open({
           ...place,
-          receive(from, message) {
-            fromPeers.inc(message.length);
-            place.receive(from, message);
-          },
+          receive: isBorrowing(place) ? borrowing(receive) : receive,
         });
         return {
           get peers() {
@@ -164,11 +159,8 @@ const aliases: readonly [name: string, original: string, labels?: readonly strin
 type CallLabels = readonly [service: string, method: string, type: string];
 
 interface Calls {
-  readonly labels: CallLabels;
   readonly started: Pick<Counter, 'inc'>;
-  /** By status code. */
-  readonly handled: Map<number, Pick<Counter, 'inc'>>;
-  readonly durations: Pick<Histogram, 'observe'>;
+  readonly onHandled: OnHandled;
 }
 
 /** Of all other streams, clients send only the first message. */

@@ -6,7 +6,7 @@ import { drawLife } from '../raft/life.ts';
 import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import { type Clock, type PeerMessage, RelayingTransport } from '../replica/index.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
-import type { Links, Network } from './network.ts';
+import { borrowing, type Links, type Network } from './network.ts';
 import {
   type BinaryFormat,
   bytesOf,
@@ -63,23 +63,19 @@ export async function connect<Command, Result>(
   const life = drawLife(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
-  /** What `action` returns, or null if it has found the message to be malformed. */
-  const attempt = <Parsed>(from: string, action: () => Parsed): Parsed | null => {
-    try {
-      return action();
-    } catch (error) {
-      onMalformed(from, messageOf(error));
-      return null;
-    }
-  };
   const links: Links = (await network?.open({
     id,
     cluster,
     isDurable,
     clock,
     random,
-    receive: (from, bytes) =>
-      void attempt(from, () => (relaying ?? direct)?.receive(asNodeId(from), decodePacket(bytes))),
+    receive: borrowing((from, bytes) => {
+      try {
+        (relaying ?? direct)?.receive(asNodeId(from), decodePacket(bytes));
+      } catch (error) {
+        onMalformed(from, messageOf(error));
+      }
+    }),
     lost: (peer) => lost(asNodeId(peer)),
     added: (peer) => relaying?.add(asNodeId(peer)),
     removed: (peer) => relaying?.remove(asNodeId(peer)),
@@ -92,16 +88,20 @@ export async function connect<Command, Result>(
       links.send(to, bytes);
     },
     encode: (message) => messageFields(message, format, entries),
-    decode: (from, fields) =>
-      attempt(from, () => {
+    decode(from, fields) {
+      try {
         if (fields.type === toldType) {
-          onTold?.(from, bytesOf(fields['bytes'], 'what was told'));
+          onTold?.(from, Buffer.from(bytesOf(fields['bytes'], 'what was told')));
           return null;
         }
         const message = parseMessageFields(from, id, fields, format);
         if (message.kind === 'forwardRequest') checkCommand(message.command);
         return message;
-      }),
+      } catch (error) {
+        onMalformed(from, messageOf(error));
+        return null;
+      }
+    },
     deliver: receive,
   };
   direct = new DirectTransport(wiring);

@@ -52,3 +52,16 @@ export interface Links {
   /** Closes all connections. Resolves when nothing of the network keeps the process alive. */
   close(): Promise<void>;
 }
+
+const borrowers = new WeakSet<NetworkPlace['receive']>();
+
+/**
+ * Marks a `receive` that needs messages during the call only, so that a network need not copy them. The mark
+ * is on the function, because one that wraps it may keep them.
+ */
+export function borrowing(receive: NetworkPlace['receive']): NetworkPlace['receive'] {
+  borrowers.add(receive);
+  return receive;
+}
+
+export const isBorrowing = ({ receive }: NetworkPlace): boolean => borrowers.has(receive);

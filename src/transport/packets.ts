@@ -1,10 +1,12 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
+import { Slabs } from '../common/slabs.ts';
 import { check, FieldFault } from '../raft/fields.ts';
 import type { Entry } from '../raft/index.ts';
 import {
   type Packet,
   type PeerMessage,
+  type PeerMessageKind,
   parsePeerMessage,
   peerMessageKinds,
 } from '../replica/index.ts';
@@ -34,7 +36,7 @@ export function encodePacket(packet: Packet<TypedFields>): Uint8Array {
 }
 
 /**
- * Decodes a packet. The message in it is not checked yet.
+ * Decodes a packet. The message in it is not checked yet, and refers to the bytes.
  *
  * @throws Error saying what is wrong
  */
@@ -93,19 +95,33 @@ export function messageFields<Command, Result>(
   return fields;
 }
 
-/** @throws Error saying what is wrong */
+const kinds: ReadonlyMap<string, PeerMessageKind> = new Map(
+  peerMessageKinds.map((kind) => [kind, kind]),
+);
+
+/** Commands stay in the log for long. */
+const commandMemory = new Slabs();
+
+/**
+ * The message has copies of all bytes in the fields.
+ *
+ * @throws Error saying what is wrong
+ */
 export function parseMessageFields<Command, Result>(
   from: string,
   to: string,
   fields: TypedFields,
   format: BinaryFormat<Command, Result>,
 ): PeerMessage<Command, Result> {
-  const kind = peerMessageKinds.find((known) => known === fields.type);
+  const kind = kinds.get(fields.type);
   check(kind !== undefined, 'a message of an unknown kind');
-  return parsePeerMessage(kind, from, to, fields, {
-    parseCommand: (value) => format.command.decode(bytesOf(value, 'a command')),
-    parseResult: (value) => format.result.decode(bytesOf(value, 'a result')),
+  const message = parsePeerMessage(kind, from, to, fields, {
+    parseCommand: (value) => format.command.decode(commandMemory.copy(bytesOf(value, 'a command'))),
+    parseResult: (value) => format.result.decode(Buffer.from(bytesOf(value, 'a result'))),
   });
+  return message.kind === 'snapshotRequest'
+    ? { ...message, data: Buffer.from(message.data) }
+    : message;
 }
 
 export function bytesOf(value: unknown, what: string): Uint8Array {

@@ -8,7 +8,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { checkOptionsOf } from '../common/options.ts';
-import type { Links, Network, NetworkPlace } from './network.ts';
+import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
 import { Callers } from './tcp/callers.ts';
 import { maxFrameBytes } from './tcp/frames.ts';
 import { type Address, parseAddress } from './tcp/hello.ts';
@@ -146,7 +146,9 @@ export class TcpNetwork implements Network {
       admit,
       isPeer: (name) => links.has(name),
       onWelcomed: (peer) => links.get(peer)?.retryNow(),
-      receive: (from, message) => place.receive(from, message),
+      receive: isBorrowing(place)
+        ? place.receive
+        : (from, message) => place.receive(from, Buffer.from(message)),
     });
     const tls = (): TcpNetworkOptions['tls'] => this.#tls;
     const life = randomBytes(8).toString('hex');

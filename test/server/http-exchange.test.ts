@@ -5,7 +5,7 @@ import { http2Exchange } from '../../src/server/http/http-exchange.ts';
 
 test('only what is read of a body is kept', async () => {
   const { exchange, receiver } = http2Exchange({} as Stream, []);
-  const send = (text: string): void => receiver.onData(Buffer.from(text));
+  const send = (text: string): void => receiver.onData(Buffer.from(text), 0, text.length);
   const read = async (most: number): Promise<string[]> => {
     const parts: string[] = [];
     for await (const part of exchange.body) {

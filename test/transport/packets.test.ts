@@ -3,8 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Entry } from '../../src/raft/index.ts';
+import type { PeerMessage } from '../../src/replica/index.ts';
 import { decodeCbor, encodeCbor } from '../../src/transport/cbor.ts';
-import { EntryEncoder } from '../../src/transport/packets.ts';
+import {
+  decodePacket,
+  EntryEncoder,
+  encodePacket,
+  messageFields,
+  parseMessageFields,
+} from '../../src/transport/packets.ts';
 
 test('short and long bytes keep their places, also in later values', () => {
   const values = [[3000], [0, 2047, 2048, 5, 300_000, 2048], Array(200).fill(2000), [1]].map(
@@ -30,4 +37,46 @@ test('entries are encoded once for all followers, and never taken for others', (
     assert.deepEqual(decodeCbor(encodeCbor(encoder.encode(entries))), expected);
   }
   assert.equal(encoded.join(''), 'abaca');
+});
+
+test('a message stays as it is when the network uses its memory again', () => {
+  const asItIs = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+  const format = { command: asItIs, result: asItIs };
+  const membership = { index: 0, membership: { voters: ['a', 'b'], outgoing: [], learners: [] } };
+  for (const length of [1, 5000, 100_000]) {
+    const data = Buffer.alloc(length, 7);
+    const entries = [{ kind: 'command', index: 1, term: 1, command: data, bytes: length }];
+    const append = {
+      prevIndex: 0,
+      prevTerm: 0,
+      entries,
+      commitIndex: 0,
+      round: 1,
+      electionTicks: 9,
+    };
+    const part = { snapshot: { index: 1, term: 1, membership }, offset: 0, data, isLast: true };
+    for (const fields of [
+      { kind: 'appendRequest', term: 1, ...append },
+      { kind: 'snapshotRequest', term: 1, round: 1, ...part },
+      { kind: 'forwardRequest', id: 1, attempt: 1, command: data, timeoutMs: 5 },
+      {
+        kind: 'forwardResponse',
+        id: 1,
+        attempt: 1,
+        outcome: { kind: 'done', result: data, index: 1 },
+      },
+    ]) {
+      const sent = { from: 'a', to: 'b', ...fields } as unknown as PeerMessage<
+        Uint8Array,
+        Uint8Array
+      >;
+      const payload = messageFields(sent, format, new EntryEncoder(asItIs));
+      const bytes = encodePacket({ kind: 'direct', payload });
+      const packet = decodePacket(bytes);
+      assert.ok(packet.kind === 'direct');
+      const received = parseMessageFields('a', 'b', packet.payload, format);
+      bytes.fill(0);
+      assert.deepEqual(received, sent);
+    }
+  }
 });

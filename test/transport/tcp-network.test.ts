@@ -43,6 +43,23 @@ async function pair(t: TestContext): Promise<{ a: Station; b: Station; addresses
   return { a, b, addresses };
 }
 
+test('a receiver may keep its messages', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const kept: Uint8Array[] = [];
+  await open(t, 'b', addresses, { receive: (_, message) => kept.push(message) });
+  const a = await open(t, 'a', addresses);
+  await until('a is connected', () => a.told.includes('connected b'));
+  const texts = ['one', 'two', 'three'];
+  for (const [at, text] of texts.entries()) {
+    a.say('b', text);
+    await until(`${text} has come`, () => kept.length > at);
+  }
+  assert.deepEqual(
+    kept.map((bytes) => Buffer.from(bytes).toString()),
+    texts,
+  );
+});
+
 test('messages go both ways, in order, whole, of any size', async (t) => {
   const { a, b } = await pair(t);
   const texts = ['', 'x', 'y'.repeat(3_000_000), '\u{1F600}'];

@@ -5,7 +5,7 @@ import { freePorts } from '../../src/lab/testbed/free-ports.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
-import type { Links } from '../../src/transport/network.ts';
+import type { Links, NetworkPlace } from '../../src/transport/network.ts';
 import { type Frame, FrameReader, frame } from '../../src/transport/tcp/frames.ts';
 import type { TcpNetworkOptions } from '../../src/transport/tcp/options.ts';
 import { TcpNetwork } from '../../src/transport/tcp-network.ts';
@@ -51,6 +51,7 @@ export interface StationOptions extends Partial<TcpNetworkOptions> {
   readonly cluster?: string;
   readonly isDurable?: boolean;
   readonly clock?: Clock;
+  readonly receive?: NetworkPlace['receive'];
 }
 
 export async function openStation(
@@ -58,7 +59,7 @@ export async function openStation(
   addresses: { readonly [node: string]: string },
   options: StationOptions = {},
 ): Promise<Station> {
-  const { cluster = 'test', isDurable = true, clock = turningClock, ...rest } = options;
+  const { cluster = 'test', isDurable = true, clock = turningClock, receive, ...rest } = options;
   const received: string[] = [];
   const told: string[] = [];
   const network = new TcpNetwork({
@@ -78,7 +79,8 @@ export async function openStation(
     isDurable,
     clock,
     random: createRandom(id.charCodeAt(0)),
-    receive: (from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`),
+    receive:
+      receive ?? ((from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`)),
     lost: (peer) => told.push(`perhaps lost to ${peer}`),
     added: (peer) => told.push(`added ${peer}`),
   });

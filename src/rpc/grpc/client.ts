@@ -135,7 +135,7 @@ export class GrpcClient {
             onFault: finish,
           });
         },
-        onData: (bytes) => messages?.push(bytes),
+        onData: (bytes, from, to) => messages?.push(bytes.subarray(from, to)),
         onEnd() {
           const error = errorOf(status);
           // The last message may still be decompressed.

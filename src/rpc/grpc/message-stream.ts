@@ -26,6 +26,13 @@ export function sendMessage(stream: Stream, parts: readonly Uint8Array[]): numbe
   return length;
 }
 
+/** The message between `from` and `to`, if these bytes are exactly one, and not compressed; otherwise null. */
+export function wholeMessage(bytes: Buffer, from: number, to: number): Buffer | null {
+  const start = from + prefixBytes;
+  if (start > to || bytes[from] !== 0 || bytes.readUInt32BE(from + 1) !== to - start) return null;
+  return bytes.subarray(start, to);
+}
+
 /** Smaller messages are decompressed at once, because a thread would take longer. */
 const smallBytes = 16 * 1024;
 

@@ -4,7 +4,7 @@ import type { Headers } from '../http2/header-table.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
 import { after } from '../timers.ts';
-import { MessageStream, type MessageStreamOptions, sendMessage } from './message-stream.ts';
+import { MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
 /** A call that has one answer. */
@@ -66,10 +66,12 @@ export interface MessageReceiver {
 
 export type Method = UnaryMethod | StreamMethod;
 
+export type OnHandled = (code: number, durationMs: number) => void;
+
 /** Events for metrics. */
 export interface CallObserver {
-  onStarted?(path: string, method: Method): void;
-  onHandled?(path: string, method: Method, code: number, durationMs: number): void;
+  /** Returns what is called at the end of the call. */
+  onStarted?(path: string, method: Method): OnHandled;
   /** Data of messages has come from a client. */
   onReceived?(bytes: number): void;
   /** A message goes to a client. */
@@ -105,8 +107,10 @@ export function isGrpc(headers: Headers): boolean {
 export class ServerCall implements StreamCall {
   readonly #stream: Stream;
   readonly #headers: Headers;
-  readonly #onEnded: (code: number) => void;
-  readonly #observer: CallObserver | undefined;
+  readonly #options: GrpcServerOptions;
+  readonly #onHandled: OnHandled | undefined;
+  readonly #startMs = performance.now();
+  #isListed = false;
   #hasAnswered = false;
   #isOver = false;
   #cancelTimer: (() => void) | null = null;
@@ -115,22 +119,23 @@ export class ServerCall implements StreamCall {
   /** The client waits no longer. Nothing can be sent any more. */
   onCancel: (() => void) | null = null;
   identity: UnaryCall['identity'] = undefined;
-  readonly certificateName: string | undefined;
 
   constructor(
     stream: Stream,
     headers: Headers,
     timeoutMs: number,
-    certificateName: string | undefined,
-    onEnded: (code: number) => void,
-    observer?: CallObserver,
+    options: GrpcServerOptions,
+    onHandled: OnHandled | undefined,
   ) {
-    this.#observer = observer;
-    this.certificateName = certificateName;
     this.#stream = stream;
     this.#headers = headers;
-    this.#onEnded = onEnded;
     this.timeoutMs = timeoutMs;
+    this.#options = options;
+    this.#onHandled = onHandled;
+  }
+
+  get certificateName(): string | undefined {
+    return this.#options.certificateName;
   }
 
   get isOver(): boolean {
@@ -172,7 +177,7 @@ export class ServerCall implements StreamCall {
     if (this.#isOver) return;
     this.accept();
     const length = sendMessage(this.#stream, parts);
-    this.#observer?.onSent?.(length);
+    this.#options.observer?.onSent?.(length);
   }
 
   /** Sends the only or last message, which may come in several parts. */
@@ -201,7 +206,15 @@ export class ServerCall implements StreamCall {
   #finish(code: number): void {
     this.#isOver = true;
     this.#cancelTimer?.();
-    this.#onEnded(code);
+    if (this.#isListed) this.#options.openStreams?.delete(this);
+    this.#onHandled?.(code, performance.now() - this.#startMs);
+  }
+
+  /** Adds it to the open streams, until it ends. */
+  list(): void {
+    if (this.#isOver) return;
+    this.#isListed = true;
+    this.#options.openStreams?.add(this);
   }
 
   /** The client has cancelled the call, or is gone. */
@@ -216,90 +229,98 @@ export class ServerCall implements StreamCall {
 export function serveCall(
   stream: Stream,
   headers: Headers,
-  { methods, maxMessageBytes, certificateName, observer, openStreams }: GrpcServerOptions,
+  options: GrpcServerOptions,
 ): StreamReceiver {
+  const { methods, observer } = options;
   const path = headerOf(headers, ':path') ?? '';
   const method = methods.get(path);
   const timeout = headerOf(headers, 'grpc-timeout');
   const timeoutMs = timeout === undefined ? Number.POSITIVE_INFINITY : parseTimeout(timeout);
-  const startMs = performance.now();
-  const onEnded = (code: number): void => {
-    if (method?.kind === 'stream') openStreams?.delete(call);
-    if (method) observer?.onHandled?.(path, method, code, performance.now() - startMs);
-  };
-  const limitMs = timeoutMs ?? 0;
-  const call = new ServerCall(stream, headers, limitMs, certificateName, onEnded, observer);
-  const encoding = headerOf(headers, 'grpc-encoding') ?? 'identity';
-  const receiver = new CallReceiver(call, maxMessageBytes, encoding, observer);
+  const onHandled = method && observer?.onStarted?.(path, method);
+  const call = new ServerCall(stream, headers, timeoutMs ?? 0, options, onHandled);
+  const receiver = new CallReceiver(call, options);
   if (method === undefined) {
     call.fail(new GrpcError(codes.unimplemented, unknownMethod(path, methods)));
-    return receiver;
-  }
-  observer?.onStarted?.(path, method);
-  if (timeoutMs === null) {
+  } else if (timeoutMs === null) {
     call.fail(new GrpcError(codes.internal, `malformed grpc-timeout: ${timeout}`));
-    return receiver;
-  }
-  // A unary method limits its time itself.
-  if (method.kind === 'stream') call.limitTime();
-  receiver.begin(method);
-  if (method.kind === 'stream' && !call.isOver) openStreams?.add(call);
+  } else receiver.begin(method);
   return receiver;
 }
 
 /** Passes the messages of a call to its method. A fault there ends the call, and not the process. */
-class CallReceiver implements StreamReceiver, MessageStreamOptions {
-  readonly maxMessageBytes: number;
-  readonly encoding: string;
+class CallReceiver implements StreamReceiver {
   readonly #call: ServerCall;
-  readonly #observer: CallObserver | undefined;
-  readonly #messages = new MessageStream(this);
+  readonly #options: GrpcServerOptions;
+  /** Null as long as each message has come in a frame of its own, which is usual. */
+  #messages: MessageStream | null = null;
   #method: MessageReceiver | null = null;
 
-  constructor(call: ServerCall, maxBytes: number, encoding: string, observer?: CallObserver) {
+  constructor(call: ServerCall, options: GrpcServerOptions) {
     this.#call = call;
-    this.maxMessageBytes = maxBytes;
-    this.encoding = encoding;
-    this.#observer = observer;
+    this.#options = options;
   }
 
   begin(method: Method): void {
     const call = this.#call;
-    try {
-      this.#method = method.kind === 'unary' ? new OnlyMessage(method, call) : method.handle(call);
-    } catch (error) {
-      this.onFault(error);
+    // A unary method limits its time itself.
+    if (method.kind === 'unary') {
+      this.#method = new OnlyMessage(method, call);
+      return;
     }
+    call.limitTime();
+    try {
+      this.#method = method.handle(call);
+    } catch (error) {
+      this.#fail(error);
+    }
+    call.list();
   }
 
-  onData(bytes: Buffer): void {
-    this.#observer?.onReceived?.(bytes.length);
-    if (!this.#call.isOver) this.#messages.push(bytes);
+  onData(bytes: Buffer, from: number, to: number): void {
+    const { observer, maxMessageBytes } = this.#options;
+    observer?.onReceived?.(to - from);
+    if (this.#call.isOver) return;
+    const message = this.#messages === null ? wholeMessage(bytes, from, to) : null;
+    if (message !== null && message.length <= maxMessageBytes) return this.#pass(message);
+    this.#messages ??= this.#createMessages();
+    this.#messages.push(bytes.subarray(from, to));
   }
 
-  onMessage(message: Buffer): void {
+  #createMessages(): MessageStream {
+    return new MessageStream({
+      maxMessageBytes: this.#options.maxMessageBytes,
+      encoding: this.#call.metadata('grpc-encoding') ?? 'identity',
+      onMessage: (message) => this.#pass(message),
+      onFault: (error) => this.#fail(error),
+    });
+  }
+
+  #pass(message: Buffer): void {
     try {
       if (!this.#call.isOver) this.#method?.onMessage(message);
     } catch (error) {
-      this.onFault(error);
+      this.#fail(error);
     }
   }
 
   onEnd(): void {
-    this.#messages.end(() => {
-      try {
-        if (!this.#call.isOver) this.#method?.onEnd();
-      } catch (error) {
-        this.onFault(error);
-      }
-    });
+    if (this.#messages === null) this.#passEnd();
+    else this.#messages.end(() => this.#passEnd());
+  }
+
+  #passEnd(): void {
+    try {
+      if (!this.#call.isOver) this.#method?.onEnd();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   onReset(): void {
     this.#call.cancelled();
   }
 
-  onFault(error: unknown): void {
+  #fail(error: unknown): void {
     const isKnown = error instanceof GrpcError;
     this.#call.abort(isKnown ? error : new GrpcError(codes.internal, String(error)));
   }

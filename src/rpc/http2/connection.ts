@@ -80,7 +80,7 @@ export class Connection implements StreamConnection {
     this.output = new FrameWriter(socket);
     // Before the intake looks whether the socket is still busy.
     socket.on('drain', () => this.sendWindow.pump());
-    this.#intake = new Intake(socket, () => this.#isFull);
+    this.#intake = new Intake(socket, () => this.#isFull());
     this.#reader = new FrameReader(options.isServer);
     if (!options.isServer) this.output.bytes(Buffer.from(preface));
     this.output.settings([
@@ -89,7 +89,7 @@ export class Connection implements StreamConnection {
     ]);
     this.output.windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
-    onData(socket, (chunk) => this.receive(chunk));
+    onData(socket, (chunk, length) => this.receive(chunk, length));
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
     socket.on('close', () => this.#ended());
@@ -100,7 +100,7 @@ export class Connection implements StreamConnection {
   }
 
   /** Whether a client does not read its answers. What waits for credit does not count: that must be read. */
-  get #isFull(): boolean {
+  #isFull(): boolean {
     // If both sides waited for each other, it could be for ever.
     if (!this.#options.isServer || !this.output.isBusy) return false;
     return this.output.waitingBytes + this.sendWindow.waitingBytes > maxUnreadBytes;
@@ -120,17 +120,17 @@ export class Connection implements StreamConnection {
     return stream;
   }
 
-  /** Handles bytes from the other side. */
-  receive(chunk: Buffer): void {
+  /** Handles the first `length` bytes of a chunk from the other side. */
+  receive(chunk: Buffer, length: number = chunk.length): void {
     if (this.#isEnded) return;
     try {
-      this.#reader.push(chunk, (frame) => this.#frame(frame));
+      this.#reader.push(chunk, (frame) => this.#frame(frame), length);
     } catch (error) {
       const isFault = error instanceof ConnectionFault;
       this.#fail(isFault ? error.code : errors.internalError, (error as Error).message);
       if (!isFault) throw error;
     }
-    this.#intake.handled(chunk);
+    this.#intake.handled(length);
   }
 
   #frame(frame: Frame): void {
@@ -220,7 +220,7 @@ export class Connection implements StreamConnection {
     const isEnd = (flag & flags.endStream) !== 0;
     if (end > start) {
       this.#idleFrames.clear();
-      stream.receiver?.onData(bytes.subarray(start, end));
+      stream.receiver?.onData(bytes, start, end);
     }
     if (isEnd) return this.#remoteEnded(stream);
     if (stream.receiveWindow < streamWindowBytes / 2) {
@@ -259,7 +259,7 @@ export class Connection implements StreamConnection {
     if (block === null) return;
     const { id, isEnd } = block;
     const headers = this.#decoder.decode(block.bytes, block.from, block.to);
-    const known = this.#streams.get(id);
+    const known = this.ids.wasOpened(id) ? this.#streams.get(id) : undefined;
     if (known !== undefined) return this.#moreHeaders(known, headers, isEnd);
     if (this.ids.isLate(id)) return;
     this.ids.addRemote(id);

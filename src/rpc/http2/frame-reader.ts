@@ -32,20 +32,25 @@ export class FrameReader {
     this.#prefaceLeft = hasPreface ? preface : '';
   }
 
-  /** @throws ConnectionFault when these are no frames */
-  push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
+  /**
+   * Takes the first `chunkBytes` of a chunk, and does not keep the chunk.
+   *
+   * @throws ConnectionFault when these are no frames
+   */
+  push(chunk: Buffer, onFrame: (frame: Frame) => void, chunkBytes: number = chunk.length): void {
     let bytes = chunk;
+    let end = chunkBytes;
     if (this.#bytes > 0) {
-      this.#parts.push(chunk);
-      this.#bytes += chunk.length;
-      if (this.#bytes < Math.max(this.#needs, frameHeaderBytes)) return;
-      bytes = Buffer.concat(this.#parts);
+      const part = chunk.subarray(0, chunkBytes);
+      if (this.#bytes + chunkBytes < this.#needs) return this.#keep(part);
+      bytes = Buffer.concat([...this.#parts, part]);
+      end = bytes.length;
       this.#parts = [];
       this.#bytes = 0;
     }
-    let at = this.#skipPreface(bytes);
+    let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes.subarray(0, end));
     this.#needs = frameHeaderBytes;
-    while (bytes.length - at >= frameHeaderBytes) {
+    while (end - at >= frameHeaderBytes) {
       const length =
         ((bytes[at] as number) << 16) |
         ((bytes[at + 1] as number) << 8) |
@@ -56,20 +61,22 @@ export class FrameReader {
       const from = at + frameHeaderBytes;
       const to = from + length;
       this.#needs = frameHeaderBytes + length;
-      if (to > bytes.length) break;
+      if (to > end) break;
       const id = uint31At(bytes, at + 5);
       const type = bytes[at + 3] as number;
       onFrame({ type, flags: bytes[at + 4] as number, id, bytes, from, to });
       at = to;
       this.#needs = frameHeaderBytes;
     }
-    if (at === bytes.length) return;
-    this.#parts = [bytes.subarray(at)];
-    this.#bytes = bytes.length - at;
+    if (at < end) this.#keep(bytes.subarray(at, end));
+  }
+
+  #keep(part: Buffer): void {
+    this.#parts.push(Buffer.from(part));
+    this.#bytes += part.length;
   }
 
   #skipPreface(bytes: Buffer): number {
-    if (this.#prefaceLeft === '') return 0;
     const part = bytes.toString('latin1', 0, this.#prefaceLeft.length);
     if (!this.#prefaceLeft.startsWith(part)) {
       throw new ConnectionFault(errors.protocolError, 'this is not HTTP/2');

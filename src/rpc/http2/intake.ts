@@ -24,8 +24,8 @@ export class Intake {
    * To be called after each chunk. Node.js reads up to 2 MB from a socket before anything else has its
    * turn. That may be tens of thousands of requests, and heartbeats would wait for all of them.
    */
-  handled(chunk: Buffer): void {
-    this.#turnBytes += chunk.length;
+  handled(chunkBytes: number): void {
+    this.#turnBytes += chunkBytes;
     if (this.#isFull()) this.#socket.pause();
     else if (this.#turnBytes >= maxTurnBytes) {
       this.#turnBytes = 0;

@@ -52,9 +52,14 @@ export class StreamIds {
     return (id % 2 === 0) === this.#isServer;
   }
 
-  /** @throws ConnectionFault when neither side has ever opened this stream */
+  /** Whether a side has ever opened this stream. */
+  wasOpened(id: number): boolean {
+    return this.isOwn(id) ? id < this.#next : id <= this.#lastRemote;
+  }
+
+  /** @throws ConnectionFault unless `wasOpened` */
   checkOpened(id: number): void {
-    if (this.isOwn(id) ? id < this.#next : id <= this.#lastRemote) return;
+    if (this.wasOpened(id)) return;
     throw new ConnectionFault(errors.protocolError, `stream ${id} was never opened`);
   }
 

@@ -10,8 +10,8 @@ import type { SendWindow } from './send-window.ts';
 export interface StreamReceiver {
   /** Headers after the first ones: a server's answer, or trailers. */
   onHeaders?(headers: Headers): void;
-  /** Data. The bytes are valid during the call only. */
-  onData(bytes: Buffer): void;
+  /** Data, between `from` and `to`. The bytes are valid during the call only. */
+  onData(bytes: Buffer, from: number, to: number): void;
   /** The other side has sent everything. */
   onEnd(): void;
   /** The stream has ended before its time, and nothing can be sent any more. */

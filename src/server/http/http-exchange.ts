@@ -63,9 +63,9 @@ export function http2Exchange(
     },
     onClose: null,
   };
-  const receiver = {
+  const receiver: StreamReceiver = {
     // The bytes belong to the connection.
-    onData: (bytes: Buffer) => body.add(Buffer.from(bytes)),
+    onData: (bytes, from, to) => body.add(Buffer.from(bytes.subarray(from, to))),
     onEnd: () => body.end(),
     onReset() {
       body.end();

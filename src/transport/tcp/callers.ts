@@ -32,6 +32,7 @@ export interface CallersOptions {
   readonly isPeer: (name: string) => boolean;
   /** A peer has connected and was accepted. */
   readonly onWelcomed: (peer: string) => void;
+  /** The bytes are valid during the call only. */
   readonly receive: (from: string, message: Uint8Array) => void;
 }
 
@@ -170,10 +171,10 @@ export class Callers {
       this.#strangers--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;
     };
-    onData(socket, (chunk) => {
+    onData(socket, (chunk, length) => {
       if (socket.writableEnded) return;
       try {
-        reader.push(chunk, take);
+        reader.push(chunk, take, length);
         if (caller !== null) this.#heard(caller.state, socket);
       } catch (error) {
         turnAway(messageOf(error));

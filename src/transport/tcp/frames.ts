@@ -105,19 +105,20 @@ export class FrameReader {
   }
 
   /**
-   * Adds a chunk, and calls `onFrame` for each frame that is now complete.
+   * Adds the first `end` bytes of a chunk, and calls `onFrame` for each frame that is now complete. A frame
+   * that the chunk has whole stays there.
    *
    * @throws FrameFault when the data is not a valid frame, or too long
    */
-  push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
-    for (let at = 0; at < chunk.length; ) {
-      const left = chunk.length - at;
+  push(chunk: Buffer, onFrame: (frame: Frame) => void, end: number = chunk.length): void {
+    for (let at = 0; at < end; ) {
+      const left = end - at;
       const length = this.#bytes > 0 || left < headerBytes ? null : this.#lengthOf(chunk, at);
       if (length !== null && length <= left) {
         at += length;
         onFrame(frameIn(chunk, at - length, at));
       } else {
-        at += this.#add(chunk.subarray(at));
+        at += this.#add(chunk.subarray(at, end));
         if (this.#bytes === headerBytes) this.#wholeBytes = this.#lengthOf(this.#begun, 0);
         if (this.#bytes === this.#wholeBytes) onFrame(this.#finish());
       }

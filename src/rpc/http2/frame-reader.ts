@@ -22,7 +22,7 @@ export interface Frame {
 export class FrameReader {
   #prefaceLeft: string;
   /** The beginning of a frame whose end has not come yet. */
-  #parts: Buffer[] = [];
+  #parts: Uint8Array[] = [];
   #bytes = 0;
   /** The size of that frame, as far as it is known. */
   #needs = 0;
@@ -72,7 +72,8 @@ export class FrameReader {
   }
 
   #keep(part: Buffer): void {
-    this.#parts.push(Buffer.from(part));
+    // With `Buffer.from`, each byte of a slow sender could keep a slab of Node.js's pool alive.
+    this.#parts.push(new Uint8Array(part));
     this.#bytes += part.length;
   }
 

@@ -7,8 +7,8 @@ type Receive = (bytes: Buffer, length: number) => void;
 const memory = Buffer.allocUnsafeSlow(64 * 1024);
 
 /**
- * Takes the place of a socket's only listener for `data`. For each read, Node.js would allocate memory and
- * pass it through a stream, which takes longer than the read itself.
+ * Like `socket.on('data', receive)`, but without new memory and a stream for each read. The socket must have
+ * no other listener for `data`, because these events soon stop.
  */
 export function onData(socket: Socket, receive: Receive): void {
   // A subclass may change the bytes, as that of TLS does.

@@ -18,14 +18,12 @@ type ByKind<Of extends Event, Core> = {
 };
 
 /** An observer that may take messages, inputs and effects by their kind. */
-export interface Instrument extends Pick<Observer, Exclude<keyof Observer, ByKindOnly>> {
+export interface Instrument extends Omit<Observer, 'onSent' | 'onReceived' | 'onDrain'> {
   readonly sent?: ByKind<Message, null>;
   readonly received?: ByKind<Message, null>;
   readonly inputs?: ByKind<Input<unknown>, RaftView>;
   readonly effects?: ByKind<Effect<unknown>, RaftView>;
 }
-
-type ByKindOnly = 'onSent' | 'onReceived' | 'onDrain';
 
 /** The hooks that `hookOf` makes for these kinds. */
 export function forKinds<Kind extends string, Hook>(

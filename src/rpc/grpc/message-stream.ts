@@ -36,7 +36,7 @@ export function wholeMessage(bytes: Buffer, from: number, to: number): Buffer | 
 /** Smaller messages are decompressed at once, because a thread would take longer. */
 const smallBytes = 16 * 1024;
 
-export interface MessageStreamOptions {
+interface MessageStreamOptions {
   readonly maxMessageBytes: number;
   /** `grpc-encoding` of the other side. */
   readonly encoding: string;

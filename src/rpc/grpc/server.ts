@@ -110,7 +110,7 @@ export class ServerCall implements StreamCall {
   readonly #options: GrpcServerOptions;
   readonly #onHandled: OnHandled | undefined;
   readonly #startMs = performance.now();
-  #isListed = false;
+  #isInOpenStreams = false;
   #hasAnswered = false;
   #isOver = false;
   #cancelTimer: (() => void) | null = null;
@@ -206,14 +206,14 @@ export class ServerCall implements StreamCall {
   #finish(code: number): void {
     this.#isOver = true;
     this.#cancelTimer?.();
-    if (this.#isListed) this.#options.openStreams?.delete(this);
+    if (this.#isInOpenStreams) this.#options.openStreams?.delete(this);
     this.#onHandled?.(code, performance.now() - this.#startMs);
   }
 
-  /** Adds it to the open streams, until it ends. */
-  list(): void {
+  /** It leaves them when it ends. */
+  addToOpenStreams(): void {
     if (this.#isOver) return;
-    this.#isListed = true;
+    this.#isInOpenStreams = true;
     this.#options.openStreams?.add(this);
   }
 
@@ -273,7 +273,7 @@ class CallReceiver implements StreamReceiver {
     } catch (error) {
       this.#fail(error);
     }
-    call.list();
+    call.addToOpenStreams();
   }
 
   onData(bytes: Buffer, from: number, to: number): void {

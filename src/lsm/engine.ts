@@ -170,7 +170,8 @@ export class Engine {
 
   /**
    * Writes changes straight to the disk, with less work than `write` and `flush`. They must be sorted
-   * by their keys, each key once. Reads see them when it resolves. Later writes count as newer.
+   * by their keys, each key once. The arrays of a change may be used again for the next. Reads see
+   * the changes when it resolves. Later writes count as newer.
    *
    * @throws EngineFault when they are not sorted, or the disk refuses them. Then none is written
    */

@@ -85,7 +85,8 @@ export class TableWriter {
    */
   #beginBlock(key: Uint8Array, start: number, end: number): void {
     let indexEnd = end;
-    if (this.#entries === 0) this.#smallest = key.slice(start, end);
+    // The `slice` of a Buffer would not copy.
+    if (this.#entries === 0) this.#smallest = new Uint8Array(key.subarray(start, end));
     else indexEnd = start + 1 + commonLength(key, start, end, this.#last, 0, this.#lastLength);
     // The place is not known yet: `#endBlock` sets it.
     this.#index.add(key, start, indexEnd, this.#place, 0, placeBytes, false);

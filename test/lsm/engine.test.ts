@@ -14,6 +14,7 @@ import {
   type Snapshot,
   type View,
 } from '../../src/lsm/index.ts';
+import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 import { isDeep } from '../deep.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
@@ -230,6 +231,23 @@ test('changes that are not sorted are refused, and those after a flush are accep
   );
   const entries = await engine.read({ from: bytesOf(''), to: null }, 10);
   assert.deepEqual(toTexts(entries), [['', 'new']]);
+  await engine.close();
+});
+
+test('sorted changes may all come in the same buffer', async () => {
+  const engine = await Engine.open(new MemoryDisk());
+  const bytes = Buffer.alloc(1);
+  await engine.writeSorted(
+    (function* () {
+      for (const text of 'abc') yield [bytes.fill(text), bytes] as const;
+    })(),
+  );
+  // Compactions choose tables by these keys.
+  const snapshot = await engine.snapshot();
+  const tables = decodeManifest(snapshot.manifest).levels.flat();
+  const bounds = tables.map(({ smallest, largest }) => [smallest, largest].map(textOf));
+  assert.deepEqual(bounds, [['a', 'c']]);
+  snapshot.release();
   await engine.close();
 });
 

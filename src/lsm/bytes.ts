@@ -39,7 +39,9 @@ export function copyBytes(
   to: Uint8Array,
   at: number,
 ): void {
-  if (end - start >= longBytes) return void to.set(from.subarray(start, end), at);
+  if (end - start >= longBytes) {
+    return to.set(end - start === from.length ? from : from.subarray(start, end), at);
+  }
   for (let source = start, target = at; source < end; ) to[target++] = from[source++] as number;
 }
 

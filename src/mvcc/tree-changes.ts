@@ -1,31 +1,57 @@
 /** Compares two B+ trees. It skips the nodes that they share, so it is quick if little has changed. */
 
-import type { Change } from './ordered-map.ts';
 import { sorted, type Tree } from './tree.ts';
+
+/** Some keys in their order, and the new value of each. Undefined removes it. */
+export interface ChangeBatch<Value> {
+  readonly keys: readonly string[];
+  readonly values: readonly (Value | undefined)[];
+}
+
+type IsSame<Value> = (before: unknown, after: Value) => boolean;
+
+const batchChanges = 64;
 
 /** The changes that lead from one tree to another, in the order of their keys. */
 export function* changesBetween<Value>(
   before: Tree<unknown>,
   after: Tree<Value>,
-  isSame: (before: unknown, after: Value) => boolean = Object.is,
-): Iterable<Change<Value>> {
+  isSame: IsSame<Value> = Object.is,
+): Iterable<ChangeBatch<Value>> {
   const old = new Walk(before);
   const now = new Walk(after);
   for (;;) {
+    const batch = nextChanges(old, now, isSame);
+    if (batch.keys.length === 0) return;
+    yield batch;
+  }
+}
+
+function nextChanges<Value>(
+  old: Walk<unknown>,
+  now: Walk<Value>,
+  isSame: IsSame<Value>,
+): ChangeBatch<Value> {
+  const keys: string[] = [];
+  const values: (Value | undefined)[] = [];
+  while (keys.length < batchChanges) {
     if (old.isBetweenLeaves && now.isBetweenLeaves) skipShared(old, now);
     const oldKey = old.key();
     const key = now.key();
     // `===` would load both texts from memory, also when they are one and the same.
-    if (Object.is(oldKey, key)) {
-      if (key === null) return;
+    const isInBoth = Object.is(oldKey, key);
+    if (key !== null && (isInBoth || oldKey === null || key < oldKey)) {
       const value = now.take();
-      if (!isSame(old.take(), value)) yield [key, value];
-    } else if (key !== null && (oldKey === null || key < oldKey)) yield [key, now.take()];
-    else {
+      if (isInBoth && isSame(old.take(), value)) continue;
+      keys.push(key);
+      values.push(value);
+    } else if (oldKey !== null) {
       old.take();
-      yield [oldKey as string, undefined];
-    }
+      keys.push(oldKey);
+      values.push(undefined);
+    } else break;
   }
+  return { keys, values };
 }
 
 function skipShared(one: Walk<unknown>, other: Walk<unknown>): void {

@@ -41,7 +41,10 @@ function rehearsePuts(): void {
   const store = new KeyValueStore(new MemoryVersions());
   // Enough keys to split a leaf, in no order, and each more than once.
   const keys = Array.from({ length: 256 }, (_, at) => `key ${(37 * at) % 101}`);
-  store.putAll(keys.map((key) => ({ key, value: key })));
-  // The puts may wait for a read.
-  store.view();
+  const puts = keys.map((key) => ({ key, value: key }));
+  // After a view, as after a snapshot, the maps copy the nodes that they change.
+  for (let round = 0; round < 2; round++) {
+    store.putAll(puts);
+    store.view();
+  }
 }

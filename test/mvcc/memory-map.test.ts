@@ -17,6 +17,11 @@ function someRange(random: Random, most: number): KeyRange {
   return { from: someKey(random, most), to };
 }
 
+const changeList = (...trees: Parameters<typeof changesBetween<number>>) =>
+  [...changesBetween(...trees)].flatMap(({ keys, values }) =>
+    keys.map((key, at) => [key, values[at]] as const),
+  );
+
 function plainRead(map: ReadonlyMap<string, number>, { from, to }: KeyRange) {
   const keys = [...map.keys()].filter((key) => key >= from && (to === null || key < to)).sort();
   return keys.map((key) => [key, map.get(key)]);
@@ -85,7 +90,7 @@ test('added keys are in their place for each kind of reader, whichever comes fir
     }),
     () => {
       const changed = new Map(plainThen);
-      for (const [key, value] of changesBetween(tree, map.share())) {
+      for (const [key, value] of changeList(tree, map.share())) {
         if (value === undefined) changed.delete(key);
         else changed.set(key, value);
       }
@@ -146,7 +151,7 @@ test('the changes between two trees are those between two plain maps', () => {
       .filter((key) => plainBefore.get(key) !== plain.get(key))
       .sort()
       .map((key) => [key, plain.get(key)]);
-    assert.deepEqual([...changesBetween(before, map.share())], expected, `round ${round}`);
+    assert.deepEqual(changeList(before, map.share()), expected, `round ${round}`);
   }
 });
 
@@ -156,7 +161,7 @@ test('a comparison skips the nodes that two trees share', () => {
   const before = map.share();
   map.set('k5000x', 0);
   let compared = 0;
-  const changes = [...changesBetween(before, map.share(), () => ++compared > 0)];
+  const changes = changeList(before, map.share(), () => ++compared > 0);
   assert.deepEqual(changes, [['k5000x', 0]]);
   assert.ok(compared <= 128, `${compared} entries`);
 });

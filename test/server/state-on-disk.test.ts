@@ -124,7 +124,29 @@ test('deleted values leave the memory before the next snapshot', () => {
   map.set('later', 'value');
   for (const key of ['written', 'later']) map.delete(key);
   assert.deepEqual(map.written.values, [null]);
-  assert.deepEqual([...changesBetween(map.written, map.share())], [['written', undefined]]);
+  assert.deepEqual(
+    [...changesBetween(map.written, map.share())],
+    [{ keys: ['written'], values: [undefined] }],
+  );
+});
+
+test('keys and values of any length are in a snapshot as they were', async () => {
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 1e9);
+  const textOf = (length: number): string =>
+    Array.from({ length }, (_, at) => String.fromCharCode((length + at) % 256)).join('');
+  // Short ones share their memory on the way to the engine, and long ones do not.
+  const lengths = [1, 40, 41, 63, 64, ...Array.from({ length: 30 }, (_, at) => 1000 + at), 70_000];
+  const puts = [...lengths, ...lengths].map((length, at) =>
+    commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
+  );
+  await apply(machine, [allAreNew, ...puts]);
+  const taken = machine.snapshot();
+  const files = await state.save();
+  assert.ok(files !== null);
+  const [again, loaded] = await open(disk.copy(), { disk, state: taken, files, applied: 0 }, 1e9);
+  assert.deepEqual(await visible(loaded), await visible(machine));
+  for (const each of [state, again]) await each.close();
 });
 
 test('changes that the disk has refused are written later, in their order', async () => {

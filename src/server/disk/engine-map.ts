@@ -43,11 +43,21 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     this.#format = format;
   }
 
-  /** A key as it stands in the engine. */
-  keyOf(key: string): Uint8Array {
-    const bytes = Buffer.allocUnsafe(1 + key.length);
+  /** A key as it stands in the engine: one byte longer. */
+  keyOf(key: string, bytes: Buffer = Buffer.allocUnsafe(1 + key.length)): Uint8Array {
     bytes[0] = this.#prefix;
     writeLatin1(bytes, 1, key);
+    return bytes;
+  }
+
+  /** The length of a value in the engine. */
+  bytesOf(value: Value): number {
+    return this.#format.bytesOf(value);
+  }
+
+  /** A value as it stands in the engine. */
+  encode(value: Value, bytes: Buffer = Buffer.allocUnsafe(this.bytesOf(value))): Uint8Array {
+    this.#format.write(bytes, value);
     return bytes;
   }
 
@@ -78,12 +88,11 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   }
 
   write(changes: readonly Change<Value>[]): void {
-    this.#engine.write(changes.map((change) => this.stored(change)));
+    this.#engine.write(changes.map((change) => this.#stored(change)));
   }
 
-  /** A change as it stands in the engine. */
-  stored([key, value]: Change<Value>): StoredChange {
-    return [this.keyOf(key), value === undefined ? undefined : this.#format.encode(value)];
+  #stored([key, value]: Change<Value>): StoredChange {
+    return [this.keyOf(key), value === undefined ? undefined : this.encode(value)];
   }
 
   view(): View<Value> {

@@ -7,10 +7,8 @@ import { CountedMap, EngineMap, type SharedEngine } from './engine-map.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import { changeFormat, newestFormat, oldFormat, type RecordFormat } from './records.ts';
 
-const noValue = Buffer.alloc(0);
-
 /** There are only keys. */
-const keyFormat: RecordFormat<true> = { encode: () => noValue, decode: () => true };
+const keyFormat: RecordFormat<true> = { bytesOf: () => 0, write() {}, decode: () => true };
 
 export class EngineVersions implements Versions, SharedEngine {
   /** The keys of `live`. */

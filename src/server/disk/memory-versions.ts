@@ -1,16 +1,15 @@
 /** The versions of a small store's keys: all in memory, and written to the engine for snapshots. */
 
-import type { Change as StoredChange } from '../../lsm/index.ts';
 import { bytesOf } from '../../mvcc/key-value-store.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
-import { type Change, everything } from '../../mvcc/ordered-map.ts';
+import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import type { Tree } from '../../mvcc/tree.ts';
 import { changesBetween } from '../../mvcc/tree-changes.ts';
 import type { ChangeRecord, Versions } from '../../mvcc/versions.ts';
-import type { EngineMap } from './engine-map.ts';
 import type { EngineVersions } from './engine-versions.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
+import type { MapChanges } from './stored-changes.ts';
 
 /** What an entry costs besides its key and value, in memory or in time, counted as bytes. */
 export const entryBytes = 100;
@@ -102,14 +101,15 @@ export class MemoryVersions implements Versions {
     moveKey(this.#leased, key, before, after);
   }
 
-  /** The size of all writes so far. */
+  /** The size of all writes so far, except postponed ones. */
   get changedBytes(): number {
-    const { live, old, changes } = this;
-    return live.changedBytes + old.changedBytes + changes.changedBytes + this.#leased.changedBytes;
+    const maps = [this.#live, this.#old, this.#changes, this.#leased];
+    return maps.reduce((sum, { changedBytes }) => sum + changedBytes, 0);
   }
 
   /** The size of the writes that the engine does not have. */
   get unwrittenBytes(): number {
+    this.#catchUp();
     return this.changedBytes - this.#writtenBytes;
   }
 
@@ -124,19 +124,18 @@ export class MemoryVersions implements Versions {
   }
 
   /** What the engine lacks to be at this checkpoint, in the order of its keys. */
-  *changesFor(target: EngineVersions, checkpoint: Checkpoint): Iterable<StoredChange> {
+  changesFor(target: EngineVersions, checkpoint: Checkpoint): readonly MapChanges[] {
     const { live, old, changes, leased } = checkpoint;
     let skipped = 0;
     const maySkip = (): boolean => ++skipped % maxSkipped !== 0;
     const isSame = (one: unknown, other: unknown): boolean => Object.is(one, other) && maySkip();
-    const maps: readonly (readonly [EngineMap<unknown>, Iterable<Change<unknown>>])[] = [
+    return [
       [target.changes, changesBetween(this.changes.written, changes, isSame)],
       [target.leased, changesBetween(this.#leased.written, leased, isSame)],
       [target.keys, changesBetween(this.live.written, live, maySkip)],
       [target.live, changesBetween(this.live.written, live, isSame)],
       [target.old, changesBetween(this.old.written, old, isSame)],
     ];
-    for (const [map, changed] of maps) for (const change of changed) yield map.stored(change);
   }
 
   /** The engine is at this checkpoint now. */

@@ -10,7 +10,9 @@ import type { ChangeRecord } from '../../mvcc/versions.ts';
 
 /** Writes and reads the values of a map. `key` is the one in the map. */
 export interface RecordFormat<Value> {
-  encode(value: Value): Uint8Array;
+  bytesOf(value: Value): number;
+  /** @param bytes has the length that `bytesOf` has returned */
+  write(bytes: Buffer, value: Value): void;
   decode(key: string, bytes: Uint8Array): Value;
 }
 
@@ -19,13 +21,15 @@ const isDeleted = 1;
 const hasHidden = 2;
 
 export const newestFormat: RecordFormat<KeyValue> = {
-  encode: encodeVersion,
+  bytesOf: versionBytes,
+  write: writeVersion,
   decode: (key, bytes) => decodeVersion(key, asBuffer(bytes), 0),
 };
 
 /** Here, the key in the map is that of `oldKey`. */
 export const oldFormat: RecordFormat<KeyValue> = {
-  encode: encodeVersion,
+  bytesOf: versionBytes,
+  write: writeVersion,
   decode: (at, bytes) => {
     const key = at.slice(0, -10);
     const plain = key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key;
@@ -34,16 +38,16 @@ export const oldFormat: RecordFormat<KeyValue> = {
 };
 
 export const changeFormat: RecordFormat<ChangeRecord> = {
-  encode({ key, replaced, isDeletion, hidden }) {
-    const after = hidden === undefined ? null : encodeVersion(hidden);
+  bytesOf({ key, replaced, hidden }) {
     const headBytes = 1 + numberBytes(replaced) + numberBytes(key.length);
-    const bytes = Buffer.allocUnsafe(headBytes + key.length + (after?.length ?? 0));
-    bytes[0] = (isDeletion ? isDeleted : 0) + (after === null ? 0 : hasHidden);
+    return headBytes + key.length + (hidden === undefined ? 0 : versionBytes(hidden));
+  },
+  write(bytes, { key, replaced, isDeletion, hidden }) {
+    bytes[0] = (isDeletion ? isDeleted : 0) + (hidden === undefined ? 0 : hasHidden);
     let at = writeNumber(bytes, 1, replaced);
     at = writeNumber(bytes, at, key.length);
     writeLatin1(bytes, at, key);
-    if (after !== null) bytes.set(after, at + key.length);
-    return bytes;
+    if (hidden !== undefined) writeVersion(bytes, hidden, at + key.length);
   },
   decode(_, given) {
     const bytes = asBuffer(given);
@@ -59,16 +63,19 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
   },
 };
 
-function encodeVersion({ value, createRevision, modRevision, version, lease }: KeyValue): Buffer {
+function versionBytes({ value, createRevision, modRevision, version, lease }: KeyValue): number {
   const numbers = numberBytes(createRevision) + numberBytes(modRevision) + numberBytes(version);
-  const bytes = Buffer.allocUnsafe(1 + numbers + (lease === 0n ? 0 : 8) + value.length);
-  bytes[0] = lease === 0n ? 0 : hasLease;
-  let at = writeNumber(bytes, 1, createRevision);
+  return 1 + numbers + (lease === 0n ? 0 : 8) + value.length;
+}
+
+function writeVersion(bytes: Buffer, kv: KeyValue, start = 0): void {
+  const { value, createRevision, modRevision, version, lease } = kv;
+  bytes[start] = lease === 0n ? 0 : hasLease;
+  let at = writeNumber(bytes, start + 1, createRevision);
   at = writeNumber(bytes, at, modRevision);
   at = writeNumber(bytes, at, version);
   if (lease !== 0n) at = bytes.writeBigInt64LE(lease, at);
   writeLatin1(bytes, at, value);
-  return bytes;
 }
 
 function decodeVersion(key: string, bytes: Buffer, start: number): KeyValue {

@@ -7,13 +7,7 @@
  * it has become too large for that, it moves to the engine while it runs.
  */
 
-import {
-  type Change,
-  type Disk,
-  EngineFault,
-  type EngineOptions,
-  MachineEngine,
-} from '../../lsm/index.ts';
+import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../machine/machine.ts';
 import { KeyValueStore } from '../../mvcc/key-value-store.ts';
 import { type Pace, pauses } from '../pauses.ts';
@@ -21,6 +15,7 @@ import { type KeysOnDisk, StoreMachine } from '../store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { Loading } from './loading.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
+import { storedChanges } from './stored-changes.ts';
 
 /** So many bytes of changes can be written to the engine without a pause. */
 const fewBytes = 128 * 1024;
@@ -160,7 +155,8 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
       // After a failure, the engine accepts changes again when it could write the last ones.
       if (this.#hasFailed) await engine.flush();
       this.#hasFailed = false;
-      await versions.writeSorted(this.#counted(memory.changesFor(versions, checkpoint)));
+      const changes = memory.changesFor(versions, checkpoint);
+      await versions.writeSorted(storedChanges(changes, this.#noteCopied));
       memory.noteWritten(checkpoint);
       if (this.#versions !== versions) throw new Error('a snapshot has replaced the state');
       return then();
@@ -179,13 +175,10 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     }
   }
 
-  *#counted(changes: Iterable<Change>): Iterable<Change> {
-    for (const change of changes) {
-      yield change;
-      this.#copiedBytes += entryBytes + change[0].length + (change[1]?.length ?? 0);
-      if (this.#held !== null && this.#copiedBytes >= this.#held.untilBytes) this.#release();
-    }
-  }
+  readonly #noteCopied = (bytes: number): void => {
+    this.#copiedBytes += entryBytes + bytes;
+    if (this.#held !== null && this.#copiedBytes >= this.#held.untilBytes) this.#release();
+  };
 
   #release(): void {
     this.#held?.goOn();
@@ -261,7 +254,8 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
       return false;
     }
     try {
-      versions.write([...memory.changesFor(versions, memory.checkpoint())]);
+      const changes = memory.changesFor(versions, memory.checkpoint());
+      for (const change of storedChanges(changes)) versions.write([change]);
     } catch {
       refuse();
       return false;

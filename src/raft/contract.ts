@@ -60,7 +60,7 @@ export type Input<Command> =
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
-  /** The snapshot could not be taken. The log stays complete, and the core asks again later. */
+  /** The snapshot was not taken. The log stays complete, and the core asks again later. */
   | { readonly kind: 'snapshotFailed'; readonly index: LogIndex }
   /** The part of a snapshot that `readSnapshot` asked for. */
   | {

@@ -89,7 +89,10 @@ export function takeSnapshot(
   assert(term !== null, 'what was handed out to be applied is in the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  snapshots.askedIndex = applyingIndex;
+  // If it is not taken, the limit that was reached begins again. Entries go on counting until theirs is.
+  if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
+    snapshots.askedIndex = applyingIndex;
+  }
   snapshots.bytesSince = 0;
   return { kind: 'takeSnapshot', snapshot };
 }
@@ -103,6 +106,7 @@ export function noteSnapshotTaken(state: RaftState<unknown>, index: LogIndex): v
   // A snapshot received from the leader in the meantime may be newer.
   if (snapshots.latest !== null && snapshots.latest.index >= index) return;
   snapshots.latest = taking;
+  snapshots.askedIndex = index;
   const { trailingEntries, snapshotBytes, trailingBytes = snapshotBytes } = settings;
   const base = indexBefore(log, index, trailingEntries, trailingBytes);
   if (base <= log.baseIndex) return;

@@ -209,9 +209,9 @@ export interface Snapshots {
   latest: SnapshotMeta | null;
   /** The snapshot that the driver was asked to take, or null. */
   taking: SnapshotMeta | null;
-  /** The end of the last snapshot that was requested or received. */
+  /** The end of the last snapshot that was taken, received, or requested because of `snapshotEntries`. */
   askedIndex: LogIndex;
-  /** Size of the entries applied since then, in bytes. */
+  /** Size of the entries applied since the last one was requested or received, in bytes. */
   bytesSince: number;
   /** The snapshot that the leader is sending, and the next expected offset. */
   receiving: {

@@ -22,6 +22,7 @@ export interface ApplierOptions<Command, Query, Result> {
   readonly store: Store<Command>;
   readonly clock: Clock;
   readonly observer?: Observer;
+  readonly wantsSnapshot?: (index: LogIndex) => boolean;
 }
 
 /** A snapshot that is being taken, part by part. */
@@ -39,6 +40,7 @@ export class Applier<Command, Query, Result> {
   readonly #store: Store<Command>;
   readonly #clock: Clock;
   readonly #observer: Observer;
+  readonly #wantsSnapshot: (index: LogIndex) => boolean;
   readonly #onFailure: (error: unknown) => void;
   #taking: Taking | null = null;
   #waiting: (() => void)[] | null = null;
@@ -48,13 +50,14 @@ export class Applier<Command, Query, Result> {
 
   /** @param onFailure called when the machine has thrown: its state can no longer be trusted */
   constructor(
-    { machine, store, clock, observer = {} }: ApplierOptions<Command, Query, Result>,
+    { machine, store, clock, observer = {}, wantsSnapshot }: ApplierOptions<Command, Query, Result>,
     onFailure: (error: unknown) => void,
   ) {
     this.#machine = machine;
     this.#store = store;
     this.#clock = clock;
     this.#observer = observer;
+    this.#wantsSnapshot = wantsSnapshot ?? (() => true);
     this.#onFailure = onFailure;
   }
 
@@ -162,6 +165,7 @@ export class Applier<Command, Query, Result> {
   /** Takes a snapshot of the current state and saves it. */
   takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
     this.#run(() => {
+      if (!this.#wantsSnapshot(meta.index)) return done(new Error('the snapshot is not wanted'));
       const machine = this.#machine;
       const taking = {
         parts: (machine.snapshotParts?.() ?? [machine.snapshot()])[Symbol.iterator](),

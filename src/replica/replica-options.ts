@@ -1,7 +1,7 @@
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
-import type { Membership, NodeId, ReadConsistency, Settings } from '../raft/index.ts';
+import type { LogIndex, Membership, NodeId, ReadConsistency, Settings } from '../raft/index.ts';
 import type { Store } from '../storage/store.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
@@ -47,6 +47,11 @@ export interface ReplicaOptions<Command, Query, Result> {
    * must call `propose` once, now or soon. Default: no command waits.
    */
   readonly gather?: (command: Command, propose: () => void) => void;
+  /**
+   * Asked when a snapshot is due, and the machine has applied everything up to `index`. If the answer is no,
+   * the log stays complete until the next one is due. Default: yes.
+   */
+  readonly wantsSnapshot?: (index: LogIndex) => boolean;
   /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
   readonly store: Store<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
@@ -74,6 +79,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   sizeOf: 'function',
   isLargeResult: 'function',
   gather: 'function',
+  wantsSnapshot: 'function',
   store: 'object',
   transport: 'object',
   clock: 'object',

@@ -24,6 +24,7 @@ import { type Certificates, followCertificates } from './certificates.ts';
 import { Directory } from './cluster/directory.ts';
 import { Levels } from './cluster/levels.ts';
 import { ask, findPlace, hostOf, type Place, portOf } from './cluster/place.ts';
+import { publish } from './cluster/publish.ts';
 import { checkCommand } from './commands.ts';
 import { stateDirectory } from './disk/state-directory.ts';
 import { StateOnDisk } from './disk/state-on-disk.ts';
@@ -39,7 +40,8 @@ import { registerStoreMetrics, type StoreMetrics } from './metrics.ts';
 import { measureShortage } from './processor-shortage.ts';
 import { raftSettings } from './raft-settings.ts';
 import { Services } from './services.ts';
-import { commandKinds, operationsIn, type StoreMachine, type StoreQuery } from './store-machine.ts';
+import { SnapshotPolicy } from './snapshot-policy.ts';
+import { operationsIn, type StoreMachine, type StoreQuery } from './store-machine.ts';
 import { storedFormat, withSessions } from './stored-state.ts';
 import { withoutSync } from './without-sync.ts';
 
@@ -175,16 +177,19 @@ class Running implements RunningMember {
       const replica = await this.#startReplica();
       this.#replica = replica;
       const services = this.#startServices(replica);
-      const ready = caughtUp(this.#member as Member, clock, () => this.#ending.hasBegun);
-      const { listenClientUrls, listenMetricsUrls } = this.#setup.flags;
+      const member = this.#member as Member;
+      const hasEnded = (): boolean => this.#ending.hasBegun;
+      const ready = caughtUp(member, clock, hasEnded);
+      const { flags, log, place } = this.#setup;
+      const { listenClientUrls, listenMetricsUrls } = flags;
       for (const url of listenClientUrls) await this.#openFront(url, services.methods, ready);
       for (const url of listenMetricsUrls) await this.#openFront(url, new Map(), ready);
       this.#followCertificates();
       this.#directory.begin();
       this.#machine.onMembers = () => this.#directory.changed();
       this.#timers.push(clock.every(tidyMs, () => this.#directory.tidy()));
-      this.#timers.push(this.#levels.keep(this.#member as Member, clock));
-      this.#publish();
+      this.#timers.push(this.#levels.keep(member, clock));
+      publish({ member, node: place.node, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
       if (this.#ending.hasBegun) await this.#endServing();
     } catch (error) {
@@ -204,6 +209,7 @@ class Running implements RunningMember {
       isShort: this.#isShort,
       isGathering: () => gathering.isBusy,
     });
+    const snapshots = new SnapshotPolicy(this.#machine, flags.keysInMemoryBytes);
     // Writes that are ready begin first, so that the disk and the others work meanwhile.
     this.#machine.onApplying = () => {
       if (this.#isShort()) writing.run();
@@ -217,6 +223,7 @@ class Running implements RunningMember {
       sizeOf: ({ length }) => length,
       isLargeResult: ({ length }) => length > largeResultBytes,
       gather: (command, propose) => gathering.add(operationsIn(command), propose),
+      wantsSnapshot: snapshots.wants,
       store: withLoading(store, {
         load: () => store.load(),
         loadLog: async () => {
@@ -232,7 +239,7 @@ class Running implements RunningMember {
         stop: () => void this.#end(),
       },
       clock,
-      observer: joinObservers(this.#metrics.observer, held.observer, {
+      observer: joinObservers(this.#metrics.observer, held.observer, snapshots.observer, {
         onRoleChange: (change) => this.#noteRole(change),
         onHalted: (reason) => {
           log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });
@@ -336,22 +343,6 @@ class Running implements RunningMember {
       };
       this.#timers.push(followCertificates(clientTls, { clock, log, use }));
     }
-  }
-
-  /** Tells all members where this one serves clients. When that is known, the cluster works. */
-  #publish(): void {
-    const { flags, log, place } = this.#setup;
-    const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
-    const publication = { node: place.node, name, clientURLs, peerURLs: initialCluster.get(name) };
-    const request = Buffer.from(JSON.stringify(publication));
-    const attempt = (): void => {
-      if (this.#ending.hasBegun) return;
-      const call = { timeoutMs: 5000, fail: () => void clock.after(100, attempt) };
-      const ready = (): void => log('info', 'ready to serve client requests', { member: name });
-      const member = this.#member;
-      member?.command(commandKinds.member, request, call, () => member.query(ready, call));
-    };
-    attempt();
   }
 
   async #endServing(): Promise<void> {

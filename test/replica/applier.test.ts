@@ -24,7 +24,10 @@ function metaAt(index: number): SnapshotMeta {
 }
 
 /** An applier of a key-value machine with so many keys. */
-function withKeys(keys: number): {
+function withKeys(
+  keys: number,
+  wantsSnapshot: (index: number) => boolean = () => true,
+): {
   readonly clock: VirtualClock;
   readonly machine: KeyValueMachine;
   readonly applier: Applier<never, never, never>;
@@ -41,7 +44,7 @@ function withKeys(keys: number): {
   };
   const clock = new VirtualClock();
   const encoded = new EncodedSnapshots(machine, keyValueSnapshotFormat);
-  const applier = new Applier({ machine: encoded, store, clock }, (error) =>
+  const applier = new Applier({ machine: encoded, store, clock, wantsSnapshot }, (error) =>
     assert.fail(String(error)),
   );
   return { clock, machine, applier: applier as never, saved };
@@ -68,6 +71,18 @@ test('a snapshot that is received meanwhile puts an end to it', async () => {
   assert.match(String(ended[0]), /newer snapshot/);
   assert.equal(saved.length, 0, 'the older one is not saved over it');
   assert.equal(machine.size, 20_000);
+});
+
+test('a snapshot that is not wanted is not taken', async () => {
+  const { clock, applier, saved } = withKeys(10, (index) => index === 9);
+  const ended: (Error | null)[] = [];
+  for (const index of [7, 9]) applier.takeSnapshot(metaAt(index), (failure) => ended.push(failure));
+  await clock.advance(100);
+  assert.deepEqual(ended.map(String), ['Error: the snapshot is not wanted', 'null']);
+  assert.deepEqual(
+    saved.map(({ meta }) => meta.index),
+    [9],
+  );
 });
 
 test('a command that takes long lets others run, and the next ones wait for it', async () => {

@@ -2,6 +2,7 @@
 
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
+import { KeptBytes } from '../kept-bytes.ts';
 import { codes, GrpcError } from './status.ts';
 
 const prefixBytes = 5;
@@ -47,8 +48,7 @@ interface MessageStreamOptions {
 
 export class MessageStream {
   readonly #options: MessageStreamOptions;
-  #parts: Buffer[] = [];
-  #bytes = 0;
+  readonly #kept = new KeptBytes();
   /** The size of the next message with its prefix; 0 until that is known. */
   #needs = 0;
   #isInflating = false;
@@ -73,37 +73,22 @@ export class MessageStream {
   }
 
   #push(chunk: Buffer): void {
-    if (this.#bytes === 0 && !this.#isInflating) {
-      const rest = this.#take(chunk);
-      if (rest.length > 0) this.#keep(rest);
-      return;
-    }
-    this.#keep(chunk);
-    if (!this.#isInflating && this.#bytes >= Math.max(prefixBytes, this.#needs)) this.#takeKept();
+    if (this.#kept.length === 0 && !this.#isInflating) return this.#kept.add(this.#take(chunk));
+    this.#kept.add(chunk);
+    if (!this.#isInflating && this.#kept.length >= Math.max(prefixBytes, this.#needs))
+      this.#takeKept();
   }
 
   /** Calls `done` after the last message. */
   end(done: () => void): void {
     if (this.#isInflating) this.#hasEnded = done;
-    else if (this.#bytes > 0) {
+    else if (this.#kept.length > 0) {
       this.#options.onFault(new GrpcError(codes.internal, 'a message is cut off'));
     } else done();
   }
 
-  #keep(chunk: Buffer): void {
-    // The chunk belongs to the caller.
-    this.#parts.push(Buffer.from(chunk));
-    this.#bytes += chunk.length;
-  }
-
   #takeKept(): void {
-    const all = Buffer.concat(this.#parts);
-    this.#parts = [];
-    this.#bytes = 0;
-    const rest = this.#take(all);
-    if (rest.length === 0) return;
-    this.#parts = [rest];
-    this.#bytes = rest.length;
+    this.#kept.add(this.#take(this.#kept.take()));
   }
 
   /** Takes all complete messages, and returns the rest. */
@@ -156,7 +141,7 @@ export class MessageStream {
       if (error !== null) return this.#options.onFault(fault);
       this.#options.onMessage(inflated);
       try {
-        if (this.#bytes > 0) this.#takeKept();
+        if (this.#kept.length > 0) this.#takeKept();
       } catch (error) {
         this.#report(error);
       }

@@ -1,5 +1,6 @@
 /** Takes frames out of a stream of bytes, in place where a chunk has them whole. */
 
+import { KeptBytes } from '../kept-bytes.ts';
 import {
   ConnectionFault,
   errors,
@@ -22,8 +23,7 @@ export interface Frame {
 export class FrameReader {
   #prefaceLeft: string;
   /** The beginning of a frame whose end has not come yet. */
-  #parts: Uint8Array[] = [];
-  #bytes = 0;
+  readonly #kept = new KeptBytes();
   /** The size of that frame, as far as it is known. */
   #needs = 0;
 
@@ -40,13 +40,11 @@ export class FrameReader {
   push(chunk: Buffer, onFrame: (frame: Frame) => void, chunkBytes: number = chunk.length): void {
     let bytes = chunk;
     let end = chunkBytes;
-    if (this.#bytes > 0) {
-      const part = chunk.subarray(0, chunkBytes);
-      if (this.#bytes + chunkBytes < this.#needs) return this.#keep(part);
-      bytes = Buffer.concat([...this.#parts, part]);
+    if (this.#kept.length > 0) {
+      this.#kept.add(chunk.subarray(0, chunkBytes));
+      if (this.#kept.length < this.#needs) return;
+      bytes = this.#kept.take();
       end = bytes.length;
-      this.#parts = [];
-      this.#bytes = 0;
     }
     let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes.subarray(0, end));
     this.#needs = frameHeaderBytes;
@@ -68,13 +66,7 @@ export class FrameReader {
       at = to;
       this.#needs = frameHeaderBytes;
     }
-    if (at < end) this.#keep(bytes.subarray(at, end));
-  }
-
-  #keep(part: Buffer): void {
-    // With `Buffer.from`, each byte of a slow sender could keep a slab of Node.js's pool alive.
-    this.#parts.push(new Uint8Array(part));
-    this.#bytes += part.length;
+    if (at < end) this.#kept.add(bytes.subarray(at, end));
   }
 
   #skipPreface(bytes: Buffer): number {

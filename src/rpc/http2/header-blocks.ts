@@ -1,5 +1,6 @@
 /** Puts blocks of header fields together that come in several frames. */
 
+import { KeptBytes } from '../kept-bytes.ts';
 import type { Frame } from './frame-reader.ts';
 import { ConnectionFault, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
 
@@ -16,8 +17,8 @@ export interface HeaderBlock {
 }
 
 export class HeaderBlocks {
-  #open: { readonly id: number; readonly isEnd: boolean; parts: Buffer[]; bytes: number } | null =
-    null;
+  #open: { readonly id: number; readonly isEnd: boolean; bytes: number } | null = null;
+  readonly #kept = new KeptBytes();
 
   /** @throws ConnectionFault when the frame comes in the middle of a block to which it does not belong */
   check({ type, id }: Frame): void {
@@ -29,7 +30,8 @@ export class HeaderBlocks {
   begin({ id, flags: flag, bytes }: Frame, from: number, to: number): HeaderBlock | null {
     const isEnd = (flag & flags.endStream) !== 0;
     if (flag & flags.endHeaders) return { id, isEnd, bytes, from, to };
-    this.#open = { id, isEnd, parts: [Buffer.from(bytes.subarray(from, to))], bytes: to - from };
+    this.#open = { id, isEnd, bytes: to - from };
+    this.#kept.add(bytes.subarray(from, to));
     return null;
   }
 
@@ -37,7 +39,7 @@ export class HeaderBlocks {
   goOn({ flags: flag, bytes, from, to }: Frame): HeaderBlock | null {
     const open = this.#open;
     if (open === null) throw new ConnectionFault(errors.protocolError, 'CONTINUATION of nothing');
-    open.parts.push(Buffer.from(bytes.subarray(from, to)));
+    this.#kept.add(bytes.subarray(from, to));
     // Empty frames count too, or a block could go on for ever.
     open.bytes += to - from + frameHeaderBytes;
     if (open.bytes > maxBlockBytes) {
@@ -45,7 +47,7 @@ export class HeaderBlocks {
     }
     if (!(flag & flags.endHeaders)) return null;
     this.#open = null;
-    const whole = Buffer.concat(open.parts);
+    const whole = this.#kept.take();
     return { id: open.id, isEnd: open.isEnd, bytes: whole, from: 0, to: whole.length };
   }
 }

@@ -33,6 +33,8 @@ export interface Versions {
   noteLease?(key: string, before: bigint, after: bigint): void;
   /** Calls `write`, which makes so many changes, later: at the latest when a map is asked for. */
   postpone?(write: () => void, changes: number): void;
+  /** Probably nobody waits for this member in the next moment, so it is a good time for postponed changes. */
+  noteLull?(): void;
   /**
    * Only there if the maps are partly on disk. They cannot wait for it, so they only answer what was
    * loaded. Their views answer everything, by a promise if necessary.

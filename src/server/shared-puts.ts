@@ -56,6 +56,8 @@ export class SharedPuts {
       // Each put has made one revision.
       let revision = last - requests.length;
       for (const { call } of requests) call.reply(member.header(++revision));
+      // The clients need some time for their next requests.
+      member.machine.store.versions.noteLull?.();
     });
   }
 }

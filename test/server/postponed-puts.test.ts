@@ -2,9 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { putRequest } from '../../src/api/kv.ts';
 import { leaseGrantRequest } from '../../src/api/lease.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
+import { MemoryVersions } from '../../src/server/disk/memory-versions.ts';
 import { StateOnDisk } from '../../src/server/disk/state-on-disk.ts';
 import { joinPuts } from '../../src/server/plain-puts.ts';
 import { commandKinds, commandOf, StoreMachine } from '../../src/server/store-machine.ts';
@@ -73,4 +75,27 @@ test('a lease loses its key at once', async () => {
   await putAll(['a', 'b']);
   assert.equal(machine.store.leases.get(7n)?.keys.size, 0);
   await state.close();
+});
+
+test('enough changes are made soon after a lull, and too many without one', async () => {
+  const versions = new MemoryVersions();
+  let made = 0;
+  const postpone = (changes: number): void =>
+    versions.postpone(() => {
+      made += changes;
+    }, changes);
+  const afterLull = async (): Promise<number> => {
+    versions.noteLull();
+    for (let turn = 0; turn < 3; turn++) await setImmediate();
+    return made;
+  };
+  postpone(200);
+  assert.equal(await afterLull(), 0);
+  postpone(200);
+  assert.equal(made, 0);
+  assert.equal(await afterLull(), 400);
+  postpone(300);
+  assert.equal(await afterLull(), 700);
+  postpone(1000);
+  assert.equal(made, 1700);
 });

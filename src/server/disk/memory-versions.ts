@@ -21,10 +21,13 @@ export const entryBytes = 100;
 const maxSkipped = 128;
 
 /**
- * So many changes are made together. Then the upper nodes of the trees stay in the processor's cache, which
- * other work would have emptied between two commands.
+ * So many changes are made together, in a lull. Then the upper nodes of the trees stay in the processor's
+ * cache, which other work would have emptied between two commands.
  */
-const maxPostponed = 256;
+const enoughPostponed = 256;
+
+/** So many are made at once, without a lull. They take some milliseconds. */
+const maxPostponed = 640;
 
 /** The versions at one moment. */
 export interface Checkpoint {
@@ -47,6 +50,7 @@ export class MemoryVersions implements Versions {
   #writtenBytes = 0;
   #postponed: (() => void)[] = [];
   #postponedChanges = 0;
+  #isCatchUpDue = false;
 
   get live(): TrackedMap<KeyValue> {
     this.#catchUp();
@@ -67,6 +71,18 @@ export class MemoryVersions implements Versions {
     this.#postponed.push(write);
     this.#postponedChanges += changes;
     if (this.#postponedChanges >= maxPostponed) this.#catchUp();
+  }
+
+  noteLull(): void {
+    if (this.#isCatchUpDue || this.#postponedChanges < enoughPostponed) return;
+    this.#isCatchUpDue = true;
+    // What has arrived meanwhile is read in the next turn of the event loop, and passed on at its end.
+    setImmediate(() =>
+      setImmediate(() => {
+        this.#isCatchUpDue = false;
+        this.#catchUp();
+      }),
+    );
   }
 
   #catchUp(): void {

@@ -89,7 +89,7 @@ export function takeSnapshot(
   assert(term !== null, 'what was handed out to be applied is in the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // If it is not taken, the limit that was reached begins again. Entries go on counting until theirs is.
+  // If one that is due by bytes is not taken, its entries still count towards the next.
   if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }

@@ -26,7 +26,7 @@ const maxSkipped = 128;
  */
 const enoughPostponed = 256;
 
-/** So many are made at once, without a lull. They take some milliseconds. */
+/** So many do not wait for a lull. They take some milliseconds. */
 const maxPostponed = 640;
 
 /** The versions at one moment. */

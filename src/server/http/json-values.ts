@@ -1,6 +1,7 @@
 /** Finds the JSON objects in a stream of bytes, one after the other. */
 
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import { KeptBytes } from '../../rpc/kept-bytes.ts';
 
 const [quote, backslash, open, close] = [...'"\\{}'].map((character) => character.charCodeAt(0));
 
@@ -19,11 +20,10 @@ const withExactNumbers = (json: string): string =>
 export class JsonValues {
   readonly #maxBytes: number;
   readonly #onValue: (value: unknown) => void;
-  #bytes: Buffer = Buffer.alloc(0);
-  /** How much was looked at. */
-  #at = 0;
+  readonly #kept = new KeptBytes();
   #depth = 0;
   #isInText = false;
+  #isEscaped = false;
 
   constructor(maxBytes: number, onValue: (value: unknown) => void) {
     this.#maxBytes = maxBytes;
@@ -32,31 +32,30 @@ export class JsonValues {
 
   /** @throws SyntaxError for something that is no JSON object; GrpcError for a very long one */
   push(part: Uint8Array): void {
-    this.#bytes = Buffer.concat([this.#bytes, part]);
     let start = 0;
-    for (; this.#at < this.#bytes.length; this.#at++) {
-      const byte = this.#bytes[this.#at];
-      if (this.#isInText) {
-        if (byte === backslash) this.#at++;
+    for (let at = 0; at < part.length; at++) {
+      const byte = part[at];
+      if (this.#isEscaped) this.#isEscaped = false;
+      else if (this.#isInText) {
+        if (byte === backslash) this.#isEscaped = true;
         else if (byte === quote) this.#isInText = false;
       } else if (byte === quote) this.#isInText = true;
       else if (byte === open) this.#depth++;
       else if (byte === close && --this.#depth === 0) {
-        const text = this.#bytes.toString('utf8', start, this.#at + 1);
-        start = this.#at + 1;
-        this.#onValue(JSON.parse(withExactNumbers(text)));
+        this.#kept.add(part.subarray(start, at + 1));
+        start = at + 1;
+        this.#onValue(JSON.parse(withExactNumbers(this.#kept.take().toString())));
       }
     }
-    this.#bytes = this.#bytes.subarray(start);
-    this.#at -= start;
-    if (this.#bytes.length > this.#maxBytes) {
+    this.#kept.add(part.subarray(start));
+    if (this.#kept.length > this.#maxBytes) {
       throw new GrpcError(codes.resourceExhausted, 'the request is too large');
     }
   }
 
   /** @throws SyntaxError when something is left */
   end(): void {
-    const rest = this.#bytes.toString().trim();
+    const rest = this.#kept.take().toString().trim();
     if (rest !== '') throw new SyntaxError(`this is no JSON object: ${rest.slice(0, 100)}`);
   }
 }

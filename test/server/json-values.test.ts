@@ -1,0 +1,28 @@
+/** The objects in a body of the JSON gateway. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { JsonValues } from '../../src/server/http/json-values.ts';
+
+function valuesIn(text: string, partBytes: number): unknown[] {
+  const bytes = Buffer.from(text);
+  const found: unknown[] = [];
+  const values = new JsonValues(bytes.length, (value) => found.push(value));
+  for (let at = 0; at < bytes.length; at += partBytes)
+    values.push(bytes.subarray(at, at + partBytes));
+  values.end();
+  return found;
+}
+
+test('they are the same wherever the body is cut', () => {
+  const objects = [{ text: '"}\\', inner: { é: '{' } }, {}, { last: '\\"' }];
+  const text = objects.map((object) => `${JSON.stringify(object)}\r\n`).join('');
+  for (let partBytes = 1; partBytes <= text.length; partBytes++) {
+    assert.deepEqual(valuesIn(text, partBytes), objects);
+  }
+});
+
+test('a long one may come byte by byte', () => {
+  const object = { value: 'x'.repeat(3_000_000) };
+  assert.deepEqual(valuesIn(JSON.stringify(object), 1), [object]);
+});

@@ -11,8 +11,8 @@ import { Writer } from '../rpc/protobuf/writer.ts';
 const tags = { put: 0x0a, key: 0x0a, value: 0x12 } as const;
 
 /**
- * A put counts as at least so many bytes of the log. So at most some 100,000 stand between two snapshots,
- * as with an entry for each. A start must apply them all.
+ * A put counts as at least so many bytes of the log. So a snapshot is due after at most some 100,000, as with
+ * an entry for each. A start must apply all since the last one.
  */
 export const leastPutBytes = 320;
 

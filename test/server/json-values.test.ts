@@ -23,6 +23,7 @@ test('they are the same wherever the body is cut', () => {
 });
 
 test('a long one may come byte by byte', () => {
+  // If each part copied the earlier ones, this would copy terabytes.
   const object = { value: 'x'.repeat(3_000_000) };
   assert.deepEqual(valuesIn(JSON.stringify(object), 1), [object]);
 });

@@ -9,7 +9,6 @@ import {
   everything,
   type KeyRange,
   type OrderedMap,
-  type View,
 } from './ordered-map.ts';
 import { firstFrom, insertAt, sorted, type Tree } from './tree.ts';
 
@@ -26,6 +25,9 @@ interface Node<Value> extends Tree<Value> {
 }
 
 type Leaf<Value> = Node<Value> & { readonly values: Value[] };
+
+/** A view that answers at once. */
+export type MemoryView<Value> = Pick<OrderedMap<Value>, 'get' | 'read' | 'count'>;
 
 export class MemoryMap<Value> implements OrderedMap<Value> {
   #owner: object = {};
@@ -44,6 +46,11 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 
   get size(): number {
     return this.#root.size;
+  }
+
+  /** Becomes another object whenever the tree is shared. */
+  get owner(): object {
+    return this.#owner;
   }
 
   get(key: string): Value | undefined {
@@ -69,7 +76,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     return this.#root;
   }
 
-  view(): View<Value> {
+  view(): MemoryView<Value> {
     const root = this.share() as Node<Value>;
     return {
       get: (key) => get(root, key),

@@ -7,6 +7,7 @@
  * - `changes` has what each revision has changed, so that a compaction finds what it makes useless.
  */
 
+import { HashedMap } from './hashed-map.ts';
 import { MemoryMap } from './memory-map.ts';
 import type { KeyRange, Needs, OrderedMap, View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
@@ -45,7 +46,7 @@ export interface Versions {
 }
 
 export function versionsInMemory(): Versions {
-  return { live: new MemoryMap(), old: new MemoryMap(), changes: new MemoryMap() };
+  return { live: new HashedMap(), old: new MemoryMap(), changes: new MemoryMap() };
 }
 
 /** What commands read. */

@@ -1,9 +1,10 @@
-/** The sorted map, compared with a plain one. */
+/** The sorted maps, compared with a plain one. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Cell, HashedMap } from '../../src/mvcc/hashed-map.ts';
 import { MemoryMap } from '../../src/mvcc/memory-map.ts';
-import type { KeyRange, View } from '../../src/mvcc/ordered-map.ts';
+import type { KeyRange, OrderedMap, View } from '../../src/mvcc/ordered-map.ts';
 import { changesBetween } from '../../src/mvcc/tree-changes.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 
@@ -35,10 +36,10 @@ function assertSame(view: View<number>, plain: ReadonlyMap<string, number>, rang
   assert.equal(view.count(range), all.length);
 }
 
-test('it has what a plain map has, and a view what was there', () => {
+function compareWithPlain(create: () => OrderedMap<number>): void {
   for (const most of [20, 5000]) {
     const random = createRandom(most);
-    const map = new MemoryMap<number>();
+    const map = create();
     const plain = new Map<string, number>();
     const views: { view: View<number>; plainThen: Map<string, number> }[] = [];
     for (let step = 0; step < 20_000; step++) {
@@ -55,12 +56,50 @@ test('it has what a plain map has, and a view what was there', () => {
       if (step % 997 === 0) views.push({ view: map.view(), plainThen: new Map(plain) });
       if (step % 199 === 0) assertSame(map, plain, someRange(random, most));
     }
-    assert.equal(map.size, plain.size);
+    assertSame(map, plain, { from: '', to: null });
     for (const { view, plainThen } of views) {
       assertSame(view, plainThen, { from: '', to: null });
       assertSame(view, plainThen, someRange(random, most));
+      for (const [key, value] of plainThen) assert.equal(view.get?.(key), value);
     }
   }
+}
+
+for (const [name, create] of Object.entries({
+  'a tree': () => new MemoryMap<number>(),
+  'a hashed map': () => new HashedMap<number>(),
+  // The smaller set of keys goes above and below this limit again and again.
+  'a map that hashes only some keys': () => new HashedMap<number>({ maxHashed: 12 }),
+})) {
+  test(`${name} has what a plain map has, and a view what was there`, () =>
+    compareWithPlain(create));
+}
+
+test('a hashed map searches its tree only for a new key, or once after a view', (t) => {
+  const tree = new MemoryMap<Cell<number>>();
+  const methods = (['get', 'set', 'add'] as const).map((name) => t.mock.method(tree, name).mock);
+  const searches = (): number => methods.reduce((sum, mock) => sum + mock.callCount(), 0);
+  const map = new HashedMap({ tree });
+  const countTo = (last: number): void => {
+    while (map.get('key') !== last) map.set('key', (map.get('key') ?? 0) + 1);
+  };
+  countTo(5);
+  assert.equal(searches(), 1);
+  const view = map.view();
+  countTo(10);
+  assert.equal(searches(), 2);
+  assert.equal(view.get?.('key'), 5);
+});
+
+test('a hashed map finds keys that are too long for its table, and the others', () => {
+  const map = new HashedMap<number>();
+  const keys = ['a'.repeat(20_000), 'b', 'c'.repeat(20_000), 'd'];
+  for (const value of [1, 2]) for (const key of keys) map.set(key, value);
+  assert.deepEqual(
+    keys.map((key) => map.get(key)),
+    [2, 2, 2, 2],
+  );
+  assertSame(map, new Map(keys.map((key) => [key, 2])), { from: '', to: null });
 });
 
 test('added keys are in their place for each kind of reader, whichever comes first', () => {

@@ -9,7 +9,7 @@ import type { StateFiles } from '../../src/machine/machine.ts';
 import { atOnce, stepByStep } from '../../src/mvcc/steps.ts';
 import { changesBetween } from '../../src/mvcc/tree-changes.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
-import { TrackedMap } from '../../src/server/disk/memory-versions.ts';
+import { MemoryVersions, TrackedMap } from '../../src/server/disk/memory-versions.ts';
 import { StateOnDisk } from '../../src/server/disk/state-on-disk.ts';
 import { commandKinds, commandOf, StoreMachine } from '../../src/server/store-machine.ts';
 import { deep, isDeep } from '../deep.ts';
@@ -128,6 +128,15 @@ test('deleted values leave the memory before the next snapshot', () => {
     [...changesBetween(map.written, map.share())],
     [{ keys: ['written'], values: [undefined] }],
   );
+});
+
+test('a value that replaces another counts as a change', () => {
+  const versions = new MemoryVersions();
+  const kv = { key: 'a', value: '', createRevision: 2, modRevision: 2, version: 1, lease: 0n };
+  versions.live.set('a', kv);
+  const first = versions.unwrittenBytes;
+  versions.live.set('a', { ...kv, value: 'x'.repeat(1000) });
+  assert.equal(versions.unwrittenBytes, 2 * first + 1000);
 });
 
 test('keys and values of any length are in a snapshot as they were', async () => {

@@ -1,11 +1,12 @@
 /** The versions of a small store's keys: all in memory, and written to the engine for snapshots. */
 
+import { type Cell, HashedMap } from '../../mvcc/hashed-map.ts';
 import { bytesOf } from '../../mvcc/key-value-store.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import type { Tree } from '../../mvcc/tree.ts';
-import { changesBetween } from '../../mvcc/tree-changes.ts';
+import { type ChangeBatch, changesBetween } from '../../mvcc/tree-changes.ts';
 import type { ChangeRecord, Versions } from '../../mvcc/versions.ts';
 import type { EngineVersions } from './engine-versions.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
@@ -31,7 +32,7 @@ const maxPostponed = 640;
 
 /** The versions at one moment. */
 export interface Checkpoint {
-  readonly live: Tree<KeyValue>;
+  readonly live: Tree<Cell<KeyValue>>;
   readonly old: Tree<KeyValue>;
   readonly changes: Tree<ChangeRecord>;
   readonly leased: Tree<true>;
@@ -42,7 +43,11 @@ export interface Checkpoint {
 const valueBytes = ({ value }: KeyValue): number => value.length;
 
 export class MemoryVersions implements Versions {
-  readonly #live = new TrackedMap(valueBytes);
+  readonly #cells = new TrackedMap<Cell<KeyValue>>(({ value }) => valueBytes(value));
+  readonly #live = new HashedMap({
+    tree: this.#cells,
+    onReplaced: (key, cell) => this.#cells.noteChange(key, cell),
+  });
   readonly #old = new TrackedMap(valueBytes);
   readonly #changes = new TrackedMap<ChangeRecord>(({ key }) => key.length);
   readonly #leased = new TrackedMap<true>(() => 0);
@@ -52,7 +57,7 @@ export class MemoryVersions implements Versions {
   #postponedChanges = 0;
   #isCatchUpDue = false;
 
-  get live(): TrackedMap<KeyValue> {
+  get live(): HashedMap<KeyValue> {
     this.#catchUp();
     return this.#live;
   }
@@ -119,7 +124,7 @@ export class MemoryVersions implements Versions {
 
   /** The size of all writes so far, except postponed ones. */
   get changedBytes(): number {
-    const maps = [this.#live, this.#old, this.#changes, this.#leased];
+    const maps = [this.#cells, this.#old, this.#changes, this.#leased];
     return maps.reduce((sum, { changedBytes }) => sum + changedBytes, 0);
   }
 
@@ -130,8 +135,9 @@ export class MemoryVersions implements Versions {
   }
 
   checkpoint(): Checkpoint {
+    this.#catchUp();
     return {
-      live: this.live.share(),
+      live: this.#cells.share(),
       old: this.old.share(),
       changes: this.changes.share(),
       leased: this.#leased.share(),
@@ -148,20 +154,26 @@ export class MemoryVersions implements Versions {
     return [
       [target.changes, changesBetween(this.changes.written, changes, isSame)],
       [target.leased, changesBetween(this.#leased.written, leased, isSame)],
-      [target.keys, changesBetween(this.live.written, live, maySkip)],
-      [target.live, changesBetween(this.live.written, live, isSame)],
+      [target.keys, changesBetween(this.#cells.written, live, maySkip)],
+      [target.live, valuesOf(changesBetween(this.#cells.written, live, isSame))],
       [target.old, changesBetween(this.old.written, old, isSame)],
     ];
   }
 
   /** The engine is at this checkpoint now. */
   noteWritten({ live, old, changes, leased, changedBytes }: Checkpoint): void {
-    this.live.noteWritten(live);
+    this.#cells.noteWritten(live);
     this.old.noteWritten(old);
     this.changes.noteWritten(changes);
     this.#leased.noteWritten(leased);
     this.#writtenBytes = changedBytes;
   }
+}
+
+function* valuesOf<Value>(
+  batches: Iterable<ChangeBatch<Cell<Value>>>,
+): Iterable<ChangeBatch<Value>> {
+  for (const { keys, values } of batches) yield { keys, values: values.map((cell) => cell?.value) };
 }
 
 /** A map in memory that knows what the disk has of it. The two trees share all unchanged nodes. */
@@ -178,15 +190,15 @@ export class TrackedMap<Value> extends MemoryMap<Value> {
 
   override set(key: string, value: Value): void {
     super.set(key, value);
-    this.#count(key, value);
+    this.noteChange(key, value);
   }
 
   override add(key: string, value: Value): void {
     super.add(key, value);
-    this.#count(key, value);
+    this.noteChange(key, value);
   }
 
-  #count(key: string, value: Value): void {
+  noteChange(key: string, value: Value): void {
     this.changedBytes += entryBytes + key.length + this.#sizeOf(value);
   }
 

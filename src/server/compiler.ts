@@ -8,11 +8,6 @@ import { setFlagsFromString } from 'node:v8';
 import { KeyValueStore } from '../mvcc/key-value-store.ts';
 import { MemoryVersions } from './disk/memory-versions.ts';
 
-/** After so many calls, the code that matters is compiled. The rest would cost more to compile than it saves. */
-const earlyCalls = 5000;
-
-let callsLeft = 0;
-
 /**
  * V8 begins earlier, and saves time by inlining less. It also records types from a function's first call on,
  * so that a later heartbeat or connection does not make it compile again.
@@ -20,17 +15,9 @@ let callsLeft = 0;
 export function compileEarly(): void {
   if (!process.versions.node.startsWith('20.')) return;
   setFlagsFromString('--interrupt-budget=2000');
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=250');
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=500');
   setFlagsFromString('--no-lazy-feedback-allocation');
-  callsLeft = earlyCalls;
   rehearsePuts();
-}
-
-/** Counts a client's call. After the first ones, V8 compiles only functions that run very often. */
-export function noteCall(): void {
-  if (callsLeft === 0 || --callsLeft > 0) return;
-  setFlagsFromString('--ticks-before-optimization=40');
-  setFlagsFromString('--max-bytecode-size-for-early-opt=0');
 }
 
 /**

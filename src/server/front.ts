@@ -23,7 +23,6 @@ import { codes, GrpcError } from '../rpc/grpc/status.ts';
 import { Connection } from '../rpc/http2/connection.ts';
 import { preface } from '../rpc/http2/protocol.ts';
 import type { Certificates } from './certificates.ts';
-import { noteCall } from './compiler.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from './http/http-exchange.ts';
 
 export interface FrontOptions extends Omit<GrpcServerOptions, 'openStreams'> {
@@ -199,7 +198,6 @@ function serveHttp2(
     isServer: true,
     onClose,
     onStream(stream, headers) {
-      noteCall();
       if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
       const { exchange, receiver } = http2Exchange(stream, headers);
       options.onRequest(exchange, options.openStreams);

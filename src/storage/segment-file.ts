@@ -16,7 +16,11 @@ export function segmentNumbers(names: readonly string[]): number[] {
     .sort((a, b) => a - b);
 }
 
-const zeros = Buffer.alloc(1024 * 1024);
+/**
+ * Since Linux 6.16, ext4 caches a large write as one unit, a folio. Each later write and sync there goes through
+ * all its blocks. With shorter writes, a segment would take too many turns of a busy event loop.
+ */
+const zeros = Buffer.alloc(256 * 1024);
 
 /**
  * Fills a part of a file with zeros and makes them durable. Later writes need no new blocks, which

@@ -10,6 +10,7 @@ import { atOnce, stepByStep } from '../../src/mvcc/steps.ts';
 import { changesBetween } from '../../src/mvcc/tree-changes.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 import { MemoryVersions, TrackedMap } from '../../src/server/disk/memory-versions.ts';
+import { newestFormat } from '../../src/server/disk/records.ts';
 import { StateOnDisk } from '../../src/server/disk/state-on-disk.ts';
 import { commandKinds, commandOf, StoreMachine } from '../../src/server/store-machine.ts';
 import { deep, isDeep } from '../deep.ts';
@@ -137,6 +138,10 @@ test('a value that replaces another counts as a change', () => {
   const first = versions.unwrittenBytes;
   versions.live.set('a', { ...kv, value: 'x'.repeat(1000) });
   assert.equal(versions.unwrittenBytes, 2 * first + 1000);
+});
+
+test('a record that ends within a number is refused', () => {
+  assert.throws(() => newestFormat.decode('key', Uint8Array.of(0, 0x80)), /cut off/);
 });
 
 test('keys and values of any length are in a snapshot as they were', async () => {

@@ -104,7 +104,8 @@ function writeNumber(bytes: Buffer, start: number, number: number): number {
 function readNumber(reader: { readonly bytes: Buffer; at: number }): number {
   let number = 0;
   for (let factor = 1; ; factor *= 128) {
-    const byte = reader.bytes[reader.at++] as number;
+    const byte = reader.bytes[reader.at++];
+    if (byte === undefined) throw new Error('a stored record is cut off');
     number += (byte & 127) * factor;
     if (byte < 128) return number;
   }

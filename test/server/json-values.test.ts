@@ -3,13 +3,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JsonValues } from '../../src/server/http/json-values.ts';
+import { hangMs } from '../process.ts';
 
 function valuesIn(text: string, partBytes: number): unknown[] {
   const bytes = Buffer.from(text);
   const found: unknown[] = [];
   const values = new JsonValues(bytes.length, (value) => found.push(value));
-  for (let at = 0; at < bytes.length; at += partBytes)
+  const deadlineMs = performance.now() + hangMs;
+  for (let at = 0; at < bytes.length; at += partBytes) {
     values.push(bytes.subarray(at, at + partBytes));
+    assert.ok(performance.now() < deadlineMs, 'it takes too long');
+  }
   values.end();
   return found;
 }

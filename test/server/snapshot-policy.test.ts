@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { asLogIndex, defaultSettings, type RaftView } from '../../src/raft/index.ts';
 import { SnapshotPolicy } from '../../src/server/snapshot-policy.ts';
+import { hangMs } from '../process.ts';
 import { Members, post } from './members.ts';
 
 /** A member with entries of 100 bytes, a snapshot count of 50, and 100,000 bytes for its keys. */
@@ -68,5 +69,7 @@ test('a member keeps its log while it only grows, and takes a snapshot after a c
   await post(port, 'kv/compaction', { revision: 41, physical: true });
   // The next one is due before the store fills half of its memory.
   await put(40);
-  while (!hasSnapshot()) await setTimeout(20);
+  const deadlineMs = performance.now() + hangMs;
+  while (!hasSnapshot() && performance.now() < deadlineMs) await setTimeout(20);
+  assert.ok(hasSnapshot());
 });

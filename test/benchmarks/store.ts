@@ -76,6 +76,7 @@ export const store: Benchmark = {
     };
     return `Three members on one machine, each write synced to disk, values of 256 bytes. 64 clients have 16 connections,
 if nothing else is said. Medians of ${rounds} rounds in turns. \`ETCD\` is the path of etcd 3.6, if it is not in \`PATH\`.
+Nothing is compacted, so later rounds include [large snapshots](store.md#state-on-disk), which slow puts down.
 
 Two stores without keys show the bounds. Both use this project's gRPC server. The *bare* one sends the messages and
 waits for the syncs that three members need, with a fixed leader and no Raft. The *instant* one answers at once.

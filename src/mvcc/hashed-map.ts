@@ -8,7 +8,7 @@ import type { Change, Entries, KeyRange, OrderedMap, View } from './ordered-map.
 
 /** What the tree and the table have for a key. */
 export interface Cell<Value> {
-  /** The owner of the tree when the cell was made. Once the tree has another, a view may have the cell. */
+  /** The tree's `owner` when the cell was made. If that has changed, a view may have the cell. */
   readonly owner: object;
   value: Value;
 }
@@ -20,7 +20,7 @@ const defaultMaxHashed = 2 ** 17;
 const maxKeyLength = 16_383;
 
 export interface HashedMapOptions<Value> {
-  /** An empty tree. Its giver may read and share it, but not write it. */
+  /** An empty tree. The caller may read and share it, but not write it. */
   readonly tree?: MemoryMap<Cell<Value>>;
   /** Called for a write that the tree does not notice. */
   readonly onReplaced?: (key: string, cell: Cell<Value>) => void;

@@ -27,7 +27,7 @@ interface Node<Value> extends Tree<Value> {
 type Leaf<Value> = Node<Value> & { readonly values: Value[] };
 
 /** A view that answers at once. */
-export type MemoryView<Value> = Pick<OrderedMap<Value>, 'get' | 'read' | 'count'>;
+type MemoryView<Value> = Pick<OrderedMap<Value>, 'get' | 'read' | 'count'>;
 
 export class MemoryMap<Value> implements OrderedMap<Value> {
   #owner: object = {};

@@ -180,7 +180,7 @@ class Running implements RunningMember {
       const member = this.#member as Member;
       const hasEnded = (): boolean => this.#ending.hasBegun;
       const ready = caughtUp(member, clock, hasEnded);
-      const { flags, log, place } = this.#setup;
+      const { flags, log } = this.#setup;
       const { listenClientUrls, listenMetricsUrls } = flags;
       for (const url of listenClientUrls) await this.#openFront(url, services.methods, ready);
       for (const url of listenMetricsUrls) await this.#openFront(url, new Map(), ready);
@@ -189,7 +189,7 @@ class Running implements RunningMember {
       this.#machine.onMembers = () => this.#directory.changed();
       this.#timers.push(clock.every(tidyMs, () => this.#directory.tidy()));
       this.#timers.push(this.#levels.keep(member, clock));
-      publish({ member, node: place.node, flags, clock, log, hasEnded });
+      publish({ member, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
       if (this.#ending.hasBegun) await this.#endServing();
     } catch (error) {

@@ -8,7 +8,6 @@ import { commandKinds } from '../store-machine.ts';
 
 export interface PublishOptions {
   readonly member: Member;
-  readonly node: string;
   readonly flags: MemberFlags;
   readonly clock: Clock;
   readonly log: Log;
@@ -16,8 +15,9 @@ export interface PublishOptions {
 }
 
 /** Tries until it succeeds, or the member has ended. */
-export function publish({ member, node, flags, clock, log, hasEnded }: PublishOptions): void {
+export function publish({ member, flags, clock, log, hasEnded }: PublishOptions): void {
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
+  const { node } = member;
   const publication = { node, name, clientURLs, peerURLs: initialCluster.get(name) };
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {

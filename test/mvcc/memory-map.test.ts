@@ -80,15 +80,15 @@ test('a hashed map searches its tree only for a new key, or once after a view', 
   const methods = (['get', 'set', 'add'] as const).map((name) => t.mock.method(tree, name).mock);
   const searches = (): number => methods.reduce((sum, mock) => sum + mock.callCount(), 0);
   const map = new HashedMap({ tree });
-  const countTo = (last: number): void => {
-    while (map.get('key') !== last) map.set('key', (map.get('key') ?? 0) + 1);
+  const addFive = (): void => {
+    for (let left = 5; left > 0; left--) map.set('key', (map.get('key') ?? 0) + 1);
   };
-  countTo(5);
+  addFive();
   assert.equal(searches(), 1);
   const view = map.view();
-  countTo(10);
+  addFive();
   assert.equal(searches(), 2);
-  assert.equal(view.get?.('key'), 5);
+  assert.deepEqual([view.get?.('key'), map.get('key')], [5, 10]);
 });
 
 test('a hashed map finds keys that are too long for its table, and the others', () => {

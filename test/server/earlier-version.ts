@@ -9,10 +9,10 @@ import { build } from 'esbuild';
 import { repositoryFile } from '../process.ts';
 
 /** The last commit of the version before this one. Change it with each release. */
-const commit = 'c2c8956ff6cec8e5627bc5f34ed95c086bcea030';
+const commit = '17dfbf5cee97d69f67fd17069ca7d0252be91ac5';
 
 /** Its `ownLevel`. Tests rely on that of this version being higher. */
-export const earlierLevel = 0;
+export const earlierLevel = 2;
 
 const root = repositoryFile('');
 const isKnown = spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0;

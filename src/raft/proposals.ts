@@ -181,6 +181,11 @@ export function appendMembership(
  */
 function followMembers(state: RaftState<unknown>, leader: Leader, membership: Membership): void {
   const members = membersOf(membership);
+  // A name that comes back may belong to a node with another log.
+  const kept = leader.progress.filter(
+    ({ peer, isDeparting }) => !(isDeparting && members.includes(peer)),
+  );
+  leader.progress.splice(0, leader.progress.length, ...kept);
   for (const progress of leader.progress) progress.isDeparting = !members.includes(progress.peer);
   for (const member of members) {
     const isKnown = leader.progress.some((progress) => progress.peer === member);

@@ -50,6 +50,7 @@ const product: { readonly [folder: string]: Rule } = {
   storage: { values: ['common', 'node:'], types: ['raft'] },
   replica: { values: ['raft', 'common'], types: ['storage', 'machine'] },
   transport: { values: ['replica', 'raft', 'common', 'node:'] },
+  identity: { values: ['replica', 'raft', 'storage', 'common'], types: ['transport'] },
   rpc: { values: ['common', 'node:'] },
   api: { values: ['rpc'] },
   mvcc: { values: [] },
@@ -63,6 +64,7 @@ const product: { readonly [folder: string]: Rule } = {
         'mvcc',
         'bolt',
         'lsm',
+        'identity',
         'transport',
         'replica',
         'raft',
@@ -79,7 +81,7 @@ const product: { readonly [folder: string]: Rule } = {
   'observe/pages': { values: ['node:'], types: ['raft'] },
   embedding: {
     values: [
-      ...['transport', 'replica', 'raft', 'machine', 'storage', 'common'],
+      ...['identity', 'transport', 'replica', 'raft', 'machine', 'storage', 'common'],
       ...['observe/instruments', 'node:'],
     ],
     types: ['observe/metrics'],

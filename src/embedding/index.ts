@@ -35,6 +35,7 @@
  * docs/embedding.md has the details. Types from lower layers are exported as types only.
  */
 
+export type { RejoinRole, Standing } from '../identity/index.ts';
 export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 export type { ExactNumber, Json } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';
@@ -52,6 +53,7 @@ export {
   type UnknownReason,
 } from '../replica/index.ts';
 export type * from '../storage/index.ts';
+export type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 export { LocalNetwork, type LocalNetworkOptions } from '../transport/local-network.ts';
 export type { Links, Network, NetworkPlace } from '../transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver } from '../transport/tcp/options.ts';

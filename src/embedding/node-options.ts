@@ -1,6 +1,7 @@
 /** The options of a node, their defaults, and the name of its cluster. */
 
 import { createHash } from 'node:crypto';
+import type { RejoinRole, Standing } from '../identity/index.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { RoleChange, Settings } from '../raft/index.ts';
 import type { Clock, Outcome } from '../replica/index.ts';
@@ -34,6 +35,12 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly nodes: readonly string[];
   /** Set this for a node that is not in `nodes` and waits to become a member. Default: false. */
   readonly isJoining?: boolean;
+  /**
+   * Lets a node whose directory was wiped or rolled back replace its former self, and come back in this
+   * role. A majority must agree, and the former self must be silent. It needs a directory and `TcpNetwork`.
+   * Default: such a node takes no part until it is removed and added again.
+   */
+  readonly rejoinAs?: RejoinRole;
   /**
    * The path of a file that `RaftNode.backup` has written. The first nodes of a *new* cluster begin
    * with its state. Give each of them the same file. Ignored when the node already has data.
@@ -123,6 +130,11 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
   onRepair?(repair: StoreRepair): void;
   /** Nodes that have applied the same commands have different states. */
   onDiverged?(divergence: Divergence): void;
+  /**
+   * Says whether this node takes part, at its start and after each change. `lost` needs a person, unless
+   * the node has `rejoinAs`. Called only for a node with a directory and `TcpNetwork`.
+   */
+  onStanding?(standing: Standing): void;
   /** The node has stopped because of a failure; see `RaftNode.stopped`. */
   onHalted?(reason: string): void;
 }

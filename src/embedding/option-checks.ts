@@ -20,6 +20,7 @@ const nodeOptions: OptionKinds<NodeOptions<never, never, never, never>> = {
   storage: 'any',
   network: 'object',
   isJoining: 'boolean',
+  rejoinAs: 'text',
   backup: 'text',
   machineVersion: 'any',
   cluster: 'text',
@@ -68,6 +69,7 @@ const observer: OptionKinds<NodeObserver> = {
   onMalformedMessage: 'function',
   onRepair: 'function',
   onDiverged: 'function',
+  onStanding: 'function',
   onHalted: 'function',
 };
 
@@ -114,6 +116,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   if (!isStorage) {
     throw new TypeError("storage must be { directory: 'a path' }, { store } or 'memory'");
   }
+  checkRejoining(options);
   const clusterLength = (options.cluster ?? clusterOf(options)).length;
   if (clusterLength > maxClusterLength) {
     throw new TypeError(
@@ -130,6 +133,16 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   const { maxOpenRequests = 1 } = options;
   if (!(maxOpenRequests > 0)) {
     throw new TypeError(`maxOpenRequests must be a number above 0: ${maxOpenRequests}`);
+  }
+}
+
+function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
+  if ((rejoinAs ?? null) === null) return;
+  if (rejoinAs !== 'voter' && rejoinAs !== 'learner') {
+    throw new TypeError(`rejoinAs is 'voter' or 'learner', and not ${shown(rejoinAs)}`);
+  }
+  if (storage === 'memory' || !('directory' in storage)) {
+    throw new TypeError('rejoinAs needs storage.directory, by which the others know a node');
   }
 }
 

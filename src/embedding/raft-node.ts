@@ -50,6 +50,8 @@ export interface NodeParts<Command, Query, Result> {
   readonly isStopped: () => boolean;
   /** The failure that stopped the replica, or null. */
   readonly haltReason: () => string | null;
+  /** Why the node takes no part in its cluster, or null. */
+  readonly exclusion: () => string | null;
 }
 
 /** A running node, created by `startNode`. It keeps the process alive until it has stopped. */
@@ -200,7 +202,7 @@ export class RaftNode<Command, Query, Result> {
 
   /** Explains in plain text what this node is waiting for, and why. */
   explain(): string {
-    return this.#parts.replica.explain();
+    return this.#parts.exclusion() ?? this.#parts.replica.explain();
   }
 
   /**
@@ -271,8 +273,10 @@ export class RaftNode<Command, Query, Result> {
     switch (outcome.kind) {
       case 'done':
         return outcome.result;
-      case 'refused':
-        throw this.#error(outcome.reason, false, whyRefused(outcome.reason, this.status()));
+      case 'refused': {
+        const why = this.#parts.exclusion() ?? whyRefused(outcome.reason, this.status());
+        throw this.#error(outcome.reason, false, why);
+      }
       case 'unknown':
         throw this.#error(outcome.reason, true, doubts[outcome.reason]);
     }

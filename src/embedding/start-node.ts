@@ -19,6 +19,7 @@ import {
 } from './logged-command.ts';
 import { settingsWithin } from './message-sizes.ts';
 import { newMachine } from './new-machine.ts';
+import { createGuard, exclusionOf } from './node-guard.ts';
 import {
   clusterOf,
   clusterOnNetwork,
@@ -63,9 +64,14 @@ export async function startNode<Command, Query, Result, Snapshot>(
   let replica: Replica<Text, Question<Query>, Text> | null = null;
   let connection: Connection<LoggedCommand, LoggedResult> | null = null;
   let tools: OperatorTools<Query> | null = null;
+  const guard = createGuard(options, clock, (reason) => {
+    ending.note(reason);
+    replica?.stop(reason);
+  });
   const openNetwork = async (): Promise<void> => {
     connection = await connect({
       ...(options.network && { network: options.network }),
+      ...(guard && { guard }),
       id,
       isDurable: storage !== 'memory',
       format: loggedFormat,
@@ -91,6 +97,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
       async () => tools?.controls.stop(),
       async () => tools?.backups.stop(),
       async () => connection?.close(),
+      () => guard?.close(),
       () => store?.close?.(),
       async () => instruments.end(),
     ]);
@@ -105,8 +112,10 @@ export async function startNode<Command, Query, Result, Snapshot>(
       settings: { ...settingsWithin(options.network, options.settings), leaseReads },
       machine: ledger,
       sizeOf: textBytes,
+      ...(guard && { isHeld: guard.isHeld }),
       store: networkAfterLoading(withStartingState(store, starting), storage, async (stored) => {
         ledger.checkStored(stored);
+        await guard?.load({ ...stored, snapshot: stored.snapshot?.meta ?? null });
         await openNetwork();
       }),
       transport: {
@@ -115,11 +124,15 @@ export async function startNode<Command, Query, Result, Snapshot>(
         stop: () => void end(),
       },
       clock,
-      observer: joinObservers(withoutNotes(joinObservers(instruments.observer, observer)), {
-        onDrain: (effects) => ledger.expect(effects),
-        onRoleChange: () => upkeep.checkSoon(),
-        onHalted: (reason) => ending.note(reason),
-      }),
+      observer: joinObservers(
+        withoutNotes(joinObservers(instruments.observer, observer)),
+        guard?.observer ?? {},
+        {
+          onDrain: (effects) => ledger.expect(effects),
+          onRoleChange: () => upkeep.checkSoon(),
+          onHalted: (reason) => ending.note(reason),
+        },
+      ),
       readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
     });
@@ -128,6 +141,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
     throw error;
   }
   instruments.attach(replica);
+  guard?.attach(replica);
   upkeep.begin(replica);
   const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
   const isStopped = (): boolean => ending.hasBegun;
@@ -156,6 +170,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
     control: (request) => controls.ask(request),
     commandVersion: () => upkeep.commandVersion,
     stopped: ending.ended,
+    exclusion: () => exclusionOf(guard),
     isStopped,
     haltReason,
   });

@@ -1,7 +1,14 @@
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
-import type { LogIndex, Membership, NodeId, ReadConsistency, Settings } from '../raft/index.ts';
+import type {
+  LogIndex,
+  Membership,
+  NodeId,
+  RaftView,
+  ReadConsistency,
+  Settings,
+} from '../raft/index.ts';
 import type { Store } from '../storage/store.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
@@ -52,6 +59,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    * the log stays complete until the next one is due. Default: yes.
    */
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
+  /** While this returns true, the core gets no ticks, so the node cannot campaign. Default: never. */
+  readonly isHeld?: (core: RaftView) => boolean;
   /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
   readonly store: Store<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
@@ -80,6 +89,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   isLargeResult: 'function',
   gather: 'function',
   wantsSnapshot: 'function',
+  isHeld: 'function',
   store: 'object',
   transport: 'object',
   clock: 'object',

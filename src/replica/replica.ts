@@ -96,7 +96,7 @@ export class Replica<Command, Query, Result> {
     const { id, membership, seed, settings = defaultSettings } = options;
     const from = { id, membership, seed, settings, ...(await load(options)) };
     const core = Raft.create<SessionCommand<Command>>(from);
-    const ticks = headStartTicks(from.hardState, settings);
+    const ticks = options.isHeld?.(core.view) ? 0 : headStartTicks(from.hardState, settings);
     options.observer?.onLoaded?.(core.view, { options: from, headStartTicks: ticks });
     for (let tick = 0; tick < ticks; tick++) core.step({ kind: 'tick' });
     return new Replica(options, core);
@@ -240,7 +240,8 @@ export class Replica<Command, Query, Result> {
   }
 
   #step(input: Input<SessionCommand<Command>>): void {
-    if (this.#isStopped) return;
+    if (this.#isStopped || (input.kind === 'tick' && this.#options.isHeld?.(this.#core.view)))
+      return;
     for (const tick of this.#ticks.beforeInput(this.#core.view)) this.#step(tick);
     try {
       this.#core.step(input);

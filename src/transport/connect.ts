@@ -6,6 +6,7 @@ import { drawLife } from '../raft/life.ts';
 import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import { type Clock, type PeerMessage, RelayingTransport } from '../replica/index.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
+import type { Gate } from './gate.ts';
 import { borrowing, type Links, type Network } from './network.ts';
 import {
   type BinaryFormat,
@@ -24,6 +25,8 @@ export interface ConnectOptions<Command, Result> {
   readonly isDurable: boolean;
   /** Left out for a cluster of one node. */
   readonly network?: Network;
+  /** Checks the identity of peers, and withholds messages that are not for this node. */
+  readonly guard?: Gate & { admits(message: PeerMessage<unknown, unknown>): boolean };
   /** Whether messages are sent around broken links. */
   readonly relaying: boolean;
   readonly clock: Clock;
@@ -58,7 +61,7 @@ export async function connect<Command, Result>(
   options: ConnectOptions<Command, Result>,
 ): Promise<Connection<Command, Result>> {
   const { id, cluster, isDurable, network, clock, seed, format, receive } = options;
-  const { checkCommand, lost, onMalformed, onTold } = options;
+  const { guard, checkCommand, lost, onMalformed, onTold } = options;
   const random = createRandom(seed);
   const life = drawLife(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
@@ -69,6 +72,7 @@ export async function connect<Command, Result>(
     isDurable,
     clock,
     random,
+    ...(guard && { gate: guard }),
     receive: borrowing((from, bytes) => {
       try {
         (relaying ?? direct)?.receive(asNodeId(from), decodePacket(bytes));
@@ -96,7 +100,7 @@ export async function connect<Command, Result>(
         }
         const message = parseMessageFields(from, id, fields, format);
         if (message.kind === 'forwardRequest') checkCommand(message.command);
-        return message;
+        return guard?.admits(message) === false ? null : message;
       } catch (error) {
         onMalformed(from, messageOf(error));
         return null;

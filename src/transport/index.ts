@@ -6,6 +6,6 @@ export type { Links, Network, NetworkPlace } from './network.ts';
 export type { BinaryFormat } from './packets.ts';
 export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type AskOptions, askNode } from './tcp/ask.ts';
-export { parseAddress } from './tcp/hello.ts';
+export { parseAddress, plainScheme } from './tcp/hello.ts';
 export type { TcpNetworkOptions, TcpObserver } from './tcp/options.ts';
 export { TcpNetwork } from './tcp-network.ts';

@@ -6,6 +6,7 @@
 
 import type { Random } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
+import type { Gate } from './gate.ts';
 
 /** Carries messages between nodes. Each process has its own object, or all its nodes share one. */
 export interface Network {
@@ -29,6 +30,8 @@ export interface NetworkPlace {
   readonly clock: Clock;
   /** For random delays, which must differ between nodes. */
   readonly random: Random;
+  /** Checks the identity of peers, for a node with a directory. A network may ignore it. */
+  readonly gate?: Gate;
   /** A message has arrived. The network has verified `from` as far as it can. */
   receive(from: string, message: Uint8Array): void;
   /** Recent messages to this node may be lost. New ones will probably arrive. */

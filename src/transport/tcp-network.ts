@@ -25,6 +25,7 @@ import { OutgoingLink } from './tcp/outgoing-link.ts';
 interface OpenNode {
   readonly callers: Callers;
   added(node: string): void;
+  moved(node: string): void;
   removed(node: string): void;
 }
 
@@ -102,7 +103,9 @@ export class TcpNetwork implements Network {
    */
   moveNode(node: string, address: string): void {
     parseAddress(address, `the address of ${node}`);
-    if (this.#addresses.has(node)) this.#addresses.set(node, address);
+    if ((this.#addresses.get(node) ?? address) === address) return;
+    this.#addresses.set(node, address);
+    for (const open of this.#open) open.moved(node);
   }
 
   /**
@@ -127,7 +130,7 @@ export class TcpNetwork implements Network {
   }
 
   async open(place: NetworkPlace): Promise<Links> {
-    const { id, cluster, isDurable, clock, random } = place;
+    const { id, cluster, isDurable, clock, random, gate } = place;
     const { observer = {}, introduction, about, admit } = this.#options;
     const { listen = this.#addresses.get(id) } = this.#options;
     if (listen === undefined) {
@@ -144,12 +147,14 @@ export class TcpNetwork implements Network {
       observer,
       introduction,
       admit,
+      gate,
       isPeer: (name) => links.has(name),
       onWelcomed: (peer) => links.get(peer)?.retryNow(),
       receive: isBorrowing(place)
         ? place.receive
         : (from, message) => place.receive(from, Buffer.from(message)),
     });
+    gate?.begin();
     const tls = (): TcpNetworkOptions['tls'] => this.#tls;
     const life = randomBytes(8).toString('hex');
     const call = (to: string): void => {
@@ -157,7 +162,7 @@ export class TcpNetwork implements Network {
       const link = { from: id, to, cluster, life, isDurable, about, tls, clock, random, observer };
       const onLost = (): void => place.lost(to);
       const limits = this.#limits;
-      links.set(to, new OutgoingLink({ ...link, address, limits, onLost }));
+      links.set(to, new OutgoingLink({ ...link, gate, address, limits, onLost }));
     };
     for (const node of this.#addresses.keys()) if (node !== id) call(node);
     const open: OpenNode = {
@@ -167,6 +172,7 @@ export class TcpNetwork implements Network {
         call(node);
         place.added(node);
       },
+      moved: (node) => links.get(node)?.retryNow(),
       removed(node) {
         void links.get(node)?.close();
         links.delete(node);

@@ -17,14 +17,11 @@ export interface AskOptions {
 export function askNode(options: AskOptions): Promise<string | null> {
   const { address, cluster, tls, clock, timeoutMs } = options;
   return new Promise((resolve) => {
-    const socket = connectTo(address, tls);
+    const names = { cluster, from: '', to: '', life: '', isDurable: true };
+    const socket = connectTo(address, tls, () => socket.write(frame('question', helloBody(names))));
     const reader = new FrameReader(maxHelloBytes);
     let answer: string | null = null;
     const cancel = clock.after(timeoutMs, () => socket.destroy());
-    const names = { cluster, from: '', to: '', life: '', isDurable: true };
-    socket.on(tls === undefined ? 'connect' : 'secureConnect', () => {
-      socket.write(frame('question', helloBody(names)));
-    });
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, ({ kind, body }) => {

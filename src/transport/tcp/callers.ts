@@ -6,6 +6,7 @@ import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { onData } from '../../common/on-data.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
+import type { Checkpoint, Gate } from '../gate.ts';
 import { type Frame, FrameFault, FrameReader, frame } from './frames.ts';
 import { type Address, type Hello, maxHelloBytes, parseHello, shown } from './hello.ts';
 import {
@@ -29,6 +30,7 @@ export interface CallersOptions {
   readonly observer: TcpObserver;
   readonly introduction: TcpNetworkOptions['introduction'];
   readonly admit: TcpNetworkOptions['admit'];
+  readonly gate: Gate | undefined;
   readonly isPeer: (name: string) => boolean;
   /** A peer has connected and was accepted. */
   readonly onWelcomed: (peer: string) => void;
@@ -38,8 +40,10 @@ export interface CallersOptions {
 
 /** A peer's connection, and the earlier runs of that peer. */
 interface Caller {
-  socket: Socket;
-  life: string;
+  readonly name: string;
+  readonly socket: Socket;
+  readonly checkpoint: Checkpoint | undefined;
+  readonly life: string;
   readonly earlierLives: string[];
   /** The number of checks in a row without any data from the peer. */
   silentLooks: number;
@@ -85,8 +89,8 @@ export class Callers {
     return callers;
   }
 
-  async #listen({ host, port }: Address): Promise<void> {
-    const server = this.#createServer();
+  async #listen({ host, port, isPlain }: Address): Promise<void> {
+    const server = this.#createServer(isPlain ? undefined : this.#options.tls);
     try {
       await new Promise<void>((resolve, reject) => {
         server.once('error', reject);
@@ -99,8 +103,7 @@ export class Callers {
     this.#servers.push(server);
   }
 
-  #createServer(): Server {
-    const { tls } = this.#options;
+  #createServer(tls: TcpNetworkOptions['tls']): Server {
     const onCall = (socket: Socket): void => this.#called(socket);
     const server =
       tls === undefined
@@ -137,7 +140,7 @@ export class Callers {
   }
 
   #called(socket: Socket): void {
-    const { clock, observer } = this.#options;
+    const { clock, observer, gate } = this.#options;
     // An error of the other side. 'close' follows.
     socket.on('error', () => {});
     if (this.#strangers >= maxStrangers) {
@@ -146,12 +149,15 @@ export class Callers {
       return;
     }
     this.#strangers++;
-    let caller: { readonly name: string; readonly state: Caller } | null = null;
+    let caller: Caller | null = null;
+    let about: string | undefined;
+    let checkpoint: Checkpoint | undefined;
     let cancel: Cancel = () => {};
     const { remoteAddress, remotePort } = socket;
     const turnAway = (reason: string): void => {
-      const from = `${reason} (a caller from ${remoteAddress} port ${remotePort})`;
-      observer.onTurnedAway?.(caller?.name ?? null, from);
+      const from = `${shown(reason)} (a caller from ${remoteAddress} port ${remotePort})`;
+      checkpoint?.close();
+      observer.onTurnedAway?.(caller?.name ?? null, from, about);
       socket.end(frame('refused', new TextEncoder().encode(reason)));
       // Not at once, because unread data would make TCP drop the reason that was just sent.
       cancel();
@@ -161,12 +167,23 @@ export class Callers {
     const reader = new FrameReader(maxHelloBytes);
     const take = (received: Frame): void => {
       if (socket.writableEnded) return;
-      if (caller !== null) return this.#take(caller.name, received);
+      if (caller !== null) return this.#take(caller, received);
       if (received.kind === 'question') {
         return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
       }
-      const hello = this.#check(received);
-      caller = { name: interned(hello.from), state: this.#takePlaceOf(hello, socket) };
+      if (received.kind !== 'hello') throw new FrameFault(`a ${received.kind} before a hello`);
+      const hello = parseHello(received.body);
+      about = hello.about;
+      this.#checkNames(hello);
+      // The gate also hears a node that is no peer, because this node may have forgotten it.
+      checkpoint = gate?.watch(hello.from, {
+        isOutgoing: false,
+        tell: (credentials) => void socket.write(frame('credentials', Buffer.from(credentials))),
+        refuse: turnAway,
+        onOpen: () => {},
+      });
+      checkpoint?.hear(hello.credentials ?? null);
+      caller = this.#takePlaceOf(hello, socket, checkpoint);
       cancel();
       this.#strangers--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;
@@ -175,13 +192,14 @@ export class Callers {
       if (socket.writableEnded) return;
       try {
         reader.push(chunk, take, length);
-        if (caller !== null) this.#heard(caller.state, socket);
+        if (caller !== null) this.#heard(caller);
       } catch (error) {
         turnAway(messageOf(error));
       }
     });
     socket.on('close', () => {
       cancel();
+      checkpoint?.close();
       if (caller === null) this.#strangers--;
     });
   }
@@ -199,29 +217,29 @@ export class Callers {
   }
 
   /** @throws Error saying why the caller is refused */
-  #check({ kind, body }: Frame): Hello {
-    const { id, cluster, isPeer, admit } = this.#options;
-    if (kind !== 'hello') throw new FrameFault(`a ${kind} before a hello`);
-    const hello = parseHello(body);
+  #checkNames(hello: Hello): void {
+    const { id, cluster, admit } = this.#options;
     if (hello.cluster !== cluster) {
       const [own, other] = [shown(cluster), shown(hello.cluster)];
       throw new Error(`this is the cluster "${own}", and not "${other}"`);
     }
     if (hello.to !== id) throw new Error(`this is node ${id}, and not ${shown(hello.to)}`);
     admit?.(hello.from, hello.about ?? null);
-    if (!isPeer(hello.from)) {
-      throw new Error(`${shown(hello.from)} is no peer of ${id}, which was not told its address`);
-    }
-    return hello;
   }
 
   /**
    * Replaces the peer's previous connection, which may belong to a run that has crashed. A run that
-   * was replaced cannot come back: if it tries, two processes use the same name. A node that lost
-   * its data in a restart is refused too.
+   * was replaced cannot come back while the later one is connected: two processes use the same name.
+   * A node that lost its data in a restart is refused too.
+   *
+   * @throws Error saying why the caller is refused
    */
-  #takePlaceOf({ from, life, isDurable }: Hello, socket: Socket): Caller {
-    const nowMs = this.#options.clock.now();
+  #takePlaceOf(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): Caller {
+    const { id, clock, observer, isPeer, onWelcomed } = this.#options;
+    const { from, life, isDurable, about } = hello;
+    if (!isPeer(from)) {
+      throw new Error(`${shown(from)} is no peer of ${id}, which was not told its address`);
+    }
     const known = this.#callers.get(from);
     if (known !== undefined && known.life !== life && !isDurable) {
       throw new Error(
@@ -229,27 +247,33 @@ export class Callers {
           'memory must not come back under its name',
       );
     }
-    if (known?.earlierLives.includes(life)) {
+    if (known?.socket.writable && known.earlierLives.includes(life)) {
       throw new Error(`another process goes by the name ${from}, and came later`);
     }
-    const earlierLives = known?.earlierLives ?? [];
+    const earlierLives = known?.earlierLives.filter((earlier) => earlier !== life) ?? [];
     if (known !== undefined && known.life !== life) earlierLives.push(known.life);
     if (earlierLives.length > maxEarlierLives) earlierLives.shift();
     known?.socket.destroy();
-    const caller = { socket, life, earlierLives, silentLooks: 0, answeredAtMs: nowMs };
+    const [name, answeredAtMs] = [interned(from), clock.now()];
+    const caller = { name, socket, checkpoint, life, earlierLives, silentLooks: 0, answeredAtMs };
     this.#callers.set(from, caller);
     socket.write(frame('welcome'));
-    this.#options.onWelcomed(from);
+    observer.onWelcomed?.(from, about);
+    onWelcomed(from);
     return caller;
   }
 
-  #take(from: string, { kind, body }: Frame): void {
-    if (kind === 'message') return this.#options.receive(from, body);
-    if (kind !== 'ping') throw new FrameFault(`a ${kind} from a caller`);
+  /** @throws Error saying why the caller is refused */
+  #take({ name, checkpoint }: Caller, { kind, body }: Frame): void {
+    if (kind === 'message') {
+      if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
+    } else if (kind === 'credentials') checkpoint?.hear(Buffer.from(body).toString());
+    else if (kind !== 'ping') throw new FrameFault(`a ${kind} from a caller`);
   }
 
   /** Sends a pong from time to time while data arrives, even only a part of a long message. */
-  #heard(caller: Caller, socket: Socket): void {
+  #heard(caller: Caller): void {
+    const { socket } = caller;
     const nowMs = this.#options.clock.now();
     caller.silentLooks = 0;
     // A caller that does not read the answers gets no more of them.

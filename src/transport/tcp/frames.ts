@@ -12,6 +12,10 @@
  * time. The called node sends a `pong` from time to time while data arrives, and nothing else. If
  * it does not accept the caller, it sends `refused` with the reason.
  *
+ * If the hello has credentials (see gate.ts), the called node sends its own `credentials` before its
+ * verdict, and both sides send new ones after changes. Earlier versions do not know this frame, so they
+ * never get it.
+ *
  * A node that does not know the cluster's members yet sends a `question` instead of a `hello`. It gets
  * an `answer`, and the connection ends.
  */
@@ -20,6 +24,7 @@ export type FrameKind =
   | 'hello'
   | 'welcome'
   | 'refused'
+  | 'credentials'
   | 'message'
   | 'ping'
   | 'pong'
@@ -30,6 +35,7 @@ const letters: { readonly [K in FrameKind]: string } = {
   hello: 'H',
   welcome: 'W',
   refused: 'R',
+  credentials: 'C',
   message: 'M',
   ping: 'P',
   pong: 'O',

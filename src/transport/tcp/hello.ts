@@ -29,12 +29,19 @@ export interface Hello {
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. Earlier versions do not know it. */
   readonly about?: string | undefined;
+  /** See `Gate`. Earlier versions do not know them. */
+  readonly credentials?: string | undefined;
 }
 
 /** The certificate's authority is checked as usual. The hello says which node it is. */
-export function connectTo({ host, port }: Address, tls: TcpNetworkOptions['tls']): Socket {
-  if (tls === undefined) return connectTcp({ host, port, noDelay: true });
-  return connectTls({ host, port, ...tls, checkServerIdentity: () => undefined });
+export function connectTo(
+  address: Address,
+  tls: TcpNetworkOptions['tls'],
+  onOpen: () => void,
+): Socket {
+  const { host, port, isPlain } = address;
+  if (tls === undefined || isPlain) return connectTcp({ host, port, noDelay: true }, onOpen);
+  return connectTls({ host, port, ...tls, checkServerIdentity: () => undefined }, onOpen);
 }
 
 export function helloBody(
@@ -64,11 +71,13 @@ export function parseHello(body: Uint8Array): Hello {
     const other = shown(JSON.stringify(version));
     throw new Error(`the caller speaks version ${other}, and this node ${protocolVersion}`);
   }
-  const { cluster, from, to, life, about = '' } = names;
+  const { cluster, from, to, life, about = '', credentials = '' } = names;
   for (const name of [cluster, from, to, life]) {
     if (typeof name !== 'string') throw new Error('a hello that lacks a name');
   }
-  if (typeof about !== 'string') throw new Error('a hello that tells about its node without text');
+  if (typeof about !== 'string' || typeof credentials !== 'string') {
+    throw new Error('a hello that tells about its node without text');
+  }
   if (typeof isDurable !== 'boolean') {
     throw new Error('a hello that does not say whether its node keeps what it promises');
   }
@@ -84,15 +93,23 @@ export function shown(text: string): string {
 export interface Address {
   readonly host: string;
   readonly port: number;
+  /** Without TLS, even if the network has it. */
+  readonly isPlain: boolean;
 }
 
+/** The beginning of a plain address. */
+export const plainScheme = 'tcp://';
+
 /**
- * @param address as `host:port`; the host is a name or an IP address, with IPv6 in brackets
+ * @param address as `host:port`; the host is a name or an IP address, with IPv6 in brackets.
+ * It may begin with `tcp://`
  * @param whose names the owner of the address in the error
  * @throws TypeError when the address is not valid
  */
 export function parseAddress(address: string, whose = 'this'): Address {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(address);
+  const isPlain = `${address}`.startsWith(plainScheme);
+  const place = isPlain ? address.slice(plainScheme.length) : address;
+  const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(place);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   const isValid = host !== undefined && port <= 65_535 && (!match?.[1] || isIP(host) === 6);
@@ -101,5 +118,5 @@ export function parseAddress(address: string, whose = 'this'): Address {
       `an address is host:port, such as 10.0.0.1:7000 or [::1]:7000, and ${whose} is "${address}"`,
     );
   }
-  return { host, port };
+  return { host, port, isPlain };
 }

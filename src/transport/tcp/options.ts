@@ -5,7 +5,10 @@ import type { OptionKinds } from '../../common/options.ts';
 
 /** The options of `TcpNetwork`. */
 export interface TcpNetworkOptions {
-  /** The address of each node, including this one, as host:port. */
+  /**
+   * The address of each node, including this one, as host:port. One that begins with `tcp://` is used
+   * without `tls`, so that nodes can turn TLS on one after the other.
+   */
   readonly addresses: { readonly [node: string]: string };
   /** Where this node listens, if that differs. Several addresses are separated by commas. */
   readonly listen?: string;
@@ -47,9 +50,12 @@ export interface TcpObserver {
   onRefused?(peer: string, reason: string): void;
   /**
    * A caller was refused, because it is not a peer or has broken the protocol. `peer` is null when
-   * it is unknown. The reason includes its address.
+   * it is unknown. The reason includes its address. Also called when a stranger has answered at a
+   * peer's address. `about` is what a caller has told about itself.
    */
-  onTurnedAway?(peer: string | null, reason: string): void;
+  onTurnedAway?(peer: string | null, reason: string, about?: string): void;
+  /** A peer has called this node, and was accepted. */
+  onWelcomed?(peer: string, about?: string): void;
   /** A message to a peer was dropped, because too much is waiting or the message is too long. */
   onMessageLost?(peer: string, reason: 'waiting' | 'tooLong'): void;
 }
@@ -80,6 +86,7 @@ export const tcpObserverKinds: OptionKinds<TcpObserver> = {
   onDisconnected: 'function',
   onRefused: 'function',
   onTurnedAway: 'function',
+  onWelcomed: 'function',
   onMessageLost: 'function',
 };
 
@@ -99,6 +106,12 @@ export const defaultTcpLimits: TcpLimits = {
  */
 export const firstRetryMs = 50;
 export const maxRetryMs = 2000;
+
+/**
+ * The longest such delay of a node with a gate, while the peer's host is up and its port is closed. A peer
+ * that starts without its data must be called before it founds a cluster of its own.
+ */
+export const maxClosedPortRetryMs = 250;
 
 /** The time limit for connecting and being accepted, or for sending a hello, in milliseconds. */
 export const helloTimeoutMs = 3000;

@@ -12,12 +12,14 @@ import { messageOf } from '../../common/message-of.ts';
 import { writeNow } from '../../common/write-now.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
+import type { Checkpoint, Gate } from '../gate.ts';
 import { type Frame, FrameReader, frame, frameHeader, headerBytes, writeFrames } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import {
   closingMs,
   firstRetryMs,
   helloTimeoutMs,
+  maxClosedPortRetryMs,
   maxRetryMs,
   pingIntervalMs,
   silenceMs,
@@ -33,6 +35,7 @@ export interface OutgoingLinkOptions {
   readonly life: string;
   readonly isDurable: boolean;
   readonly about: TcpNetworkOptions['about'];
+  readonly gate: Gate | undefined;
   /** Read for each connection, because the peer may move. */
   readonly address: () => Address;
   /** Read for each connection, because certificates expire. */
@@ -51,6 +54,9 @@ const joined = Buffer.allocUnsafeSlow(64 * 1024);
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
   #socket: Socket | null = null;
+  /** Of the current connection; undefined without a gate. */
+  #checkpoint: Checkpoint | undefined;
+  #hasCredentials = false;
   #isWelcome = false;
   #isClosed = false;
   /** Messages were lost since `onLost` was last called. */
@@ -68,11 +74,15 @@ export class OutgoingLink {
     this.#connect();
   }
 
+  get #isOpen(): boolean {
+    return this.#isWelcome && this.#checkpoint?.isOpen !== false;
+  }
+
   send(message: Uint8Array): void {
     const { limits, observer, to } = this.#options;
     const socket = this.#socket;
     if (message.length > limits.maxMessageBytes) return observer.onMessageLost?.(to, 'tooLong');
-    if (socket === null || !this.#isWelcome) {
+    if (socket === null || !this.#isOpen) {
       this.#hasLost = true;
       return;
     }
@@ -109,7 +119,7 @@ export class OutgoingLink {
     if (this.#hasLost && !socket.writableNeedDrain) this.#caughtUp();
   }
 
-  /** Connects at once, because the peer has just connected to this node and so must be running. */
+  /** Connects at once, because the peer has moved, or has just connected to this node. */
   retryNow(): void {
     if (this.#isClosed || this.#socket !== null) return;
     this.#cancelTimer();
@@ -125,6 +135,7 @@ export class OutgoingLink {
     const wasWelcome = this.#isWelcome;
     if (socket !== null) this.#flush(socket);
     this.#socket = null;
+    this.#checkpoint?.close();
     return new Promise((resolve) => {
       if (socket === null || socket.destroyed) return resolve();
       const cancel = this.#options.clock.after(closingMs, () => socket.destroy());
@@ -138,17 +149,32 @@ export class OutgoingLink {
   }
 
   #connect(): void {
-    const { address, from, to, cluster, life, isDurable, about, clock } = this.#options;
-    const tls = this.#options.tls();
-    const socket = connectTo(address(), tls);
+    const { address, tls, from, to, cluster, life, isDurable, about, gate, clock } = this.#options;
+    const socket = connectTo(address(), tls(), () => {
+      socket.setNoDelay(true);
+      const hello = {
+        cluster,
+        from,
+        to,
+        life,
+        isDurable,
+        about,
+        credentials: checkpoint?.greeting(),
+      };
+      socket.write(frame('hello', helloBody(hello)));
+    });
+    const checkpoint = gate?.watch(to, {
+      isOutgoing: true,
+      tell: (credentials) => void socket.write(frame('credentials', Buffer.from(credentials))),
+      refuse: (reason) => void socket.destroy(new Error(reason)),
+      onOpen: () => this.#caughtUp(),
+    });
     this.#socket = socket;
+    this.#checkpoint = checkpoint;
+    this.#hasCredentials = false;
     this.#isWelcome = false;
     const reader = new FrameReader(maxHelloBytes);
     let reason = 'the connection was closed';
-    socket.on(tls === undefined ? 'connect' : 'secureConnect', () => {
-      socket.setNoDelay(true);
-      socket.write(frame('hello', helloBody({ cluster, from, to, life, isDurable, about })));
-    });
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, (received) => this.#take(socket, received));
@@ -157,8 +183,11 @@ export class OutgoingLink {
       }
     });
     socket.on('drain', () => this.#caughtUp());
-    socket.on('error', (error) => {
+    socket.on('error', (error: NodeJS.ErrnoException) => {
       reason = messageOf(error);
+      if (gate && error.code === 'ECONNREFUSED') {
+        this.#retryMs = Math.min(this.#retryMs, maxClosedPortRetryMs);
+      }
     });
     socket.on('close', () => {
       if (this.#socket === socket) this.#ended(reason);
@@ -173,7 +202,11 @@ export class OutgoingLink {
     if (this.#socket !== socket) return;
     this.#silentLooks = 0;
     switch (kind) {
+      case 'credentials':
+        this.#hasCredentials = true;
+        return this.#hear(Buffer.from(body).toString());
       case 'welcome':
+        if (!this.#hasCredentials) this.#hear(null);
         this.#isWelcome = true;
         this.#retryMs = firstRetryMs;
         this.#cancelTimer();
@@ -195,6 +228,19 @@ export class OutgoingLink {
     }
   }
 
+  /** @throws Error when the gate refuses the node that was called */
+  #hear(credentials: string | null): void {
+    const { observer, to, address } = this.#options;
+    try {
+      this.#checkpoint?.hear(credentials);
+    } catch (error) {
+      const { host, port } = address();
+      this.#retryMs = maxRetryMs;
+      observer.onTurnedAway?.(to, `${shown(messageOf(error))} (called at ${host} port ${port})`);
+      throw error;
+    }
+  }
+
   /**
    * Sends pings, because a connection whose other end has vanished can look open for many minutes.
    * It counts checks instead of time, because a process that was stopped has not listened
@@ -207,7 +253,7 @@ export class OutgoingLink {
   }
 
   #caughtUp(): void {
-    if (!this.#hasLost) return;
+    if (!this.#hasLost || !this.#isOpen) return;
     this.#hasLost = false;
     this.#options.onLost();
   }
@@ -215,6 +261,7 @@ export class OutgoingLink {
   #ended(reason: string): void {
     const { clock, random, observer, to } = this.#options;
     this.#socket = null;
+    this.#checkpoint?.close();
     this.#hasLost = true;
     this.#isWelcome = false;
     this.#unsent = [];

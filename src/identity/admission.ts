@@ -1,0 +1,106 @@
+/**
+ * How a directory gets a name after the founding, and how it loses it.
+ *
+ * An empty directory may be a member's first one, or may replace one that has voted. A single member cannot
+ * tell which, because it may have been away. So a directory counts only when a majority of the voters,
+ * without itself, has saved its claim. Every later majority then has a member that refuses another claim.
+ */
+
+import {
+  asNodeId,
+  hasQuorum,
+  type Membership,
+  membersOf,
+  type NodeId,
+  type RaftView,
+} from '../raft/index.ts';
+import { defaultTickMs } from '../replica/index.ts';
+import type { Credentials, Heard, RejoinRole } from './credentials.ts';
+import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
+import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
+
+/** How long a member must have been silent before another directory replaces it, in milliseconds. */
+export const silenceMs = 5000;
+
+/** The claims of connected members whose names are vacant. Any admitted node may add them. */
+export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
+  return [...heard].flatMap(([node, credentials]) => {
+    const binding = bindingOf(record, node) ?? unbound(node);
+    const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
+    const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
+    if (!isVacant || !isMember || credentials?.loss !== null) return [];
+    return [{ ...binding, directory: credentials.directory, since: commitPosition(core) }];
+  });
+}
+
+/**
+ * The claims that a leader admits.
+ *
+ * @param saved the record on the leader's disk
+ */
+export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
+  const hasSaved = (claim: Binding, voter: string): boolean => {
+    if (voter === core.id) return true;
+    const credentials = heard.get(voter);
+    // An earlier version saves no claims. Such a cluster is not protected yet.
+    if (credentials === null) return true;
+    if (credentials === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
+    return (
+      credentials.loss === null && isSameClaim(claim, bindingOf(credentials.cluster, claim.node))
+    );
+  };
+  return saved.bindings
+    .filter(({ directory, isAdmitted }) => directory !== null && !isAdmitted)
+    .filter((claim) => hasQuorum(membershipOf(core), (voter) => hasSaved(claim, voter)))
+    .map((claim) => ({ ...claim, isAdmitted: true }));
+}
+
+/** The names whose removal a leader has committed. No decision rests on their promises any more. */
+export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
+  const memberships = [committedMembership(core), membershipOf(core)];
+  return (
+    record.bindings
+      .filter(({ node, directory }) => directory !== null && !memberships.some(hasMember(node)))
+      // A deposed leader does not know the members that were added after it.
+      .filter(({ node, since }) => node !== core.id && since.index <= core.commitIndex)
+      .map(({ node, generation }) => ({
+        ...unbound(node),
+        generation: generation + 1,
+        since: commitPosition(core),
+      }))
+  );
+}
+
+export const hasRole = (membership: Membership, node: string, role: RejoinRole): boolean =>
+  (role === 'voter' ? membership.voters : membersOf(membership)).includes(asNodeId(node));
+
+export interface Change {
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+}
+
+/**
+ * The next change of members for a node that asks to replace its former self, or null. The leader first
+ * removes the name, which a majority must commit. When the name is vacant, it adds it again.
+ */
+export function rejoiningStep(
+  record: ClusterRecord,
+  core: RaftView,
+  node: NodeId,
+  { loss, rejoinsAs, directory }: Credentials,
+): Change | null {
+  if (rejoinsAs === null || core.role.kind !== 'leader') return null;
+  const membership = membershipOf(core);
+  const voters = membership.voters.filter((it) => it !== node);
+  const learners = membership.learners.filter((it) => it !== node);
+  if (loss !== null) {
+    const former = core.role.progress.find(({ peer }) => peer === node);
+    const isSilent = (former?.ticksSinceContact ?? 0) * defaultTickMs >= silenceMs;
+    return isSilent && hasMember(node)(membership) ? { voters, learners } : null;
+  }
+  const { generation, directory: holder } = bindingOf(record, node) ?? unbound(node);
+  const isReleased = generation > 0 && (holder === null || holder === directory);
+  if (!isReleased || hasRole(membership, node, rejoinsAs)) return null;
+  if (rejoinsAs === 'voter') return { voters: [...voters, node], learners };
+  return { voters, learners: [...learners, node] };
+}

@@ -1,0 +1,90 @@
+/** The connections of a node, with the credentials that have come over each. */
+
+import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
+import type { Credentials, Heard } from './credentials.ts';
+
+export interface Watched {
+  readonly peer: string;
+  readonly connection: GatedConnection;
+  /** Undefined until the peer has answered; null if it has no credentials. */
+  credentials: Credentials | null | undefined;
+  /** Since when messages pass, in milliseconds; null if they do not. */
+  openSinceMs: number | null;
+  /** What the peer was told last: all of it, and the part that cannot wait for a tick. */
+  told: { readonly all: string; readonly urgent: string } | null;
+}
+
+/** How a guard sees a checkpoint. */
+export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
+
+/** A node that has lost its data gives way. Otherwise the process at the node's address is the node. */
+const rankOf = ({ connection, credentials }: Watched): number =>
+  (credentials?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
+
+export class Checkpoints implements Iterable<OwnCheckpoint> {
+  readonly #all = new Set<OwnCheckpoint>();
+  /** The peers that this node has called, and whether one such attempt has ended. */
+  readonly #hasEnded = new Map<string, boolean>();
+
+  [Symbol.iterator](): Iterator<OwnCheckpoint> {
+    return this.#all.values();
+  }
+
+  add(checkpoint: OwnCheckpoint): void {
+    const { peer, connection } = checkpoint;
+    this.#all.add(checkpoint);
+    if (connection.isOutgoing && !this.#hasEnded.has(peer)) this.#hasEnded.set(peer, false);
+  }
+
+  /** Returns whether the peer had answered. */
+  delete(checkpoint: OwnCheckpoint): boolean {
+    checkpoint.isOpen = false;
+    if (checkpoint.connection.isOutgoing) this.#hasEnded.set(checkpoint.peer, true);
+    return this.#all.delete(checkpoint) && checkpoint.credentials !== undefined;
+  }
+
+  has(checkpoint: OwnCheckpoint): boolean {
+    return this.#all.has(checkpoint);
+  }
+
+  heard(): Heard {
+    const heard = new Map<string, Credentials | null>();
+    for (const { peer, credentials } of this.#all) {
+      if (credentials === undefined) continue;
+      const known = heard.get(peer)?.sequence ?? -1;
+      if ((credentials?.sequence ?? -1) >= known) heard.set(peer, credentials);
+    }
+    return heard;
+  }
+
+  /** Whether each peer has answered, or could not be reached. */
+  get hasTriedAll(): boolean {
+    const heard = this.heard();
+    return [...this.#hasEnded].every(([peer, hasEnded]) => hasEnded || heard.has(peer));
+  }
+
+  /**
+   * Keeps one process for each name: the one that came first, unless the new one has a better right.
+   * Returns why this checkpoint is refused, or null.
+   */
+  settleRivals(checkpoint: OwnCheckpoint): string | null {
+    const { peer, credentials } = checkpoint;
+    const rivals = [...this.#all].filter(
+      (other) =>
+        other.peer === peer && other.credentials && other.credentials.run !== credentials?.run,
+    );
+    const reason = `another process goes by the name ${peer}: stop the one that runs on a copy`;
+    if (rivals.some((rival) => rankOf(rival) >= rankOf(checkpoint))) return reason;
+    for (const rival of rivals) {
+      this.delete(rival);
+      rival.connection.refuse(reason);
+    }
+    return null;
+  }
+
+  /** Since when messages to a peer pass, in milliseconds; null if they do not. */
+  openSinceMs(peer: string): number | null {
+    const outgoing = [...this.#all].find((it) => it.peer === peer && it.connection.isOutgoing);
+    return outgoing?.openSinceMs ?? null;
+  }
+}

@@ -1,0 +1,113 @@
+/** What a node tells about itself when it connects, and again after each change. */
+
+import { check, count, type Fields, flag, object } from '../raft/fields.ts';
+import type { TermRecord } from './history.ts';
+import type { Binding, ClusterRecord, Position } from './record.ts';
+
+/** What a node wants to be after it has replaced its former self. */
+export type RejoinRole = 'voter' | 'learner';
+
+/**
+ * What a directory holds before it belongs to a cluster with an identity:
+ *
+ * - `empty`: nothing, so it may be new or wiped;
+ * - `restored`: a backup, with which a new cluster is to begin;
+ * - `unidentified`: the log of a cluster that runs without an identity, as an earlier version does.
+ */
+export type Contents = 'empty' | 'restored' | 'unidentified';
+
+export interface Credentials {
+  /** Random for each process. */
+  readonly run: string;
+  /** Numbers the credentials of a run, because two connections carry them. */
+  readonly sequence: number;
+  /** The id of the node's directory. */
+  readonly directory: string;
+  readonly contents: Contents;
+  /** Its bindings are on the node's disk. */
+  readonly cluster: ClusterRecord | null;
+  /** The id that this node proposes for a new cluster, and the one that it supports: see founding.ts. */
+  readonly proposal: string | null;
+  readonly pledge: string | null;
+  /** Why the node must not count, if it has found that out. */
+  readonly loss: string | null;
+  /** Not null while the node asks to replace its former self. */
+  readonly rejoinsAs: RejoinRole | null;
+}
+
+/** The newest credentials of each connected peer; null for one that has none, as an earlier version. */
+export type Heard = ReadonlyMap<string, Credentials | null>;
+
+/** @throws Error saying what is wrong */
+export function parseCredentials(json: string): Credentials {
+  const fields = object(JSON.parse(json), 'credentials');
+  const { contents, rejoinsAs } = fields;
+  check(
+    contents === 'empty' || contents === 'restored' || contents === 'unidentified',
+    'credentials without the contents of a directory',
+  );
+  check(
+    rejoinsAs === null || rejoinsAs === 'voter' || rejoinsAs === 'learner',
+    'credentials with an unknown role',
+  );
+  return {
+    run: text(fields, 'run'),
+    sequence: count(fields, 'sequence'),
+    directory: text(fields, 'directory'),
+    contents,
+    cluster: fields['cluster'] === null ? null : parseRecord(fields['cluster']),
+    proposal: textOrNull(fields, 'proposal'),
+    pledge: textOrNull(fields, 'pledge'),
+    loss: textOrNull(fields, 'loss'),
+    rejoinsAs,
+  };
+}
+
+function parseRecord(value: unknown): ClusterRecord {
+  const fields = object(value, 'a cluster');
+  return {
+    id: text(fields, 'id'),
+    isUpgraded: flag(fields, 'isUpgraded'),
+    bindings: list(fields, 'bindings').map(parseBinding),
+    terms: list(fields, 'terms').map(parseTerm),
+  };
+}
+
+function parseBinding(fields: Fields): Binding {
+  return {
+    node: text(fields, 'node'),
+    generation: count(fields, 'generation'),
+    directory: textOrNull(fields, 'directory'),
+    isAdmitted: flag(fields, 'isAdmitted'),
+    since: parsePosition(object(fields['since'], 'since')),
+    mark: parsePosition(object(fields['mark'], 'mark')),
+  };
+}
+
+function parsePosition(fields: Fields): Position {
+  return { term: count(fields, 'term'), index: count(fields, 'index') };
+}
+
+function parseTerm(fields: Fields): TermRecord {
+  const leader = fields['leader'] === null ? null : object(fields['leader'], 'leader');
+  return {
+    term: count(fields, 'term'),
+    leader: leader && { run: text(leader, 'run'), firstIndex: count(leader, 'firstIndex') },
+    commitIndex: count(fields, 'commitIndex'),
+  };
+}
+
+function text(fields: Fields, name: string): string {
+  const value = fields[name];
+  check(typeof value === 'string', `${name} is no text`);
+  return value;
+}
+
+const textOrNull = (fields: Fields, name: string): string | null =>
+  fields[name] === null ? null : text(fields, name);
+
+function list(fields: Fields, name: string): readonly Fields[] {
+  const value = fields[name];
+  check(Array.isArray(value), `${name} is no list`);
+  return value.map((item) => object(item, name));
+}

@@ -1,0 +1,303 @@
+/**
+ * Keeps strangers, and members that have forgotten, out of Raft.
+ *
+ * Raft is safe if each node keeps its promises, and a name always means the same node. But people reuse
+ * names and addresses, and disks are wiped, rolled back and copied. So a guard stands between a replica and
+ * its network, and knows members by their data:
+ *
+ * - A cluster has a random id (founding.ts), and so has each directory.
+ * - The members record which directory holds each name, and how far it has come (record.ts).
+ * - Nodes exchange their records when they connect (credentials.ts). Messages pass only between directories
+ *   that the same cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
+ *
+ * Kafka's KIP-853 also identifies a voter by its directory. docs/identity.md says what stays undetected.
+ */
+
+import { asNodeId, hasQuorum, type RaftView } from '../raft/index.ts';
+import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
+import type { Disk } from '../storage/disk.ts';
+import { readIdentity } from '../storage/identity.ts';
+import type { StoredLog } from '../storage/store.ts';
+import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
+import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
+import { type Credentials, parseCredentials, type RejoinRole } from './credentials.ts';
+import { Knowledge, type Standing } from './knowledge.ts';
+import { committedMembership, membershipOf } from './positions.ts';
+import type { ClusterRecord } from './record.ts';
+import { type GuardState, readState, StateSaver } from './state-file.ts';
+
+export interface GuardOptions {
+  readonly node: string;
+  /** The first members of the cluster. */
+  readonly first: readonly string[];
+  /** The node's directory. */
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** Returns a new random id at each call. */
+  readonly createId: () => string;
+  /** Whether a log that begins with a backup belongs to a new cluster, even if the old one still runs. */
+  readonly isRestoreNew: boolean;
+  /** Null: a node that has lost its data waits for a person. */
+  readonly rejoinsAs: RejoinRole | null;
+  /** The standing has changed, or the names of the members. */
+  readonly onChange: (standing: Standing) => void;
+  /** The file cannot be saved; null when that is over. It is tried again. */
+  readonly onSaveFailed: (reason: string | null) => void;
+}
+
+/** How often marks are told and saved while they change, in milliseconds. */
+const tickMs = 250;
+
+/** A node that needs no other one waits so many ticks for members that it has forgotten to call it. */
+const listeningTicks = 2;
+
+/** How soon a leader looks again while a removed member is being told of its removal, in milliseconds. */
+const departureMs = 20;
+
+/** The parts of a loaded guard. */
+interface Loaded {
+  readonly knowledge: Knowledge;
+  readonly saver: StateSaver;
+}
+
+export class Guard implements Gate {
+  readonly #options: GuardOptions;
+  readonly #checkpoints = new Checkpoints();
+  #loaded: Loaded | null = null;
+  #core: RaftView | null = null;
+  #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
+  #isRunning = false;
+  #isChanging = false;
+  #hasSaveFailed = false;
+  #ticks = 0;
+  #sequence = 0;
+  #reported = '';
+  #stopTicks: Cancel = () => {};
+  #cancelLook: Cancel = () => {};
+  /** Must be given to the replica. */
+  readonly observer: Observer;
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+    let committed: unknown = null;
+    this.observer = {
+      onLoaded: (core) => {
+        this.#core = core;
+      },
+      onRoleChange: () => this.#lookAfter(0),
+      onApplied: () => {
+        const membership = this.#core && committedMembership(this.#core);
+        if (membership !== committed) this.#lookAfter(0);
+        committed = membership;
+      },
+    };
+  }
+
+  /**
+   * Reads the directory. Call it when the store is loaded, and before the network is opened.
+   *
+   * @throws Error when the guard's file is damaged
+   */
+  async load(log: StoredLog<unknown>): Promise<void> {
+    const { disk, onSaveFailed } = this.#options;
+    const { store: directory } = await readIdentity(disk);
+    const state = await readState(disk);
+    const saver = new StateSaver(disk, state, (failure) => {
+      if (this.#hasSaveFailed !== (failure !== null)) onSaveFailed(failure);
+      this.#hasSaveFailed = failure !== null;
+      this.#look();
+    });
+    this.#loaded = { saver, knowledge: new Knowledge({ ...this.#options, directory, state, log }) };
+  }
+
+  /** Gives a leader the means to replace members. */
+  attach(replica: Pick<Replica<never, never, never>, 'changeMembership'>): void {
+    this.#replica = replica;
+  }
+
+  begin(): void {
+    this.#isRunning = true;
+    this.#stopTicks = this.#options.clock.every(tickMs, () => {
+      this.#ticks++;
+      this.#look(true);
+    });
+    this.#lookAfter(0);
+  }
+
+  /** Saves what is not saved yet. Call it before the store is closed. */
+  async close(): Promise<void> {
+    if (!this.#isRunning) return;
+    this.#isRunning = false;
+    this.#stopTicks();
+    this.#cancelLook();
+    const { knowledge, saver } = this.#parts;
+    knowledge.noteProgress(this.#core);
+    await saver.saveLast(knowledge.state);
+  }
+
+  get #parts(): Loaded {
+    if (this.#loaded === null) throw new Error('load the guard first');
+    return this.#loaded;
+  }
+
+  /** False while no network uses this guard. */
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  /** Whether this node decides without any other. Closed connections do not stop such a node. */
+  get leadsAlone(): boolean {
+    return this.#core?.role.kind === 'leader' && isAlone(this.#core);
+  }
+
+  get standing(): Standing {
+    return this.#parts.knowledge.standing(this.#core);
+  }
+
+  /** Null until this node is admitted to a cluster with an identity. */
+  get cluster(): ClusterRecord | null {
+    return this.#loaded?.knowledge.state.cluster ?? null;
+  }
+
+  /** For how long messages to a peer have passed without a break, in milliseconds; null if they do not. */
+  connectedMs(peer: string): number | null {
+    const sinceMs = this.#checkpoints.openSinceMs(peer);
+    return sinceMs === null ? null : this.#options.clock.now() - sinceMs;
+  }
+
+  /** For the replica: whether time stands still for a node that does not lead, so that it cannot campaign. */
+  readonly isHeld = (core: RaftView): boolean => {
+    if (!this.#isRunning || core.role.kind === 'leader') return false;
+    const { knowledge, saver } = this.#parts;
+    if (knowledge.isCatchingUp(core)) return true;
+    // Any other node is stopped by its closed connections.
+    if (!isAlone(core)) return false;
+    return this.#ticks < listeningTicks || !knowledge.counts(core, saver.saved);
+  };
+
+  /** Whether the replica may get a message that has passed a checkpoint. */
+  admits(message: PeerMessage<unknown, unknown>): boolean {
+    return this.#core === null || this.#parts.knowledge.admits(message, this.#core);
+  }
+
+  watch(peer: string, connection: GatedConnection): Checkpoint {
+    const checkpoint: OwnCheckpoint = {
+      peer,
+      connection,
+      credentials: undefined,
+      openSinceMs: null,
+      told: null,
+      isOpen: false,
+      greeting: () => this.#credentialsFor(checkpoint, this.#news()),
+      hear: (text) => this.#hear(checkpoint, text === null ? null : parseCredentials(text)),
+      close: () => {
+        if (this.#checkpoints.delete(checkpoint)) this.#lookAfter(0);
+      },
+    };
+    this.#checkpoints.add(checkpoint);
+    return checkpoint;
+  }
+
+  /** @throws Error saying why the peer is refused */
+  #hear(checkpoint: OwnCheckpoint, credentials: Credentials | null): void {
+    if (!this.#isRunning || !this.#checkpoints.has(checkpoint)) return;
+    const { knowledge } = this.#parts;
+    checkpoint.credentials = credentials;
+    knowledge.noteProgress(this.#core);
+    const refusal =
+      knowledge.hear(checkpoint.peer, credentials, this.#core) ??
+      this.#checkpoints.settleRivals(checkpoint);
+    if (refusal === null) return this.#look();
+    // The peer needs them to find out what is wrong with it.
+    if (credentials !== null) checkpoint.connection.tell(checkpoint.greeting());
+    this.#checkpoints.delete(checkpoint);
+    this.#look();
+    throw new Error(refusal);
+  }
+
+  #lookAfter(ms: number): void {
+    this.#cancelLook();
+    if (this.#isRunning) this.#cancelLook = this.#options.clock.after(ms, () => this.#look());
+  }
+
+  /** Draws all conclusions. Marks are saved and told only at a tick, everything else at once. */
+  #look(isTick = false): void {
+    if (!this.#isRunning) return;
+    const { knowledge, saver } = this.#parts;
+    const heard = this.#checkpoints.heard();
+    const { hasTriedAll } = this.#checkpoints;
+    const hasWaited = isTick && this.#ticks >= listeningTicks;
+    const core = this.#core;
+    knowledge.advance({ heard, core, hasTriedAll, hasWaited }, saver.saved);
+    if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
+    const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
+    if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
+    this.#updateCheckpoints(isTick);
+    for (const [peer, credentials] of heard) if (credentials) this.#helpToRejoin(peer, credentials);
+    this.#report();
+  }
+
+  #updateCheckpoints(isTick: boolean): void {
+    const { knowledge, saver } = this.#parts;
+    const news = this.#news();
+    const counts = knowledge.counts(this.#core, saver.saved);
+    for (const checkpoint of this.#checkpoints) {
+      const { peer, connection, credentials, told, isOpen: wasOpen } = checkpoint;
+      if (credentials === undefined) continue;
+      const isDue = isTick ? told?.all !== news.all : told?.urgent !== news.urgent;
+      if (credentials !== null && isDue) connection.tell(this.#credentialsFor(checkpoint, news));
+      checkpoint.isOpen = counts && knowledge.trusts(peer, credentials);
+      if (checkpoint.isOpen === wasOpen) continue;
+      checkpoint.openSinceMs = wasOpen ? null : this.#options.clock.now();
+      if (!wasOpen) connection.onOpen();
+    }
+  }
+
+  #news(): News {
+    const { knowledge, saver } = this.#parts;
+    knowledge.noteProgress(this.#core);
+    const credentials = knowledge.credentials(this.#core, saver.saved);
+    return { credentials, all: JSON.stringify(credentials), urgent: urgentPart(credentials) };
+  }
+
+  #credentialsFor(checkpoint: OwnCheckpoint, news: News): string {
+    checkpoint.told = news;
+    return JSON.stringify({ ...news.credentials, sequence: this.#sequence++ });
+  }
+
+  #helpToRejoin(peer: string, credentials: Credentials): void {
+    if (this.#isChanging || this.#replica === null || this.#core === null) return;
+    const change = this.#parts.knowledge.rejoiningStep(asNodeId(peer), credentials, this.#core);
+    if (change === null) return;
+    this.#isChanging = true;
+    // If it is refused, the next tick tries again.
+    void this.#replica.changeMembership(change.voters, change.learners).then(() => {
+      this.#isChanging = false;
+    });
+  }
+
+  #report(): void {
+    const { standing, cluster } = this;
+    const generations = cluster?.bindings.map(({ node, generation }) => [node, generation]);
+    const text = JSON.stringify([standing, generations]);
+    if (text === this.#reported) return;
+    this.#reported = text;
+    this.#options.onChange(standing);
+  }
+}
+
+const isAlone = (core: RaftView): boolean =>
+  hasQuorum(membershipOf(core), (voter) => voter === core.id);
+
+interface News {
+  readonly credentials: Omit<Credentials, 'sequence'>;
+  readonly all: string;
+  readonly urgent: string;
+}
+
+/** Everything except marks and commit indices, which change with each write. */
+function urgentPart({ cluster, ...rest }: Pick<GuardState, 'cluster'>): string {
+  const bindings = cluster?.bindings.map(({ mark: _, ...binding }) => binding);
+  const leaders = cluster?.terms.flatMap(({ leader }) => leader ?? []);
+  return JSON.stringify([rest, bindings, leaders]);
+}

@@ -1,0 +1,74 @@
+/**
+ * A summary of the latest terms, which shows whether two members have the same history.
+ *
+ * A member that has forgotten can only be refused by members that know what it has promised. If all of
+ * these are down, it helps to elect a leader that lacks committed entries. The history has then forked, and
+ * Raft itself would not notice: it takes entries of the same index and term for equal. (Paper 5.3)
+ */
+
+export interface TermRecord {
+  readonly term: number;
+  /** The run of the process that has led the term, and the index of its first entry; null if unknown. */
+  readonly leader: { readonly run: string; readonly firstIndex: number } | null;
+  /** The log was committed up to here, in this term or earlier. */
+  readonly commitIndex: number;
+}
+
+type Terms = readonly TermRecord[];
+
+const maxTerms = 32;
+
+/** Describes why two histories are not the same, or returns null. */
+export function forkBetween(own: Terms, other: Terms): string | null {
+  for (const a of own) {
+    for (const b of other) {
+      const fork = a.term <= b.term ? forkOf(a, b) : forkOf(b, a);
+      if (fork !== null) return fork;
+    }
+  }
+  return null;
+}
+
+function forkOf(earlier: TermRecord, { term, leader }: TermRecord): string | null {
+  if (leader === null) return null;
+  if (earlier.term === term) {
+    // Election safety. (Paper, Figure 3)
+    const isSecond = earlier.leader !== null && earlier.leader.run !== leader.run;
+    return isSecond ? `term ${term} has had two leaders` : null;
+  }
+  // Leader completeness.
+  if (leader.firstIndex > earlier.commitIndex) return null;
+  return `the leader of term ${term} lacked the committed entry ${leader.firstIndex}`;
+}
+
+export function mergeTerms(own: Terms, other: Terms): Terms {
+  const merged = new Map<number, TermRecord>();
+  for (const { term, leader, commitIndex } of [...own, ...other]) {
+    const known = merged.get(term);
+    merged.set(term, {
+      term,
+      leader: known?.leader ?? leader,
+      commitIndex: Math.max(known?.commitIndex ?? 0, commitIndex),
+    });
+  }
+  return [...merged.values()].sort((a, b) => a.term - b.term).slice(-maxTerms);
+}
+
+export function withCommit(terms: Terms, term: number, commitIndex: number): Terms {
+  if (commitIndex === 0 || terms.some((known) => known.commitIndex >= commitIndex)) return terms;
+  return mergeTerms(terms, [{ term, leader: null, commitIndex }]);
+}
+
+/**
+ * Adds a term that this process leads. Its log is its history, even if that lacks committed entries, as
+ * after a repair of the only member's log.
+ */
+export function withLeadership(terms: Terms, term: number, run: string, firstIndex: number): Terms {
+  if (terms.some(({ leader }) => leader?.run === run && leader.firstIndex === firstIndex)) {
+    return terms;
+  }
+  const earlier = terms
+    .filter((known) => known.term < term)
+    .map((known) => ({ ...known, commitIndex: Math.min(known.commitIndex, firstIndex - 1) }));
+  return mergeTerms(earlier, [{ term, leader: { run, firstIndex }, commitIndex: 0 }]);
+}

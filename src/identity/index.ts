@@ -1,0 +1,7 @@
+/** The identity of clusters and directories: see guard.ts. */
+
+export type { RejoinRole } from './credentials.ts';
+export { Guard, type GuardOptions } from './guard.ts';
+export type { Standing } from './knowledge.ts';
+export { bindingOf, type ClusterRecord } from './record.ts';
+export { stateFile } from './state-file.ts';

@@ -1,0 +1,104 @@
+/**
+ * What the members of a cluster know about it: its identity, and which directory holds each name.
+ *
+ * Members tell each other their records and merge them. A merge only adds knowledge, so records may
+ * arrive in any order. The record is not in the log, because a node needs it to decide whose log to trust.
+ */
+
+import { mergeTerms, type TermRecord } from './history.ts';
+
+/** A term and an index. Positions are ordered by term, then by index. */
+export interface Position {
+  readonly term: number;
+  readonly index: number;
+}
+
+export const origin: Position = { term: 0, index: 0 };
+
+export const isBefore = (a: Position, b: Position): boolean =>
+  a.term < b.term || (a.term === b.term && a.index < b.index);
+
+export const latest = (a: Position, b: Position): Position => (isBefore(a, b) ? b : a);
+
+/**
+ * Binds a name to a directory. Within a generation, a binding only moves to the right:
+ *
+ * ```
+ *   vacant  ->  claimed  ->  admitted  ->  vacant, in the next generation
+ *               by a directory   a majority has      the member's removal
+ *               that has called  saved the claim     is committed
+ * ```
+ */
+export interface Binding {
+  readonly node: string;
+  /** How often the name was released. */
+  readonly generation: number;
+  /** The id of the directory; null while the name is vacant. */
+  readonly directory: string | null;
+  /** Whether the directory's votes and acknowledgements count. */
+  readonly isAdmitted: boolean;
+  /** The last committed entry when the name was claimed or released. */
+  readonly since: Position;
+  /** The high-water mark: the directory has had this term, and in it a durable log up to this index. */
+  readonly mark: Position;
+}
+
+export interface ClusterRecord {
+  /** Drawn at random when the cluster was founded. */
+  readonly id: string;
+  /** Whether the cluster has run before it got its id. */
+  readonly isUpgraded: boolean;
+  /** Sorted by name. */
+  readonly bindings: readonly Binding[];
+  readonly terms: readonly TermRecord[];
+}
+
+/** The most vacant names to remember. */
+const maxVacancies = 32;
+
+export const bindingOf = (record: ClusterRecord | null, node: string): Binding | undefined =>
+  record?.bindings.find((binding) => binding.node === node);
+
+/** The binding of a name that has never been used. */
+export function unbound(node: string): Binding {
+  return { node, generation: 0, directory: null, isAdmitted: false, since: origin, mark: origin };
+}
+
+/** Whether two bindings are the same claim, admitted or not. */
+export const isSameClaim = (a: Binding, b: Binding | undefined): b is Binding =>
+  a.generation === b?.generation && a.directory === b.directory;
+
+const stageOf = ({ generation, directory, isAdmitted }: Binding): number =>
+  3 * generation + (isAdmitted ? 2 : directory === null ? 0 : 1);
+
+/** Of two claims, a member keeps the first. So at most one of them gets a majority. */
+export function mergeBinding(own: Binding, other: Binding): Binding {
+  const further = stageOf(other) > stageOf(own) ? other : own;
+  if (!isSameClaim(own, other)) return further;
+  return { ...further, since: latest(own.since, other.since), mark: latest(own.mark, other.mark) };
+}
+
+export function withBindings(record: ClusterRecord, news: readonly Binding[]): ClusterRecord {
+  const merged = new Map(record.bindings.map((binding) => [binding.node, binding]));
+  for (const binding of news) {
+    const own = merged.get(binding.node);
+    merged.set(binding.node, own === undefined ? binding : mergeBinding(own, binding));
+  }
+  const all = [...merged.values()].sort((a, b) => (a.node < b.node ? -1 : 1));
+  const oldest = all
+    .filter(({ directory }) => directory === null)
+    .sort((a, b) => b.since.index - a.since.index)
+    .slice(maxVacancies);
+  return { ...record, bindings: all.filter((binding) => !oldest.includes(binding)) };
+}
+
+/** @param other a record of the same cluster */
+export function mergeRecords(own: ClusterRecord, other: ClusterRecord): ClusterRecord {
+  return { ...withBindings(own, other.bindings), terms: mergeTerms(own.terms, other.terms) };
+}
+
+/** Sets a mark, also to an earlier position. */
+export function withMark(record: ClusterRecord, node: string, mark: Position): ClusterRecord {
+  const bindings = record.bindings.map((it) => (it.node === node ? { ...it, mark } : it));
+  return { ...record, bindings };
+}

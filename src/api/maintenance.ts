@@ -148,6 +148,8 @@ export interface Member {
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
   readonly isLearner: boolean;
+  /** Not in etcd: `removal` or `promotion`, if that is decided and not complete yet. */
+  readonly pending?: string;
 }
 
 export const member: MessageType<Member> = new MessageType(
@@ -157,6 +159,7 @@ export const member: MessageType<Member> = new MessageType(
     peerURLs: repeated(text(3)),
     clientURLs: repeated(text(4)),
     isLearner: bool(5),
+    pending: text(1000),
   },
   'as here',
 );

@@ -2,12 +2,11 @@
 
 import { messageOf } from '../common/message-of.ts';
 import { EngineFault } from '../lsm/index.ts';
-import { clusterOf } from '../server/backup/cluster-name.ts';
 import { compileEarly } from '../server/compiler.ts';
 import { FlagFault } from '../server/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/flags.ts';
 import { logAbove } from '../server/log.ts';
-import { type RunningMember, serve } from '../server/serve.ts';
+import { serve } from '../server/serve.ts';
 import { apiVersion } from '../server/version.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
@@ -31,6 +30,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --initial-cluster LIST         all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…
   --initial-cluster-state S      existing for a member that was added to a running cluster (new)
   --initial-cluster-token TEXT   the cluster's own name, if several run on one network
+  --initial-advertise-peer-urls URLS  where other members reach it (as in --initial-cluster)
+  --rejoin                       if its data is lost or outdated, replace its former self
+  --strict-reconfig-check=false  also change members if that leaves no working majority
   --cert-file F, --key-file F    the certificate for https addresses of clients
   --trusted-ca-file F            clients must show a certificate of this authority
   --client-cert-auth             the common name in a client's certificate is its user
@@ -88,11 +90,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   if (flags.local > 0) return await runLocal(flags);
   letSmallHeapGrow();
   compileEarly();
-  const start = async (): Promise<RunningMember> => {
-    const clusterToken = await clusterOf(flags.dataDir, flags.clusterToken);
-    return await serve({ ...flags, clusterToken }, log, version);
-  };
-  const running = await start().catch((error: unknown) => {
+  const running = await serve(flags, log, version).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: messageOf(withAdvice(error, dataDir)), 'data-dir': dataDir };
     log('fatal', 'the member cannot start', told);

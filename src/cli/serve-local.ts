@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { portOf } from '../server/cluster/place.ts';
+import { portOf } from '../server/cluster/urls.ts';
 import type { MemberFlags } from '../server/flags.ts';
 
 export async function runLocal({

@@ -40,7 +40,9 @@ const refusals: readonly number[] = [
 /** The server has not begun with a request, and another one, or the same one later, may take it. */
 export const isNotBegun = (error: Error): boolean =>
   error instanceof CallNotBegun ||
-  /^etcdserver: (no leader|too many requests)$|^raft proposal dropped$/.test(error.message);
+  /^etcdserver: (no leader|too many requests|unhealthy cluster)$|^raft proposal dropped$/.test(
+    error.message,
+  );
 
 /** Whether a request fails as often as it is sent. */
 export const isLasting = (error: GrpcError | StoreError): boolean =>

@@ -6,7 +6,12 @@ import type { Operation } from '../mvcc/requests.ts';
 import { accessChangeOf } from './auth/access-changes.ts';
 import { tokenNote } from './auth/tokens.ts';
 import { decodeUserCommand } from './auth/user-command.ts';
-import { parseLevelRise, parseMemberChange, parsePublication } from './cluster/roster.ts';
+import {
+  parseLevelRise,
+  parseMemberChange,
+  parsePublication,
+  parseRenewal,
+} from './cluster/roster.ts';
 import { countPuts, putsIn } from './plain-puts.ts';
 import { clientKinds, commandKinds, leaseExpiry } from './store-machine.ts';
 
@@ -34,6 +39,7 @@ export function checkCommand(command: Uint8Array): void {
     compactionRequest.decode(command.subarray(1));
   if (command[0] === commandKinds.member) parsePublication(command.subarray(1));
   if (command[0] === commandKinds.memberChange) parseMemberChange(command.subarray(1));
+  if (command[0] === commandKinds.renewal) parseRenewal(command.subarray(1));
   if (command[0] === commandKinds.level) parseLevelRise(command.subarray(1));
   if (command[0] === commandKinds.leaseGrant) leaseGrantRequest.decode(command.subarray(1));
   if (command[0] === commandKinds.leaseRevoke) leaseRequest.decode(command.subarray(1));

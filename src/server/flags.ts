@@ -19,6 +19,8 @@ export interface MemberFlags {
   /** More addresses for metrics and health, without keys. */
   readonly listenMetricsUrls: readonly URL[];
   readonly listenPeerUrls: readonly URL[];
+  /** Where the other members reach this one. */
+  readonly advertisePeerUrls: readonly string[];
   /** Null: clients come without TLS. */
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
@@ -27,6 +29,10 @@ export interface MemberFlags {
   readonly clusterToken: string;
   /** The cluster runs already, and this member was added to it. */
   readonly isJoining: boolean;
+  /** If this member has lost its data, it replaces its former self. */
+  readonly isRejoining: boolean;
+  /** Whether to refuse changes of members that would leave no working majority. */
+  readonly isReconfigChecked: boolean;
   readonly snapshotCount: number;
   /** Null: elections are as quick as the network allows. */
   readonly electionTimes: ElectionTimes | null;
@@ -112,6 +118,7 @@ const switches = {
   'peer-auto-tls': false,
   'pre-vote': true,
   'strict-reconfig-check': true,
+  rejoin: false,
   'initial-corrupt-check': false,
   'enable-grpc-gateway': true,
 } as const;
@@ -127,7 +134,6 @@ const only: { readonly [name: string]: readonly string[] } = {
   'pre-vote': ['true'],
   'peer-client-cert-auth': ['true'],
   'tls-min-version': ['TLS1.2', 'TLS1.3'],
-  'strict-reconfig-check': ['true'],
   'enable-grpc-gateway': ['true'],
 };
 
@@ -244,8 +250,11 @@ function toFlags(given: Values): Omit<MemberFlags, 'unknownVariables'> {
   if (!initialCluster.has(name)) {
     throw new FlagFault(`--initial-cluster does not name this member, which is ${name}`);
   }
+  const advertised =
+    value('initial-advertise-peer-urls') || initialCluster.get(name)?.join() || peers;
   const peerUrls = [
     ...listenPeerUrls,
+    ...addresses('initial-advertise-peer-urls', advertised),
     ...[...initialCluster.values()].flat().map((url) => new URL(url)),
   ];
   const own = {
@@ -265,10 +274,13 @@ function toFlags(given: Values): Omit<MemberFlags, 'unknownVariables'> {
     advertiseClientUrls: (value('advertise-client-urls') || value('listen-client-urls')).split(','),
     listenMetricsUrls: metricsUrlsOf(value('listen-metrics-urls'), listenClientUrls),
     listenPeerUrls,
+    advertisePeerUrls: advertised.split(',').map((url) => url.replace(/\/$/, '')),
     clientTls: tlsOf('', listenClientUrls, given, own),
     peerTls: tlsOf('peer-', peerUrls, given, own),
     initialCluster,
     isJoining,
+    isRejoining: given['rejoin'] === 'true',
+    isReconfigChecked: given['strict-reconfig-check'] !== 'false',
     clusterToken: value('initial-cluster-token'),
     snapshotCount: count('snapshot-count', 1, 1e9),
     electionTimes: electionTimesOf(

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
+import { bindingOf, type ClusterRecord } from '../identity/index.ts';
 import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
 import type { Outcome, Replica } from '../replica/index.ts';
@@ -52,10 +53,9 @@ export interface Answering {
 }
 
 export class Member {
-  readonly #cluster: string;
+  readonly #name: string;
+  #cluster: ClusterRecord | null = null;
   readonly node: string;
-  readonly id: bigint;
-  readonly clusterId: bigint;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: StoreMachine;
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
@@ -71,18 +71,16 @@ export class Member {
   /** Reads that wait until this member's copy has what it has acknowledged. */
   readonly #ownReads = new Set<() => void>();
   /** The beginning of each header. */
-  readonly #ids: Uint8Array;
+  #ids: Uint8Array = new Uint8Array(0);
   /** The last header. */
   #header = { revision: -1, raftTerm: -1, bytes: new Uint8Array(0) as Uint8Array };
 
   constructor(options: MemberOptions) {
     const { node, cluster, replica, machine } = options;
     this.#neededLevels = options.neededLevels ?? neededLevels;
-    this.#cluster = cluster;
+    this.#name = cluster;
     this.node = node;
-    this.clusterId = idOf(cluster);
-    this.id = idOf(cluster, node);
-    this.#ids = responseHeader.encode({ clusterId: this.clusterId, memberId: this.id });
+    this.identify(null);
     this.replica = replica;
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
@@ -95,8 +93,26 @@ export class Member {
     if (leader === null) for (const read of this.#ownReads) read();
   }
 
+  /** Notes the identity of the cluster and its members. The owner tells each change. */
+  identify(cluster: ClusterRecord | null): void {
+    this.#cluster = cluster;
+    this.#ids = responseHeader.encode({ clusterId: idOf(this.#origin), memberId: this.id });
+    this.#header = { ...this.#header, revision: -1 };
+  }
+
+  /** What ids are made from. A cluster that has run without an identity keeps those that clients know. */
+  get #origin(): string {
+    return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
+  }
+
+  get id(): bigint {
+    return this.idOfMember(this.node);
+  }
+
+  /** A member that has replaced its former self has another id. */
   idOfMember(node: string): bigint {
-    return idOf(this.#cluster, node);
+    const generation = bindingOf(this.#cluster, node)?.generation ?? 0;
+    return idOf(this.#origin, node, ...(generation === 0 ? [] : [String(generation)]));
   }
 
   /** Whether this member's copy has everything that this member has acknowledged. */

@@ -250,14 +250,17 @@ function registerEtcdFamilies(
 }
 
 /** Gauges that are always 1, and whose labels tell something. */
-function registerIdentity(registry: Registry, { id }: Member): void {
+function registerIdentity(registry: Registry, member: Member): void {
   const info = (name: string, help: string, label: string, value: string): void => {
     registry
       .gauge({ name, help, labels: [label] })
       .labels(value)
       .set(1);
   };
-  info('etcd_server_id', "This member's id.", 'server_id', id.toString(16));
+  registry.collectGauge(
+    { name: 'etcd_server_id', help: "This member's id.", labels: ['server_id'] },
+    () => [{ labels: [member.id.toString(16)], value: 1 }],
+  );
   info('etcd_server_version', 'The version of the API.', 'server_version', apiVersion);
   const [major, minor] = apiVersion.split('.');
   info(

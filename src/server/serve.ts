@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { working, writing } from '../common/end-of-turn.ts';
 import { Ending } from '../common/ending.ts';
+import { messageOf } from '../common/message-of.ts';
 import { Registry } from '../observe/metrics/index.ts';
 import { asNodeId, membershipOf, type RoleChange } from '../raft/index.ts';
 import {
@@ -18,13 +19,14 @@ import {
 } from '../replica/index.ts';
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../storage/index.ts';
 import { withLoading } from '../storage/with-loading.ts';
-import { type Connection, connect, TcpNetwork } from '../transport/index.ts';
+import { type Connection, connect } from '../transport/index.ts';
 import { caughtUp } from './caught-up.ts';
 import { type Certificates, followCertificates } from './certificates.ts';
-import { Directory } from './cluster/directory.ts';
-import { Levels } from './cluster/levels.ts';
-import { ask, findPlace, hostOf, type Place, portOf } from './cluster/place.ts';
+import { discardStore } from './cluster/discard.ts';
+import { Peers } from './cluster/peers.ts';
+import { findPlace, type Place } from './cluster/place.ts';
 import { publish } from './cluster/publish.ts';
+import { portOf } from './cluster/urls.ts';
 import { checkCommand } from './commands.ts';
 import { stateDirectory } from './disk/state-directory.ts';
 import { StateOnDisk } from './disk/state-on-disk.ts';
@@ -48,15 +50,6 @@ import { withoutSync } from './without-sync.ts';
 /** What gRPC messages may have beyond the longest request, in bytes. */
 const grpcOverheadBytes = 512 * 1024;
 
-/** How often to look whether removed members are not needed any more, in milliseconds. */
-const tidyMs = 1000;
-
-/**
- * How long to ask the others before telling what this member knows by itself, in milliseconds. A new
- * member must get that answer before it gives up: see `answerMs` in place.ts.
- */
-const introductionMs = 1000;
-
 /** Larger results do not fit into a message between members, so each takes its own. In bytes. */
 const largeResultBytes = 15 * 1024 * 1024;
 
@@ -76,10 +69,26 @@ export interface RunningMember {
 /** @throws Error when an address or the data cannot be used */
 export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
   const keys = await readKeys(flags);
-  const place = await findPlace(flags, keys.peerTls, clock, log);
-  const running = new Running({ flags, log, version, place, ...keys });
-  await running.begin();
-  return running;
+  const start = async (callers: readonly string[]): Promise<Running> => {
+    const place = await findPlace(flags, keys.peerTls, clock, log, callers);
+    const running = new Running({ flags, log, version, place, ...keys });
+    await running.begin();
+    return running;
+  };
+  let running = await start([]);
+  const run = async (): Promise<string | null> => {
+    for (;;) {
+      const failure = await running.ended;
+      if (failure !== null || running.wrongPlace === null) return failure;
+      discardStore(flags.dataDir);
+      running = await start(running.wrongPlace.callers);
+    }
+  };
+  const ended = run().catch((error: unknown) => {
+    log('fatal', 'the member cannot start', { error: messageOf(error), 'data-dir': flags.dataDir });
+    return messageOf(error);
+  });
+  return { ended, stop: () => running.stop() };
 }
 
 interface Setup extends Keys {
@@ -96,9 +105,7 @@ class Running implements RunningMember {
   readonly #state: StateOnDisk;
   readonly #machine: StoreMachine;
   readonly #store: FileStore<SessionCommand<Uint8Array>>;
-  readonly #network: TcpNetwork;
-  readonly #directory: Directory;
-  readonly #levels: Levels;
+  readonly #peers: Peers;
   readonly #ending = new Ending();
   readonly #isShort = measureShortage(clock);
   readonly #seed = randomInt(2 ** 32);
@@ -108,10 +115,12 @@ class Running implements RunningMember {
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
   #member: Member | null = null;
   #services: Services | null = null;
+  /** Not null if this member ends to look for its place again, also at these addresses. */
+  wrongPlace: { readonly callers: readonly string[] } | null = null;
 
   constructor(setup: Setup) {
     this.#setup = setup;
-    const { flags, log, version, place, peerTls } = setup;
+    const { flags, log, version, place } = setup;
     const { dataDir } = flags;
     this.#metrics = registerStoreMetrics(this.#registry, version, clock);
     const diskOf = (path: string, observer?: DiskObserver): Disk => {
@@ -132,44 +141,23 @@ class Running implements RunningMember {
       format: storedFormat.command,
     });
     this.#metrics.wal.onOpen?.(() => this.#store.logUsage);
-    this.#levels = new Levels(version, () => this.#directory.level);
-    this.#network = new TcpNetwork({
-      addresses: place.addresses,
-      listen: flags.listenPeerUrls.map((url) => hostOf(String(url))).join(),
-      introduction: () => this.#introduce(),
-      about: this.#levels.about,
-      admit: (peer, about) => {
-        if (this.#directory.admit(peer)) this.#levels.admit(peer, about);
+    this.#peers = new Peers({
+      ...{ ...setup, clock, disk: diskOf(dataDir), machine: this.#machine },
+      leave: () => void this.stop(),
+      fail: (reason) => {
+        this.#noteFailure(reason);
+        this.#replica?.stop();
       },
-      ...(peerTls && { tls: peerTls }),
-      observer: {
-        onRefused: (peer, reason) => {
-          log('warn', 'another member refuses this one', { peer, reason });
-          this.#directory.noteRefusal(reason);
-        },
+      startOver: (url) => {
+        log('warn', 'this member has started in the wrong place, and starts again', { url });
+        this.wrongPlace = { callers: url === null ? [] : [url] };
+        this.#replica?.stop();
       },
-    });
-    this.#directory = new Directory({
-      ...{ place, dataDir, clock, log, network: this.#network, machine: this.#machine },
-      status: () => this.#replica?.status() ?? null,
-      ask: (others) => ask(others, flags, peerTls, clock),
-      end: () => void this.stop(),
     });
   }
 
   get ended(): Promise<string | null> {
     return this.#ending.ended;
-  }
-
-  /** Tells another member who belongs to the cluster. */
-  #introduce(): Promise<string> {
-    return new Promise((resolve) => {
-      const answer = (isNewest: boolean): void =>
-        resolve(JSON.stringify(this.#directory.introduction(isNewest)));
-      const call = { timeoutMs: introductionMs, fail: () => answer(false) };
-      if (this.#member === null) answer(false);
-      else this.#member.query(() => answer(true), call);
-    });
   }
 
   async begin(): Promise<void> {
@@ -178,6 +166,7 @@ class Running implements RunningMember {
       this.#replica = replica;
       const services = this.#startServices(replica);
       const member = this.#member as Member;
+      this.#peers.begin(member);
       const hasEnded = (): boolean => this.#ending.hasBegun;
       const ready = caughtUp(member, clock, hasEnded);
       const { flags, log } = this.#setup;
@@ -185,12 +174,9 @@ class Running implements RunningMember {
       for (const url of listenClientUrls) await this.#openFront(url, services.methods, ready);
       for (const url of listenMetricsUrls) await this.#openFront(url, new Map(), ready);
       this.#followCertificates();
-      this.#directory.begin();
-      this.#machine.onMembers = () => this.#directory.changed();
-      this.#timers.push(clock.every(tidyMs, () => this.#directory.tidy()));
-      this.#timers.push(this.#levels.keep(member, clock));
       publish({ member, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
+      if (this.#ending.reason !== null) replica.stop();
       if (this.#ending.hasBegun) await this.#endServing();
     } catch (error) {
       this.#replica?.stop();
@@ -200,8 +186,9 @@ class Running implements RunningMember {
   }
 
   #startReplica(): Promise<Replica<Uint8Array, StoreQuery, Uint8Array>> {
-    const { flags, log, place } = this.#setup;
+    const { flags, place } = this.#setup;
     const store = this.#store;
+    const { guard } = this.#peers;
     const gathering = new Gathering(clock, this.#isShort);
     const held = new HeldMessages<ReplicaMessage<Uint8Array, Uint8Array>>({
       send: (message) => this.#links?.transport.send(message),
@@ -224,10 +211,12 @@ class Running implements RunningMember {
       isLargeResult: ({ length }) => length > largeResultBytes,
       gather: (command, propose) => gathering.add(operationsIn(command), propose),
       wantsSnapshot: snapshots.wants,
+      isHeld: guard.isHeld,
       store: withLoading(store, {
         load: () => store.load(),
         loadLog: async () => {
           const stored = await store.loadLog();
+          await guard.load(stored);
           // Only now is it sure that the data belongs to this member.
           this.#links = await this.#connect();
           return stored;
@@ -239,14 +228,23 @@ class Running implements RunningMember {
         stop: () => void this.#end(),
       },
       clock,
-      observer: joinObservers(this.#metrics.observer, held.observer, snapshots.observer, {
-        onRoleChange: (change) => this.#noteRole(change),
-        onHalted: (reason) => {
-          log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });
-          this.#ending.note(reason);
+      observer: joinObservers(
+        this.#metrics.observer,
+        held.observer,
+        snapshots.observer,
+        guard.observer,
+        {
+          onRoleChange: (change) => this.#noteRole(change),
+          onHalted: (reason) => this.#noteFailure(reason),
         },
-      }),
+      ),
     });
+  }
+
+  #noteFailure(reason: string): void {
+    const { flags, log } = this.#setup;
+    log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });
+    this.#ending.note(reason);
   }
 
   #connect(): Promise<Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>>> {
@@ -255,7 +253,8 @@ class Running implements RunningMember {
       id: place.node,
       cluster: place.cluster,
       isDurable: true,
-      network: this.#metrics.measured(this.#network),
+      network: this.#metrics.measured(this.#peers.network),
+      guard: this.#peers.guard,
       relaying: true,
       clock,
       seed: this.#seed,
@@ -290,6 +289,7 @@ class Running implements RunningMember {
       );
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
+      guard: this.#peers.guard,
       isShort: this.#isShort,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
@@ -334,7 +334,7 @@ class Running implements RunningMember {
     const { flags, log } = this.#setup;
     const { peerTls, clientTls } = flags;
     if (peerTls !== null) {
-      const use = (renewed: Certificates): void => this.#network.renewTls(renewed);
+      const use = (renewed: Certificates): void => this.#peers.network.renewTls(renewed);
       this.#timers.push(followCertificates(peerTls, { clock, log, use }));
     }
     if (clientTls !== null) {
@@ -347,6 +347,7 @@ class Running implements RunningMember {
 
   async #endServing(): Promise<void> {
     this.#services?.stop();
+    this.#peers.stop();
     for (const cancel of this.#timers.splice(0)) cancel();
     await this.#closeFronts();
   }
@@ -359,6 +360,7 @@ class Running implements RunningMember {
     return this.#ending.end([
       () => this.#endServing(),
       async () => this.#links?.close(),
+      () => this.#peers.guard.close(),
       () => this.#state.close(),
       () => this.#store.close(),
     ]);

@@ -2,6 +2,7 @@
 
 import { apiError } from '../api/errors.ts';
 import { compactionRequest } from '../api/kv.ts';
+import type { Guard } from '../identity/index.ts';
 import type { Clock } from '../replica/index.ts';
 import { TimerScope } from '../replica/timer-scope.ts';
 import type { Method, StreamCall } from '../rpc/grpc/server.ts';
@@ -36,6 +37,7 @@ import { watchService } from './watches/watch-service.ts';
 export interface ServicesOptions {
   readonly member: Member;
   readonly flags: MemberFlags;
+  readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
@@ -67,6 +69,7 @@ export class Services {
   constructor({
     member,
     flags,
+    guard,
     maxMessageBytes,
     clock: given,
     isShort,
@@ -115,7 +118,7 @@ export class Services {
     this.hub = hub;
     this.leaseClock = leaseClock;
     this.leaseTimes = times;
-    keepMembers(member, clock);
+    keepMembers(member, guard, clock);
     const intervalMs = flags.corruptCheckMs;
     this.#comparing = new Comparing({
       member,
@@ -143,7 +146,7 @@ export class Services {
       ...leaseService(member, times, flags),
       ...concurrencyServices(member, new Candidates({ member, hub, times, clock })),
       snapshotService(member, clock),
-      ...clusterService(member, clock),
+      ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
       ...healthService,
       ...maintenanceServices(member, {
         storedBytes,

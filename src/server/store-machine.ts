@@ -31,6 +31,7 @@ import {
   parseLevelRise,
   parseMemberChange,
   parsePublication,
+  parseRenewal,
   Roster,
   type RosterState,
 } from './cluster/roster.ts';
@@ -64,6 +65,8 @@ export const commandKinds = {
   level: 15,
   /** The puts of several clients: see plain-puts.ts. The result has the revision of the last. */
   puts: 16,
+  /** A member has a new address, or has replaced its former self: see cluster/publish.ts. */
+  renewal: 18,
 } as const;
 
 export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
@@ -72,7 +75,10 @@ export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
  * The level of the cluster that each newer kind needs, because older members stop at it. They would
  * overlook a new field of a request, so a request that has one needs a kind of its own.
  */
-export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([[commandKinds.puts, 2]]);
+export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
+  [commandKinds.puts, 2],
+  [commandKinds.renewal, 3],
+]);
 
 /** The commands of clients, for which a user needs rights. */
 export const clientKinds: readonly number[] = [
@@ -280,6 +286,10 @@ export class StoreMachine
       }
       case commandKinds.memberChange:
         this.#roster.change(parseMemberChange(request));
+        this.onMembers();
+        return encodeResult(store.revision, nothing);
+      case commandKinds.renewal:
+        this.#roster.renew(parseRenewal(request));
         this.onMembers();
         return encodeResult(store.revision, nothing);
       case commandKinds.corrupt:

@@ -23,17 +23,14 @@ export function tlsOf(
     throw new FlagFault(`--${whose}auto-tls makes certificates: leave out --${whose}${other}`);
   }
   const secure = urls.filter(({ protocol }) => protocol === 'https:');
-  // Clients choose an address, while each member connects to all others in one way.
-  if (whose === 'peer-' && secure.length > 0 && secure.length < urls.length) {
-    throw new FlagFault(`either all members' addresses begin with https, or none: ${urls.join()}`);
-  }
   if (secure.length === 0) {
-    // Otherwise, everyone could connect although certificates were asked for.
     const flags = ['auto-tls', 'cert-file', 'key-file', 'trusted-ca-file'];
     if (whose === '') flags.push('client-cert-auth');
     const flag = flags.find((name) => !['', 'false'].includes(file(name)));
     if (flag === undefined) return null;
-    throw new FlagFault(`--${whose}${flag} is for https, and the address is ${urls[0]}`);
+    // Every client could connect although certificates were asked for. Members get theirs before the
+    // first of them moves to https.
+    if (whose === '') throw new FlagFault(`--${flag} is for https, and the address is ${urls[0]}`);
   }
   const isCaNeeded = whose === '' ? given['client-cert-auth'] === 'true' : !isOwn;
   const needed = [
@@ -41,9 +38,11 @@ export function tlsOf(
     ...(isCaNeeded ? ['trusted-ca-file'] : []),
   ];
   const missing = needed.filter((name) => file(name) === '').map((name) => `--${whose}${name}`);
-  if (missing.length > 0) throw new FlagFault(`${secure[0]} needs ${missing.join(' and ')}`);
+  if (missing.length > 0) {
+    throw new FlagFault(`${secure[0] ?? 'TLS between members'} needs ${missing.join(' and ')}`);
+  }
   const directory = join(own.directory, whose === '' ? 'client' : 'peer');
-  const hosts = [...new Set(secure.map(({ hostname }) => hostname))];
+  const hosts = [...new Set((secure.length > 0 ? secure : urls).map(({ hostname }) => hostname))];
   return {
     cert: isOwn ? join(directory, 'cert.pem') : file('cert-file'),
     key: isOwn ? join(directory, 'key.pem') : file('key-file'),

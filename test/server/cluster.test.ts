@@ -12,6 +12,7 @@ import { membersOf } from '../../src/server/cluster/cluster-service.ts';
 import { Directory } from '../../src/server/cluster/directory.ts';
 import { Roster } from '../../src/server/cluster/roster.ts';
 import { nextMembers } from '../../src/server/cluster/steward.ts';
+import { parseMemberFlags } from '../../src/server/flags.ts';
 import { repositoryFile, run } from '../process.ts';
 import { Members, post } from './members.ts';
 
@@ -238,9 +239,10 @@ test('a removed member ends when the others can do without it, even if it was aw
   };
   const directory = (node: string, known: Roster, end = () => {}): Directory =>
     new Directory({
-      ...{ place: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, dataDir, clock, end },
+      ...{ place: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, clock, end },
       ...{ log: () => {}, machine: { roster: known }, network: {}, status: () => status },
-      ask: async () => null,
+      flags: parseMemberFlags(['--data-dir', dataDir], {}),
+      identity: () => 'x',
     } as unknown as ConstructorParameters<typeof Directory>[0]);
   const ended: string[] = [];
   const other = directory('a', roster);
@@ -249,12 +251,13 @@ test('a removed member ends when the others can do without it, even if it was aw
   const connect = async (): Promise<void> => {
     for (const removed of [present, away]) {
       // A member that was added just now does not know it.
-      removed.noteRefusal('b is no peer of x, which was not told its address');
+      assert.ok(!removed.isRemoval('b is no peer of x, which was not told its address'));
+      assert.ok(!removed.isRemoval('b was removed from the cluster y'), 'that is another cluster');
       other.tidy();
       try {
         other.admit('b');
       } catch (error) {
-        removed.noteRefusal((error as Error).message);
+        if (removed.isRemoval((error as Error).message)) removed.noteRemoval();
       }
     }
     await clock.advance(1000);

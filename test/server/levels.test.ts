@@ -57,7 +57,7 @@ test('a command that an older member does not understand is refused until that i
   assert.equal(await put(), 'OK');
   assert.equal(machine.roster.level, ownLevel);
   assert.throws(
-    () => levels.admit('c', null),
+    () => levels.check(null),
     /too old for the cluster: start it with 2\.0\.0 or newer/,
   );
 });

@@ -120,8 +120,9 @@ export const clusterCommands: readonly CtlCommand[] = [
         for (const { ID, ...member } of members) printJson({ id: hex(ID), ...member });
         return;
       }
-      const rows = members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => {
-        const state = name === '' ? 'not started' : isLearner ? 'learner' : 'voter';
+      const rows = members.map(({ ID, name, peerURLs, clientURLs, isLearner, pending }) => {
+        const role = name === '' ? 'not started' : isLearner ? 'learner' : 'voter';
+        const state = pending ? `${role}, ${pending} pending` : role;
         return [hex(ID), name, state, peerURLs.join(), clientURLs.join()];
       });
       printTable(['ID', 'NAME', 'STATE', 'PEER ADDRESS', 'CLIENT ADDRESS'], rows);

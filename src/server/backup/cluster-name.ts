@@ -1,12 +1,10 @@
 /**
  * The name of a cluster, which its members tell each other. It is the token of their flags. A
- * restored cluster has a name of its own without another flag, because members of the old cluster
- * may still run, and would otherwise mix their log with the new one.
+ * restored cluster has a name of its own without another flag, so that only members with the same
+ * state found it together.
  */
 
 import { createHash } from 'node:crypto';
-import { identityFile, readIdentity } from '../../storage/identity.ts';
-import { nodeDisk } from '../../storage/node-disk.ts';
 
 const mark = ' restored as ';
 
@@ -14,18 +12,6 @@ const mark = ' restored as ';
 export function restoredCluster(token: string, origin: readonly unknown[]): string {
   const id = createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 12);
   return token + mark + id;
-}
-
-/**
- * The name of the cluster to which a data directory belongs, if that has this token. Otherwise the
- * token, with which the directory is then refused.
- */
-export async function clusterOf(dataDir: string, token: string): Promise<string> {
-  const disk = nodeDisk(dataDir);
-  const names: readonly string[] = await disk.list().catch(() => []);
-  if (!names.includes(identityFile)) return token;
-  const { cluster } = await readIdentity(disk);
-  return hasToken(cluster, token) ? cluster : token;
 }
 
 /** Whether a cluster has this token, restored or not. */

@@ -10,13 +10,16 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
+import type { Guard } from '../../identity/index.ts';
 import { type Membership, membersOf as raftMembersOf } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Method, UnaryCall } from '../../rpc/grpc/server.ts';
-import type { Member } from '../member.ts';
+import type { Answering, Member } from '../member.ts';
 import { commandKinds } from '../store-machine.ts';
 import { unary } from '../unary.ts';
+import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 import type { MemberChange } from './roster.ts';
+import { isPeerUrl } from './urls.ts';
 
 /** How often to look whether a change is complete, in milliseconds. */
 const lookMs = 20;
@@ -45,6 +48,18 @@ export function membersOf(member: Member): MemberMessage[] {
   });
 }
 
+/** The members, each with the change that is decided for it and not complete yet. */
+function listedMembers(member: Member): MemberMessage[] {
+  const { roster } = member.machine;
+  const nodes = nodesOf(member);
+  return membersOf(member).map((listed, at) => {
+    const node = nodes[at] ?? '';
+    const isPromoted = listed.isLearner && roster.get(node)?.isLearner === false;
+    const pending = roster.removed.has(node) ? 'removal' : isPromoted ? 'promotion' : '';
+    return { ...listed, pending };
+  });
+}
+
 function nodesOf({ replica, machine: { roster } }: Member): string[] {
   const { membership, committedMembership } = replica.status();
   // A new leader may undo a removal that is not committed, and then needs that member again.
@@ -61,8 +76,28 @@ const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
 
 const isIn = (group: readonly string[], node: string): boolean => group.includes(node);
 
-export function clusterService(member: Member, clock: Clock): [path: string, method: Method][] {
+export interface ClusterServiceOptions {
+  readonly clock: Clock;
+  readonly guard: Pick<Guard, 'connectedMs'>;
+  /** Whether to refuse changes that would leave no working majority. */
+  readonly isChecked: boolean;
+}
+
+export function clusterService(
+  member: Member,
+  { clock, guard, isChecked }: ClusterServiceOptions,
+): [path: string, method: Method][] {
   const { replica } = member;
+  /** The voters that stay, as this member sees them. */
+  const voters = (): Voter[] => {
+    const { roster } = member.machine;
+    const staying = replica.status().membership.voters.filter((node) => !roster.removed.has(node));
+    return staying.map((node) => ({
+      node,
+      hasStarted: (roster.get(node)?.clientURLs.length ?? 0) > 0,
+      connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
+    }));
+  };
   /** Carries out a change, and goes on when this member's copy has it. */
   const change = (
     call: UnaryCall,
@@ -70,12 +105,17 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
     done: (revision: number) => void,
   ): void => {
     const command = Buffer.from(JSON.stringify(wanted));
+    // The change is decided by then, so no error may say that it was refused.
+    const later: Answering = {
+      timeoutMs: call.timeoutMs,
+      fail: () => call.fail(apiError('timedOut')),
+    };
     member.command(commandKinds.memberChange, command, call, (_, revision) =>
-      member.query(() => done(revision), call),
+      member.query(() => done(revision), later),
     );
   };
   const replyList = (call: UnaryCall): void =>
-    call.reply(member.header(0), memberListResponse.encode({ members: membersOf(member) }));
+    call.reply(member.header(0), memberListResponse.encode({ members: listedMembers(member) }));
   /** @throws GrpcError when there is no such member */
   const nodeOf = (id: bigint): string => {
     const found = nodesOf(member).find((node) => member.idOfMember(node) === id);
@@ -83,8 +123,8 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
     return found;
   };
   /**
-   * Answers when Raft's members are as wanted, and that is committed. Until then, the change may not
-   * have happened, and members that leave are still needed.
+   * Answers when Raft's members are as wanted, and that is committed. Until then, the change is pending,
+   * and members that leave are still needed.
    */
   const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
     const untilMs = clock.now() + Math.min(call.timeoutMs, patienceMs);
@@ -93,7 +133,7 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
     const look = (): void => {
       const { membership, committedMembership } = replica.status();
       if (isThere(membership) && isThere(committedMembership)) replyList(call);
-      else if (clock.now() > untilMs) call.fail(apiError('unhealthy'));
+      else if (clock.now() > untilMs) call.fail(apiError('timedOut'));
       else clock.after(lookMs, look);
     };
     look();
@@ -111,6 +151,7 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
       unary((bytes, call) => {
         const { peerURLs, isLearner } = memberAddRequest.decode(bytes);
         checkURLs(peerURLs);
+        if (isChecked) checkAddition(voters(), isLearner);
         const node = randomBytes(8).toString('hex');
         change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
           const members = membersOf(member);
@@ -127,15 +168,20 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
     [
       '/etcdserverpb.Cluster/MemberRemove',
       unary((bytes, call) => {
-        const node = nodeOf(memberUpdateRequest.decode(bytes).ID);
-        const isLast = replica.status().membership.voters.every((voter) => voter === node);
-        // It would have to stay, and would leave when another member comes.
-        if (isLast) throw apiError('notEnoughStarted');
-        const reply = (): void =>
-          replyWhen(call, ({ voters, learners }) => !isIn(voters, node) && !isIn(learners, node));
-        // An earlier call may have gone no further.
-        if (member.machine.roster.removed.has(node)) reply();
-        else change(call, { kind: 'remove', node }, reply);
+        const { ID } = memberUpdateRequest.decode(bytes);
+        const remove = (): void => {
+          const node = nodeOf(ID);
+          const reply = (): void =>
+            replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
+          // An earlier call may have gone no further.
+          if (member.machine.roster.removed.has(node)) return reply();
+          // It would have to stay, and would leave when another member comes.
+          if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
+          if (isChecked) checkRemoval(voters(), node);
+          change(call, { kind: 'remove', node }, reply);
+        };
+        // The check needs all earlier changes.
+        member.query(remove, call);
       }),
     ],
     [
@@ -155,9 +201,10 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
           if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
           // A member tells its addresses when it starts. Raft waits until it has the data.
           const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
-          if (clientURLs.length === 0) throw apiError('learnerNotReady');
+          const isThere = node === member.node || guard.connectedMs(node) !== null;
+          if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
           change(call, { kind: 'promote', node }, () =>
-            replyWhen(call, ({ voters }) => isIn(voters, node)),
+            replyWhen(call, (membership) => isIn(membership.voters, node)),
           );
         };
         // It may have told them just now.
@@ -169,6 +216,5 @@ export function clusterService(member: Member, clock: Clock): [path: string, met
 
 /** @throws GrpcError when these are no addresses, such as http://10.0.0.1:2380 */
 function checkURLs(urls: readonly string[]): void {
-  const areValid = urls.every((url) => /^https?:\/\/[^/?#]+:\d+$/.test(url) && URL.canParse(url));
-  if (urls.length === 0 || !areValid) throw apiError('invalidURLs');
+  if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
 }

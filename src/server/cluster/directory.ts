@@ -3,10 +3,13 @@
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { TcpNetwork } from '../../transport/index.ts';
+import type { MemberFlags } from '../flags.ts';
 import type { Log } from '../log.ts';
 import type { StoreMachine } from '../store-machine.ts';
 import { clusterVersion } from '../version.ts';
-import { hostOf, type Introduction, type Place, savePlace } from './place.ts';
+import type { Introduction } from './introduction.ts';
+import { type Place, type Published, savePlace } from './place.ts';
+import { dialled, hostOf, isSecure } from './urls.ts';
 
 /** How often a removed member looks whether it is not needed any more, in milliseconds. */
 const lookMs = 100;
@@ -16,28 +19,64 @@ const isIn = ({ membership }: RaftStatus, node: string): boolean => {
   return ([...voters, ...outgoing, ...learners] as string[]).includes(node);
 };
 
-/** Why a member is refused that was removed. */
-const removed = (node: string): string => `${node} was removed from the cluster`;
+/** Why a member is refused that was removed. Another cluster may have removed one of the same name. */
+const removed = (node: string, identity: string | null): string =>
+  `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
+
+/** From this level on, members have TLS where their URLs say so. */
+const mixedTlsLevel = 3;
+
+/** Before that level, the flags of a member have decided it for all others. */
+function effectiveUrl(
+  url: string,
+  { listenPeerUrls, initialCluster }: MemberFlags,
+  level: number,
+): string {
+  const stated = [...listenPeerUrls.map(String), ...[...initialCluster.values()].flat()].map(
+    isSecure,
+  );
+  const [first = false] = stated;
+  const isUniform = level < mixedTlsLevel && stated.every((other) => other === first);
+  return urlOf(hostOf(url), isUniform ? first : isSecure(url));
+}
+
+const urlOf = (host: string, hasTls: boolean): string => `${hasTls ? 'https' : 'http'}://${host}`;
+
+/** The URLs of all members at the start. */
+export function peerUrlsOf(place: Place, flags: MemberFlags): Map<string, string> {
+  const stated = [
+    ...[...flags.initialCluster.values()].flat(),
+    ...flags.listenPeerUrls.map(String),
+  ];
+  return new Map(
+    Object.entries(place.addresses).map(([node, host]) => {
+      const model = stated.find((url) => hostOf(url) === host) ?? stated.at(-1) ?? '';
+      const url = urlOf(host, place.isSecure?.[node] ?? isSecure(model));
+      return [node, effectiveUrl(url, flags, place.level ?? 0)];
+    }),
+  );
+}
 
 export interface DirectoryOptions {
   readonly place: Place;
-  readonly dataDir: string;
+  readonly flags: MemberFlags;
   readonly network: TcpNetwork;
   readonly machine: StoreMachine;
   readonly log: Log;
   readonly status: () => RaftStatus | null;
   readonly clock: Clock;
-  /** Asks members, by their addresses, who belongs to the cluster. */
-  readonly ask: (others: readonly string[]) => Promise<Introduction | null>;
+  /** The id of the cluster; null before it has one. */
+  readonly identity: () => string | null;
   /** Ends this member, which was removed from the cluster. */
   readonly end: () => void;
 }
 
 export class Directory {
   readonly #options: DirectoryOptions;
+  /** The URL of each member. */
   readonly #addresses: Map<string, string>;
   #level: number;
-  #isAsking = false;
+  #published: Published | undefined;
   #isLeaving = false;
   #isRefused = false;
   #hasLeft = false;
@@ -48,13 +87,36 @@ export class Directory {
 
   constructor(options: DirectoryOptions) {
     this.#options = options;
-    this.#addresses = new Map(Object.entries(options.place.addresses));
+    this.#addresses = peerUrlsOf(options.place, options.flags);
+    this.#published = options.place.published;
     this.#level = options.place.level ?? 0;
   }
 
   /** The cluster's level. Known before the log is read, as the addresses. */
   get level(): number {
     return this.#level;
+  }
+
+  /** The stored URLs of the other members. */
+  get peers(): ReadonlyMap<string, string> {
+    return new Map([...this.#addresses].filter(([node]) => node !== this.#options.place.node));
+  }
+
+  get published(): Published | undefined {
+    return this.#published;
+  }
+
+  notePublished(published: Published): void {
+    const { place, flags } = this.#options;
+    const [url] = published.peerURLs;
+    if (url !== undefined) this.#addresses.set(place.node, effectiveUrl(url, flags, this.#level));
+    this.#published = published;
+    this.#save();
+  }
+
+  /** Calls a member at this address, without storing it. */
+  dial(node: string, url: string): void {
+    this.#options.network.moveNode(node, dialled(url));
   }
 
   /** Saves the place for the first time, when the data directory is there. */
@@ -64,10 +126,17 @@ export class Directory {
   }
 
   #save(): void {
-    const { place, dataDir } = this.#options;
-    const isRemoved = this.#hasLeft;
-    const addresses = Object.fromEntries(this.#addresses);
-    savePlace(dataDir, { ...place, isRemoved, addresses, level: this.#level });
+    const { place, flags } = this.#options;
+    const each = <Part>(partOf: (url: string) => Part) =>
+      Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
+    savePlace(flags.dataDir, {
+      ...place,
+      isRemoved: this.#hasLeft,
+      addresses: each(hostOf),
+      isSecure: each(isSecure),
+      level: this.#level,
+      published: this.#published,
+    });
   }
 
   /** The members may have changed. */
@@ -89,31 +158,30 @@ export class Directory {
   }
 
   /** Returns whether this is a new address. */
-  #locate(node: string, [url]: readonly string[]): boolean {
-    const { place, network, log } = this.#options;
-    if (url === undefined || node === place.node || this.#addresses.get(node) === hostOf(url))
-      return false;
+  #locate(node: string, [stated]: readonly string[]): boolean {
+    const { place, flags, network, log } = this.#options;
+    if (stated === undefined || node === place.node) return false;
+    const url = effectiveUrl(stated, flags, this.#level);
+    if (this.#addresses.get(node) === url) return false;
     log('info', 'a member has a new address', { node, url });
-    if (this.#addresses.has(node)) network.moveNode(node, hostOf(url));
-    else network.addNode(node, hostOf(url));
-    this.#addresses.set(node, hostOf(url));
+    if (isSecure(url) && flags.peerTls === null) {
+      log('warn', 'a member is at an https address: start this one with --peer-cert-file', {
+        node,
+      });
+    }
+    if (this.#addresses.has(node)) network.moveNode(node, dialled(url));
+    else network.addNode(node, dialled(url));
+    this.#addresses.set(node, url);
     return true;
   }
 
   /**
-   * Asks the others for members that were added while this one was away. The log does not tell them when
-   * one of them leads, because it must be known before it can send the log.
+   * Takes members that were added while this one was away. The log does not tell them when one of them
+   * leads, because it must be known before it can send the log.
    */
-  async #findNew(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    const { place, machine, ask } = this.#options;
-    const others = [...this.#addresses].filter(([node]) => node !== place.node);
-    const found = await ask(others.map(([, host]) => host));
-    this.#isAsking = false;
-    const unknown = (found?.members ?? []).filter(
-      ({ node }) => !this.#addresses.has(node) && !machine.roster.removed.has(node),
-    );
+  learn({ members }: Introduction): void {
+    const { removed } = this.#options.machine.roster;
+    const unknown = members.filter(({ node }) => !this.#addresses.has(node) && !removed.has(node));
     for (const { node, peerURLs } of unknown) this.#locate(node, peerURLs);
     if (unknown.length > 0) this.#save();
   }
@@ -124,19 +192,23 @@ export class Directory {
    * @throws Error when it was removed, and is not needed any more
    */
   admit(node: string): boolean {
-    const now = this.#options.status();
-    if (now !== null && this.#isOver(node, now)) throw new Error(removed(node));
-    const isKnown = this.#addresses.has(node);
-    if (!isKnown) void this.#findNew();
-    return isKnown;
+    const { status, identity } = this.#options;
+    const now = status();
+    if (now !== null && this.#isOver(node, now)) throw new Error(removed(node, identity()));
+    return this.#addresses.has(node);
   }
 
   /**
-   * Another member refuses this one, which may have been away when it was removed. A new member that
-   * has yet to hear of this one refuses it for another reason.
+   * Whether another member refuses this one because it was removed. A new member that has yet to hear of
+   * this one refuses it for another reason.
    */
-  noteRefusal(reason: string): void {
-    if (reason !== removed(this.#options.place.node)) return;
+  isRemoval(reason: string): boolean {
+    const { place, identity } = this.#options;
+    return `${reason} `.startsWith(`${removed(place.node, identity())} `);
+  }
+
+  /** This member was away when it was removed. */
+  noteRemoval(): void {
     this.#isRefused = true;
     this.#leave();
   }
@@ -194,7 +266,7 @@ export class Directory {
 
   /** What this member tells one that wants to join. */
   introduction(isNewest: boolean): Introduction {
-    const { place, machine } = this.#options;
+    const { place, machine, identity } = this.#options;
     const { roster } = machine;
     const nodes = new Set([
       ...this.#addresses.keys(),
@@ -202,16 +274,24 @@ export class Directory {
     ]);
     return {
       cluster: place.cluster,
+      identity: identity(),
+      node: place.node,
       isNewest,
       first: place.first,
       level: this.#level,
       members: [...nodes]
         .filter((node) => !roster.removed.has(node))
         .map((node) => {
-          const address = this.#addresses.get(node);
           const known = roster.get(node);
-          const peerURLs = known?.peerURLs.length ? known.peerURLs : [`http://${address}`];
-          return { node, peerURLs, hasStarted: (known?.clientURLs.length ?? 0) > 0 };
+          const peerURLs = known?.peerURLs.length
+            ? known.peerURLs
+            : [this.#addresses.get(node) ?? []].flat();
+          return {
+            node,
+            name: known?.name,
+            peerURLs,
+            hasStarted: (known?.clientURLs.length ?? 0) > 0,
+          };
         }),
     };
   }

@@ -23,10 +23,15 @@ interface About {
   readonly level: number;
   /** Of the package, for people. */
   readonly version: string;
+  /** Where the member listens to the others: see scout.ts. Earlier versions do not tell it. */
+  readonly url?: string | undefined;
 }
 
 /** How often the leader looks whether all members have a higher level, in milliseconds. */
 const lookMs = 100;
+
+const parseAbout = (about: string | null): About =>
+  about === null ? { level: 0, version: 'unknown' } : JSON.parse(about);
 
 export class Levels {
   readonly #own: About;
@@ -38,8 +43,8 @@ export class Levels {
    * @param version of the package
    * @param clusterLevel the cluster's level, as far as this member knows
    */
-  constructor(version: string, clusterLevel: () => number) {
-    this.#own = { level: ownLevel, version };
+  constructor(version: string, clusterLevel: () => number, url?: string) {
+    this.#own = { level: ownLevel, version, url };
     this.#clusterLevel = clusterLevel;
   }
 
@@ -53,15 +58,18 @@ export class Levels {
    *
    * @throws Error when it is too old. The message is for the log of that member
    */
-  admit(node: string, about: string | null): void {
-    const { level, version }: About =
-      about === null ? { level: 0, version: 'unknown' } : JSON.parse(about);
-    this.#told.set(node, level);
+  check(about: string | null): void {
+    const { level, version } = parseAbout(about);
     if (level >= this.#clusterLevel()) return;
     throw new Error(
       `this member's version (${version}) is too old for the cluster: ` +
         `start it with ${this.#own.version} or newer`,
     );
+  }
+
+  /** Another member has connected, and is no stranger. */
+  admit(node: string, about: string | null): void {
+    this.#told.set(node, parseAbout(about).level);
   }
 
   /** Raises the cluster's level when this member leads, and all members have a higher one. */

@@ -14,15 +14,16 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../replica/index.ts';
-import { identityFile } from '../../storage/identity.ts';
-import { createDirectory } from '../../storage/node-disk.ts';
-import { askNode, parseAddress } from '../../transport/index.ts';
-import { hasToken } from '../backup/cluster-name.ts';
+import { identityFile, readIdentity } from '../../storage/identity.ts';
+import { createDirectory, nodeDisk } from '../../storage/node-disk.ts';
 import type { Certificates } from '../certificates.ts';
 import type { MemberFlags } from '../flags.ts';
 import type { Log } from '../log.ts';
 import { wait } from '../pauses.ts';
 import { checkLevel } from '../version.ts';
+import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
+import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from './remedies.ts';
+import { hostOf, isSecure } from './urls.ts';
 
 export interface Place {
   /** The name that all members of the cluster tell each other. */
@@ -32,119 +33,121 @@ export interface Place {
   readonly first: readonly string[];
   /** The other nodes that this one can reach, and where they listen: host:port. */
   readonly addresses: { readonly [node: string]: string };
+  /** Whether each of these addresses has TLS. Earlier versions have it on all or none. */
+  readonly isSecure?: { readonly [node: string]: boolean };
   readonly isRemoved?: boolean;
   /** The cluster's level: see levels.ts. */
   readonly level?: number;
+  /** What this member has last told the others about itself: see publish.ts. */
+  readonly published?: Published | undefined;
 }
 
-/** What members tell one that joins. */
-export interface Introduction {
-  readonly cluster: string;
-  /** Whether a majority has confirmed that this includes all changes before. */
-  readonly isNewest: boolean;
-  readonly first: readonly string[];
-  readonly level?: number;
-  readonly members: readonly {
-    readonly node: string;
-    readonly peerURLs: readonly string[];
-    /** Whether it has ever served clients. If so, it has voted, and needs its data to come back. */
-    readonly hasStarted: boolean;
-  }[];
+export interface Published {
+  readonly name: string;
+  readonly peerURLs: readonly string[];
+  /** How often the member has replaced its former self. */
+  readonly generation: number;
 }
 
-const fileName = 'members.json';
+export const placeFile = 'members.json';
 
-/** How long to look for the cluster before giving up, and for one answer, in milliseconds. */
+/** How long to look for the cluster before giving up, in milliseconds. */
 const searchMs = 60_000;
-const answerMs = { joining: 10_000, new: 5000 } as const;
 
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 250;
 
-export const hostOf = (url: string): string => `${new URL(url).hostname}:${portOf(new URL(url))}`;
-
-/** A URL leaves out the usual port of its protocol. Port 0 stands for any free one. */
-export const portOf = ({ port, protocol }: URL): number =>
-  Number(port || (protocol === 'https:' ? 443 : 80));
-
 export function savePlace(directory: string, place: Place): void {
-  const draft = openSync(join(directory, `${fileName}.tmp`), 'w');
+  const draft = openSync(join(directory, `${placeFile}.tmp`), 'w');
   writeFileSync(draft, `${JSON.stringify(place, null, 2)}\n`);
   fsyncSync(draft);
   closeSync(draft);
-  renameSync(join(directory, `${fileName}.tmp`), join(directory, fileName));
+  renameSync(join(directory, `${placeFile}.tmp`), join(directory, placeFile));
   // Without this, a power failure can undo the renaming.
   const names = openSync(directory, 'r');
   fsyncSync(names);
   closeSync(names);
 }
 
-/** @throws Error saying what the operator can do */
+/**
+ * @param callers more addresses to ask, besides those in the flags
+ * @throws Error saying what the operator can do
+ */
 export async function findPlace(
   flags: MemberFlags,
   tls: Certificates | null,
   clock: Clock,
   log: Log = () => {},
+  callers: readonly string[] = [],
 ): Promise<Place> {
+  const stored = await storedPlace(flags);
+  if (stored !== null) return stored;
   const { name, dataDir, initialCluster, isJoining } = flags;
-  const first = [...initialCluster.keys()];
-  const addresses = statedAddresses(initialCluster);
-  const own = initialCluster.get(name) ?? [];
-  const stored = asRestored(readPlace(dataDir, name, own), addresses);
-  if (stored?.isRemoved)
-    throw new Error(`${name} was removed from the cluster: ${remedy(dataDir, name, own)}`);
-  checkLevel(stored?.level ?? 0);
-  const { clusterToken: cluster } = flags;
-  if (stored !== null) {
-    checkIsOwn(stored, flags, own);
-    // The start that has stored it may have gone no further. Then only it has the name of a restored cluster.
-    return hasToken(stored.cluster, cluster) ? stored : { ...stored, cluster };
-  }
-  const asStated = { cluster, node: name, first, addresses };
-  if (existsSync(join(dataDir, identityFile))) return asStated;
-  // With an empty store, clients would believe that everything was deleted.
-  const etcdFiles = join(dataDir, 'member', 'snap');
-  if (existsSync(etcdFiles)) {
-    const command = `raftwright restore ${join(etcdFiles, 'db')} --skip-hash-check --data-dir NEW`;
-    throw new Error(
-      `${dataDir} has the data of etcd. Make a directory from it, for all members from the same ` +
-        `file: ${command}`,
-    );
-  }
-  const others = [...initialCluster].flatMap(([member, urls]) =>
-    member === name ? [] : urls.map(hostOf),
-  );
+  const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   const untilMs = clock.now() + searchMs;
   for (let asked = 1; ; asked++) {
-    const found = await ask(others, flags, tls, clock);
+    const found = ownAmong(await ask([...others, ...callers], flags, tls, clock), flags);
     checkLevel(found?.level ?? 0);
-    const hosts = own.map(hostOf);
-    const self = found?.members.find(({ peerURLs }) =>
-      peerURLs.some((url) => hosts.includes(hostOf(url))),
-    );
+    const self = found === null ? undefined : selfIn(found, flags);
     // What a minority says is enough for a member that has not been replaced.
     const isSure = found?.isNewest === true || !isJoining;
-    if (isSure && self?.hasStarted) throw new Error(lostData(name, own));
-    // A cluster of which nobody knows yet, or one of its first members.
-    if (isSure && (found === null || self?.node === name)) return asStated;
+    if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
+      throw new Error(lostData(flags));
+    }
+    // A cluster of which nobody knows yet, or one that is being founded.
+    const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
+    if (isSure && isFounding) return statedPlace(flags);
     // Only a majority knows whether this member was added.
-    if (found?.isNewest && self !== undefined) {
-      const place = placeOf(found, self.node, own);
+    if (
+      found !== null &&
+      self !== undefined &&
+      (found.isNewest || (isSure && self.node === name))
+    ) {
+      const place = placeOf(found, self, flags);
       // The store in the directory will belong to this node, and not to its name.
       await createDirectory(dataDir);
       savePlace(dataDir, place);
       return place;
     }
-    const isRefused = found?.isNewest === true && !isJoining;
-    if (isRefused || clock.now() > untilMs) {
-      throw new Error(found === null ? noAnswer : notAdded(name, own));
-    }
-    if (asked === 1) {
-      const reason = found === null ? noAnswer : notAdded(name, own);
-      log('info', 'waiting for a place in the cluster', { reason });
-    }
+    const reason = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
+    if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) throw new Error(reason);
+    if (asked === 1) log('info', 'waiting for a place in the cluster', { reason });
     await wait(clock, pauseMs);
   }
+}
+
+/** Null for a directory without a store. Once there is one, the token in the flags has no effect. */
+async function storedPlace(flags: MemberFlags): Promise<Place | null> {
+  const { name, dataDir, initialCluster } = flags;
+  const stored = asRestored(readPlace(flags), statedAddresses(initialCluster));
+  if (stored?.isRemoved)
+    throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
+  if (stored !== null) {
+    checkLevel(stored.level ?? 0);
+    checkIsOwn(stored, flags);
+    return stored;
+  }
+  if (existsSync(join(dataDir, identityFile))) {
+    const { cluster } = await readIdentity(nodeDisk(dataDir));
+    return { ...statedPlace(flags), cluster };
+  }
+  // With an empty store, clients would believe that everything was deleted.
+  const etcdFiles = join(dataDir, 'member', 'snap');
+  if (!existsSync(etcdFiles)) return null;
+  const command = `raftwright restore ${join(etcdFiles, 'db')} --skip-hash-check --data-dir NEW`;
+  throw new Error(
+    `${dataDir} has the data of etcd. Make a directory from it, for all members from the same ` +
+      `file: ${command}`,
+  );
+}
+
+function statedPlace({ clusterToken: cluster, name: node, initialCluster }: MemberFlags): Place {
+  return {
+    cluster,
+    node,
+    first: [...initialCluster.keys()],
+    addresses: statedAddresses(initialCluster),
+  };
 }
 
 /** Where the flags say that the members are. */
@@ -168,12 +171,11 @@ function asRestored(stored: Place | null, stated: Place['addresses']): Place | n
  * Refuses a copy of another member's directory: both would vote as that member. The address shows it.
  * A member that has moved to an unused address is not refused, nor one whose flags have its first one.
  */
-function checkIsOwn(
-  { node, addresses }: Place,
-  { name, dataDir, listenPeerUrls }: MemberFlags,
-  own: readonly string[],
-): void {
-  const hosts = [...listenPeerUrls.map(String), ...own].map(hostOf);
+function checkIsOwn({ node, addresses, published }: Place, flags: MemberFlags): void {
+  const { name, dataDir, listenPeerUrls, initialCluster } = flags;
+  // Members may also have exchanged their addresses.
+  if (name === (published?.name ?? node)) return;
+  const hosts = [...listenPeerUrls.map(String), ...(initialCluster.get(name) ?? [])].map(hostOf);
   const owner = addresses[node];
   if (owner === undefined || hosts.includes(owner)) return;
   const here = Object.values(addresses).find((address) => hosts.includes(address));
@@ -181,73 +183,36 @@ function checkIsOwn(
   throw new Error(
     `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}: two ` +
       `processes would vote as one member. Use the directory of ${name}. If that is lost, ` +
-      replacement(dataDir, name, own),
+      replacement(flags),
   );
 }
 
-function readPlace(directory: string, name: string, own: readonly string[]): Place | null {
+function readPlace(flags: MemberFlags): Place | null {
+  const path = join(flags.dataDir, placeFile);
   try {
-    return JSON.parse(readFileSync(join(directory, fileName), 'utf8')) as Place;
+    return JSON.parse(readFileSync(path, 'utf8')) as Place;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw new Error(
-      `cannot read ${join(directory, fileName)}: ${String(error)}. If it is damaged, ` +
-        `${replacement(directory, name, own)}`,
+      `cannot read ${path}: ${String(error)}. If it is damaged, ${replacement(flags)}`,
     );
   }
 }
 
-function placeOf(found: Introduction, node: string, own: readonly string[]): Place {
-  const addresses = found.members.flatMap(({ node: other, peerURLs: [url] }) =>
-    url === undefined ? [] : [[other, hostOf(url)] as const],
+function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Place {
+  const { name, advertisePeerUrls } = flags;
+  const { node, peerURLs, hasStarted } = self;
+  const urls = [...found.members, { node, peerURLs: advertisePeerUrls }].flatMap(
+    ({ node: member, peerURLs: [url] }) => (url === undefined ? [] : [[member, url] as const]),
   );
-  const [url = ''] = own;
   return {
     cluster: found.cluster,
     node,
     first: found.first,
     level: found.level ?? 0,
-    addresses: { ...Object.fromEntries(addresses), [node]: hostOf(url) },
+    addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
+    isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
+    // Its former self may have had another address.
+    ...(hasStarted && { published: { name, peerURLs, generation: 0 } }),
   };
 }
-
-/** Asks all others at once who belongs to the cluster. Resolves to one answer, or null. */
-export async function ask(
-  others: readonly string[],
-  { clusterToken: cluster, isJoining }: MemberFlags,
-  certificates: Certificates | null,
-  clock: Clock,
-): Promise<Introduction | null> {
-  const tls = certificates ?? undefined;
-  const timeoutMs = isJoining ? answerMs.joining : answerMs.new;
-  const answers = await Promise.all(
-    others.map((host) => askNode({ address: parseAddress(host), cluster, tls, clock, timeoutMs })),
-  );
-  const introductions = answers
-    .filter((text) => text !== null)
-    .map((text) => JSON.parse(text) as Introduction);
-  const known = introductions.filter((found) => hasToken(found.cluster, cluster));
-  return known.find(({ isNewest }) => isNewest) ?? known[0] ?? null;
-}
-
-const add = (name: string, urls: readonly string[]): string =>
-  `etcdctl member add ${name} --peer-urls=${urls.join()}`;
-
-const noAnswer =
-  'no member of --initial-cluster answers, or they have another --initial-cluster-token: ' +
-  'start this one when the others run';
-
-const notAdded = (name: string, urls: readonly string[]): string =>
-  `the cluster has no member at ${urls.join()}: add it by "${add(name, urls)}"`;
-
-const remedy = (directory: string, name: string, urls: readonly string[]): string =>
-  `to add it again, delete ${directory}, run "${add(name, urls)}", ` +
-  'and start it with --initial-cluster-state existing';
-
-const replacement = (directory: string, name: string, urls: readonly string[]): string =>
-  `remove ${name} by "etcdctl member remove ID"; ${remedy(directory, name, urls)}`;
-
-const lostData = (name: string, urls: readonly string[]): string =>
-  `${name} has been a member of this cluster, and its data directory is empty. It could vote twice. ` +
-  `Remove it by "etcdctl member remove ID", add it by "${add(name, urls)}", ` +
-  'and start it with --initial-cluster-state existing';

@@ -6,6 +6,7 @@
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Membership } from '../../raft/index.ts';
 import { checkLevel } from '../version.ts';
+import { isPeerUrl } from './urls.ts';
 
 export interface MemberRecord {
   /** Its name among Raft's nodes. It is never used again after the member was removed. */
@@ -25,6 +26,15 @@ export type MemberChange =
 /** What a member tells of itself when it has started. */
 export type Publication = Pick<MemberRecord, 'name' | 'clientURLs'> &
   Partial<Pick<MemberRecord, 'node' | 'peerURLs'>>;
+
+/** What a member tells of itself when it has changed: see publish.ts. */
+export interface Renewal {
+  readonly node: string;
+  /** Null if they are the same. */
+  readonly peerURLs: readonly string[] | null;
+  /** Whether it has replaced its former self. */
+  readonly isReplaced: boolean;
+}
 
 /** All these members understand commands and snapshots of this level: see levels.ts. */
 export interface LevelRise {
@@ -120,6 +130,13 @@ export class Roster {
     this.#members.set(node, { ...known, node, name, clientURLs, peerURLs: urls });
   }
 
+  renew({ node, peerURLs, isReplaced }: Renewal): void {
+    const known = this.#members.get(node);
+    if (known !== undefined && peerURLs !== null) this.#members.set(node, { ...known, peerURLs });
+    // If its keys still differ, the next comparison finds that.
+    if (isReplaced) this.#corrupt.delete(node);
+  }
+
   /** @throws RefusedRequest */
   change(change: MemberChange): void {
     const { kind, node } = change;
@@ -176,6 +193,15 @@ export function parsePublication(bytes: Uint8Array): Publication {
   if (typeof value.name === 'string' && Array.isArray(value.clientURLs))
     return value as Publication;
   throw new Error('a member has no name or no addresses');
+}
+
+/** @throws Error when the bytes are not such a value */
+export function parseRenewal(bytes: Uint8Array): Renewal {
+  const value: Partial<Renewal> = JSON.parse(Buffer.from(bytes).toString());
+  const { node, peerURLs } = value;
+  const hasURLs = peerURLs === null || (Array.isArray(peerURLs) && peerURLs.every(isPeerUrl));
+  if (typeof node === 'string' && hasURLs) return value as Renewal;
+  throw new Error('this is no renewal of a member');
 }
 
 /** @throws Error when the bytes are not such a value */

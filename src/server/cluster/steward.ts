@@ -1,5 +1,6 @@
 /** Changes the voters and learners of Raft until they are the members that clients want. */
 
+import { bindingOf, type ClusterRecord, type Guard } from '../../identity/index.ts';
 import { asNodeId, type Membership, type RaftStatus } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Member } from '../member.ts';
@@ -17,7 +18,11 @@ export interface Wanted {
  * The next members. A new one is a learner until it answers, so that it does not count before it is
  * there. Null: nothing to do, or too few of the next voters answer to decide anything.
  */
-export function nextMembers(status: RaftStatus, roster: Roster): Wanted | null {
+export function nextMembers(
+  status: RaftStatus,
+  roster: Roster,
+  cluster: ClusterRecord | null = null,
+): Wanted | null {
   const { id, membership, peers, electionTicks } = status;
   if (membership.outgoing.length > 0) return null;
   // A new leader has no silent peers yet. Those with a match index have answered it.
@@ -28,7 +33,10 @@ export function nextMembers(status: RaftStatus, roster: Roster): Wanted | null {
         peer === node && ticksSinceContact < 2 * electionTicks && matchIndex > 0,
     );
   const current: readonly string[] = [...membership.voters, ...membership.learners];
-  const all = roster.nodesWith(membership);
+  // A member that replaces its former self is out until its name is released: see identity/admission.ts.
+  const all = roster
+    .nodesWith(membership)
+    .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
   const isVoter = (node: string): boolean =>
     (membership.voters as readonly string[]).includes(node) ||
     (roster.get(node)?.isLearner === false && current.includes(node) && isThere(node));
@@ -42,12 +50,12 @@ const isSame = (membership: Membership, { voters, learners }: Wanted): boolean =
   [...membership.voters].sort().join() === [...voters].sort().join() &&
   [...membership.learners].sort().join() === [...learners].sort().join();
 
-export function keepMembers(member: Member, clock: Clock): void {
+export function keepMembers(member: Member, guard: Pick<Guard, 'cluster'>, clock: Clock): void {
   const { replica, machine } = member;
   let isBusy = false;
   clock.every(lookMs, () => {
     if (isBusy || replica.leader !== member.node) return;
-    const next = nextMembers(replica.status(), machine.roster);
+    const next = nextMembers(replica.status(), machine.roster, guard.cluster);
     if (next === null) return;
     isBusy = true;
     // If it is refused, for example because another leader was elected, somebody tries again.

@@ -1,7 +1,12 @@
-/** A node that belongs to no cluster with an identity yet: it founds one, or waits to be admitted. */
+/**
+ * A node that belongs to no cluster with an identity yet: it founds one, or waits to be admitted.
+ *
+ * It cannot tell its own cluster from another one, and may have got an address that the other still calls.
+ * So it only joins nodes that answer at the addresses of its peers. Callers can only hold it back.
+ */
 
 import { membersOf, type RaftView } from '../raft/index.ts';
-import type { Contents, Credentials, Heard } from './credentials.ts';
+import { type Contents, type Credentials, type Heard, runsWithoutIdentity } from './credentials.ts';
 import { clusterOf, type Founders, nextPledge, othersAmong } from './founding.ts';
 import { membershipOf } from './positions.ts';
 import { bindingOf, type ClusterRecord } from './record.ts';
@@ -19,6 +24,8 @@ export interface CandidacyOptions {
 
 export interface Situation {
   readonly heard: Heard;
+  /** Those among them that have answered at their addresses. */
+  readonly called: Heard;
   readonly core: RaftView | null;
   /** Whether each peer has answered, or could not be reached. */
   readonly hasTriedAll: boolean;
@@ -29,12 +36,17 @@ export interface Situation {
 /** Anyone who reaches the port can use another name. */
 const maxRemembered = 64;
 
+const clustersIn = (heard: Heard): ClusterRecord[] =>
+  [...heard.values()].flatMap((credentials) => credentials?.cluster ?? []);
+
 export class Candidacy {
   readonly #options: CandidacyOptions;
   /** The last record of each peer, also after it has refused this node. */
   readonly #clusters = new Map<string, ClusterRecord>();
   contents: Contents;
   proposal: string | null = null;
+  /** Whether its peers' addresses lead to a cluster, and it hears no other one. */
+  isSure = false;
 
   constructor(options: CandidacyOptions) {
     this.#options = options;
@@ -57,18 +69,18 @@ export class Candidacy {
     else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {
       this.#clusters.set(peer, credentials.cluster);
     }
-    const runsWithout =
-      credentials === null ||
-      (credentials.cluster === null && credentials.contents === 'unidentified');
-    const isOfCluster =
-      this.#options.first.includes(peer) || !this.#options.first.includes(this.#options.node);
-    if (runsWithout && isOfCluster && !this.hasFoundCluster) this.contents = 'unidentified';
   }
 
   /** The next state: with a pledge, or with a cluster that has admitted this node. */
   next(state: GuardState, situation: Situation): GuardState {
     const { node, directory, createId } = this.#options;
-    const admitting = [...this.#clusters.values()].find((cluster) => {
+    if (!this.hasFoundCluster && [...situation.called.values()].some(runsWithoutIdentity)) {
+      this.contents = 'unidentified';
+    }
+    const called = clustersIn(situation.called);
+    const [one] = called;
+    this.isSure = one !== undefined && clustersIn(situation.heard).every(({ id }) => id === one.id);
+    const admitting = called.find((cluster) => {
       const binding = bindingOf(cluster, node);
       return binding?.isAdmitted === true && binding.directory === directory;
     });
@@ -77,9 +89,9 @@ export class Candidacy {
       this.proposal = null;
       return admitting === undefined ? state : { ...state, cluster: admitting, pledge: null };
     }
-    const others = othersAmong(founders, situation.heard);
+    const others = othersAmong(founders, situation.called);
     const pledge = nextPledge(node, state.pledge, founders, others);
-    // A pledge to a withdrawn proposal may have been given to another node since, so the id is new.
+    // Each new proposal has a new id, because pledges to a withdrawn one no longer hold.
     this.proposal = pledge === null ? (this.proposal ?? createId()) : null;
     const { proposal } = this;
     const cluster =

@@ -3,15 +3,21 @@
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
 import type { Credentials, Heard } from './credentials.ts';
 
-export interface Watched {
+/** This node's credentials. */
+export interface Told {
+  readonly version: number;
+  readonly text: string;
+}
+
+interface Watched {
   readonly peer: string;
   readonly connection: GatedConnection;
   /** Undefined until the peer has answered; null if it has no credentials. */
   credentials: Credentials | null | undefined;
   /** Since when messages pass, in milliseconds; null if they do not. */
   openSinceMs: number | null;
-  /** What the peer was told last: all of it, and the part that cannot wait for a tick. */
-  told: { readonly all: string; readonly urgent: string } | null;
+  /** What the peer was told last. */
+  told: Told | null;
 }
 
 /** How a guard sees a checkpoint. */
@@ -47,12 +53,13 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
     return this.#all.has(checkpoint);
   }
 
-  heard(): Heard {
+  /** @param isCalledOnly leave out peers that have not answered at their addresses */
+  heard(isCalledOnly = false): Heard {
     const heard = new Map<string, Credentials | null>();
-    for (const { peer, credentials } of this.#all) {
-      if (credentials === undefined) continue;
-      const known = heard.get(peer)?.sequence ?? -1;
-      if ((credentials?.sequence ?? -1) >= known) heard.set(peer, credentials);
+    for (const { peer, credentials, connection } of this.#all) {
+      if (credentials === undefined || (isCalledOnly && !connection.isOutgoing)) continue;
+      const known = heard.get(peer)?.version ?? -1;
+      if ((credentials?.version ?? -1) >= known) heard.set(peer, credentials);
     }
     return heard;
   }

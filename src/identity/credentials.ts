@@ -19,8 +19,8 @@ export type Contents = 'empty' | 'restored' | 'unidentified';
 export interface Credentials {
   /** Random for each process. */
   readonly run: string;
-  /** Numbers the credentials of a run, because two connections carry them. */
-  readonly sequence: number;
+  /** Rises with each change, except of marks. Two connections carry credentials, so old ones may come late. */
+  readonly version: number;
   /** The id of the node's directory. */
   readonly directory: string;
   readonly contents: Contents;
@@ -31,12 +31,17 @@ export interface Credentials {
   readonly pledge: string | null;
   /** Why the node must not count, if it has found that out. */
   readonly loss: string | null;
+  /** Such a node stays connected after a loss, although no messages pass. */
+  readonly mayRejoin: boolean;
   /** Not null while the node asks to replace its former self. */
   readonly rejoinsAs: RejoinRole | null;
 }
 
 /** The newest credentials of each connected peer; null for one that has none, as an earlier version. */
 export type Heard = ReadonlyMap<string, Credentials | null>;
+
+export const runsWithoutIdentity = (credentials: Credentials | null): boolean =>
+  credentials === null || (credentials.cluster === null && credentials.contents === 'unidentified');
 
 /** @throws Error saying what is wrong */
 export function parseCredentials(json: string): Credentials {
@@ -52,13 +57,14 @@ export function parseCredentials(json: string): Credentials {
   );
   return {
     run: text(fields, 'run'),
-    sequence: count(fields, 'sequence'),
+    version: count(fields, 'version'),
     directory: text(fields, 'directory'),
     contents,
     cluster: fields['cluster'] === null ? null : parseRecord(fields['cluster']),
     proposal: textOrNull(fields, 'proposal'),
     pledge: textOrNull(fields, 'pledge'),
     loss: textOrNull(fields, 'loss'),
+    mayRejoin: flag(fields, 'mayRejoin'),
     rejoinsAs,
   };
 }

@@ -19,7 +19,7 @@ import type { Disk } from '../storage/disk.ts';
 import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
-import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
+import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
 import { type Credentials, parseCredentials, type RejoinRole } from './credentials.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
@@ -70,7 +70,8 @@ export class Guard implements Gate {
   #isChanging = false;
   #hasSaveFailed = false;
   #ticks = 0;
-  #sequence = 0;
+  /** The newest version of this node's credentials, and their urgent part. */
+  #newest = { version: 0, urgent: '' };
   #reported = '';
   #stopTicks: Cancel = () => {};
   #cancelLook: Cancel = () => {};
@@ -188,7 +189,10 @@ export class Guard implements Gate {
       openSinceMs: null,
       told: null,
       isOpen: false,
-      greeting: () => this.#credentialsFor(checkpoint, this.#news()),
+      greeting: () => {
+        checkpoint.told = this.#news();
+        return checkpoint.told.text;
+      },
       hear: (text) => this.#hear(checkpoint, text === null ? null : parseCredentials(text)),
       close: () => {
         if (this.#checkpoints.delete(checkpoint)) this.#lookAfter(0);
@@ -202,12 +206,18 @@ export class Guard implements Gate {
   #hear(checkpoint: OwnCheckpoint, credentials: Credentials | null): void {
     if (!this.#isRunning || !this.#checkpoints.has(checkpoint)) return;
     const { knowledge } = this.#parts;
+    const hasOnlyMarks =
+      credentials !== null && checkpoint.credentials?.version === credentials.version;
     checkpoint.credentials = credentials;
-    knowledge.noteProgress(this.#core);
+    if (!hasOnlyMarks) knowledge.noteProgress(this.#core);
     const refusal =
-      knowledge.hear(checkpoint.peer, credentials, this.#core) ??
-      this.#checkpoints.settleRivals(checkpoint);
-    if (refusal === null) return this.#look();
+      knowledge.strangeness(checkpoint.peer, credentials) ??
+      this.#checkpoints.settleRivals(checkpoint) ??
+      knowledge.hear(checkpoint.peer, credentials, this.#core);
+    if (refusal === null) {
+      if (!hasOnlyMarks || this.standing.kind === 'lost') this.#look();
+      return;
+    }
     // The peer needs them to find out what is wrong with it.
     if (credentials !== null) checkpoint.connection.tell(checkpoint.greeting());
     this.#checkpoints.delete(checkpoint);
@@ -225,10 +235,11 @@ export class Guard implements Gate {
     if (!this.#isRunning) return;
     const { knowledge, saver } = this.#parts;
     const heard = this.#checkpoints.heard();
+    const called = this.#checkpoints.heard(true);
     const { hasTriedAll } = this.#checkpoints;
     const hasWaited = isTick && this.#ticks >= listeningTicks;
     const core = this.#core;
-    knowledge.advance({ heard, core, hasTriedAll, hasWaited }, saver.saved);
+    knowledge.advance({ heard, called, core, hasTriedAll, hasWaited }, saver.saved);
     if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
     const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
@@ -244,8 +255,12 @@ export class Guard implements Gate {
     for (const checkpoint of this.#checkpoints) {
       const { peer, connection, credentials, told, isOpen: wasOpen } = checkpoint;
       if (credentials === undefined) continue;
-      const isDue = isTick ? told?.all !== news.all : told?.urgent !== news.urgent;
-      if (credentials !== null && isDue) connection.tell(this.#credentialsFor(checkpoint, news));
+      // One of the two connections with a peer is enough for marks.
+      const hasMarks = isTick && connection.isOutgoing && told?.text !== news.text;
+      if (credentials !== null && (hasMarks || told?.version !== news.version)) {
+        checkpoint.told = news;
+        connection.tell(news.text);
+      }
       checkpoint.isOpen = counts && knowledge.trusts(peer, credentials);
       if (checkpoint.isOpen === wasOpen) continue;
       checkpoint.openSinceMs = wasOpen ? null : this.#options.clock.now();
@@ -253,16 +268,15 @@ export class Guard implements Gate {
     }
   }
 
-  #news(): News {
+  #news(): Told {
     const { knowledge, saver } = this.#parts;
     knowledge.noteProgress(this.#core);
     const credentials = knowledge.credentials(this.#core, saver.saved);
-    return { credentials, all: JSON.stringify(credentials), urgent: urgentPart(credentials) };
-  }
-
-  #credentialsFor(checkpoint: OwnCheckpoint, news: News): string {
-    checkpoint.told = news;
-    return JSON.stringify({ ...news.credentials, sequence: this.#sequence++ });
+    const urgent = urgentPart(credentials);
+    if (urgent !== this.#newest.urgent)
+      this.#newest = { version: this.#newest.version + 1, urgent };
+    const { version } = this.#newest;
+    return { version, text: JSON.stringify({ version, ...credentials }) };
   }
 
   #helpToRejoin(peer: string, credentials: Credentials): void {
@@ -288,12 +302,6 @@ export class Guard implements Gate {
 
 const isAlone = (core: RaftView): boolean =>
   hasQuorum(membershipOf(core), (voter) => voter === core.id);
-
-interface News {
-  readonly credentials: Omit<Credentials, 'sequence'>;
-  readonly all: string;
-  readonly urgent: string;
-}
 
 /** Everything except marks and commit indices, which change with each write. */
 function urgentPart({ cluster, ...rest }: Pick<GuardState, 'cluster'>): string {

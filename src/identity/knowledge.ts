@@ -5,7 +5,13 @@ import type { PeerMessage, PeerMessageKind } from '../replica/index.ts';
 import type { StoredLog } from '../storage/store.ts';
 import { admissions, type Change, claims, hasRole, rejoiningStep, vacancies } from './admission.ts';
 import { Candidacy, type Situation } from './candidacy.ts';
-import type { Contents, Credentials, Heard, RejoinRole } from './credentials.ts';
+import {
+  type Contents,
+  type Credentials,
+  type Heard,
+  type RejoinRole,
+  runsWithoutIdentity,
+} from './credentials.ts';
 import {
   committedMembership,
   holdings,
@@ -132,8 +138,7 @@ export class Knowledge {
     const { cluster } = this.state;
     const binding = bindingOf(cluster, peer);
     if (credentials === null) return (binding?.directory ?? null) === null;
-    const isUnidentified = credentials.cluster === null && credentials.contents === 'unidentified';
-    // A peer with the identity tells this node at once, if it has admitted it.
+    const isUnidentified = runsWithoutIdentity(credentials);
     if (cluster === null) return isUnidentified;
     if (!binding?.isAdmitted || binding.directory !== credentials.directory) return false;
     const told = bindingOf(credentials.cluster, peer);
@@ -157,25 +162,30 @@ export class Knowledge {
     return message.term >= this.#takeover.term;
   }
 
-  /** Learns from a peer. Returns why it is refused, or null. */
+  strangeness(peer: string, credentials: Credentials | null): string | null {
+    return strangeness(this.#self, peer, credentials);
+  }
+
+  /** Learns from a peer that is no stranger. Returns why it is refused, or null. */
   hear(peer: string, credentials: Credentials | null, core: RaftView | null): string | null {
-    const refusal = strangeness(this.#self, peer, credentials);
-    if (refusal !== null) return refusal;
     const { cluster } = this.state;
     if (cluster === null) this.#candidacy.hear(peer, credentials);
     else if (credentials?.cluster) this.#setCluster(mergeRecords(cluster, credentials.cluster));
-    this.noteProgress(core);
-    return credentials?.rejoinsAs === null ? credentials.loss : null;
+    this.#forgetOwnMark(core);
+    return credentials?.mayRejoin === false ? credentials.loss : null;
   }
 
   noteProgress(core: RaftView | null): void {
     const { cluster } = this.state;
-    if (cluster === null) return;
-    const mark = this.#own?.mark ?? origin;
-    const record = core === null ? cluster : withProgress(cluster, core, this.#run);
-    // The own mark is kept only as proof of a loss. So the only member of a cluster can start after a repair.
-    const isKept = isBefore(this.#holdings(core), mark);
-    this.#setCluster(isKept ? record : withMark(record, this.#node, origin));
+    if (cluster !== null && core !== null) this.#setCluster(withProgress(cluster, core, this.#run));
+    this.#forgetOwnMark(core);
+  }
+
+  /** The own mark is kept only as proof of a loss. So the only member of a cluster can start after a repair. */
+  #forgetOwnMark(core: RaftView | null): void {
+    const { cluster } = this.state;
+    if (cluster === null || isBefore(this.#holdings(core), this.#own?.mark ?? origin)) return;
+    this.#setCluster(withMark(cluster, this.#node, origin));
   }
 
   /** Takes the steps that are due: founds, claims, admits, releases, and asks to rejoin. */
@@ -219,9 +229,10 @@ export class Knowledge {
   }
 
   /** Others rely on a pledge and on bindings, so only saved ones are told. Marks and terms are the newest. */
-  credentials(core: RaftView | null, saved: GuardState): Omit<Credentials, 'sequence'> {
+  credentials(core: RaftView | null, saved: GuardState): Omit<Credentials, 'version'> {
     const standing = this.standing(core);
     const promise = core !== null && standing.kind === 'admitted' ? promiseOf(core) : origin;
+    const isSure = this.state.cluster !== null || this.#candidacy.isSure;
     const newest = (binding: Binding): Binding => {
       const known = bindingOf(this.state.cluster, binding.node);
       if (!isSameClaim(binding, known)) return binding;
@@ -239,7 +250,8 @@ export class Knowledge {
       proposal: saved.cluster === null ? this.#candidacy.proposal : null,
       pledge: saved.pledge?.proposal ?? null,
       loss: standing.kind === 'lost' ? standing.reason : null,
-      rejoinsAs: this.state.isRejoining ? this.#rejoinsAs : null,
+      mayRejoin: this.#rejoinsAs !== null,
+      rejoinsAs: this.state.isRejoining && isSure ? this.#rejoinsAs : null,
     };
   }
 }

@@ -1,6 +1,5 @@
 /** `raftwright simulate`: runs clusters on virtual time and checks them. */
 
-import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -14,11 +13,13 @@ import { noFaults } from '../simulation/faults.ts';
 import { drawPlan, type PlanChanges } from '../simulation/plan.ts';
 import { BadChange, mergeChanges, parseChanges } from '../simulation/plan-changes.ts';
 import { runSeed, type SeedOptions, type SeedResult } from '../simulation/run-seed.ts';
-import { maxSeed, runPlan } from '../simulation/simulate.ts';
+import { runPlan } from '../simulation/simulate.ts';
 import { soak } from '../simulation/soak.ts';
 import { simulationHeader } from '../simulation/trace.ts';
 import { allNets } from '../simulation/violation.ts';
+import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
+import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
 import { demandStore } from './store-directory.ts';
@@ -49,6 +50,8 @@ run on every machine.
       --json             print only the results, as one line of JSON; write no pages
       --store DIRECTORY  where failures and pages are written; default: store
 
+\`raftwright simulate --identity\` wipes, rolls back and clones nodes instead: see its --help.
+
 A single run writes its pages to STORE/simulation/seed-N/: report.html, diagram.html, and
 counterexample.html when the history is not linearizable. Many runs write
 STORE/simulation/report.html, and the pages of the seeds that failed.
@@ -73,6 +76,7 @@ interface SimulateFlags {
 }
 
 export async function simulateCommand(args: readonly string[]): Promise<number> {
+  if (args.includes('--identity')) return await identityCommand(args);
   const flags = parse(args);
   if (flags === null) {
     process.stdout.write(simulateHelp);
@@ -208,27 +212,6 @@ function parseSets(texts: readonly string[]): PlanChanges {
     if (!(error instanceof BadChange)) throw error;
     throw new UsageError(`--set ${error.message}`);
   }
-}
-
-function parseSeeds(
-  seed: string | undefined,
-  seeds: string | undefined,
-): { readonly from: number; readonly to: number } {
-  if (seed !== undefined && seeds !== undefined) {
-    throw new UsageError('either --seed or --seeds, not both');
-  }
-  if (seeds === undefined) {
-    const only = seed === undefined ? randomInt(2 ** 31) : integerFlag('seed', seed, 0, maxSeed);
-    return { from: only, to: only };
-  }
-  // A single number N means 1..N.
-  const range = /^[0-9]+$/.test(seeds) ? `1..${seeds}` : seeds;
-  const [first, last, ...more] = range.split('..');
-  if (first === undefined || last === undefined || more.length > 0) {
-    throw new UsageError(`--seeds must be like 1..1000, or a number: ${seeds}`);
-  }
-  const from = integerFlag('seeds', first, 0, maxSeed);
-  return { from, to: integerFlag('seeds', last, from, maxSeed) };
 }
 
 /**

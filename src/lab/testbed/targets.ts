@@ -35,13 +35,11 @@ function sizeOf(target: Target, nodeCount: number): number {
   }
 }
 
-export function shuffle(nodes: readonly string[], random: Random): string[] {
+export function shuffle<Item>(nodes: readonly Item[], random: Random): Item[] {
   const shuffled = [...nodes];
   for (let i = shuffled.length - 1; i > 0; i--) {
     const j = nextInteger(random, 0, i + 1);
-    const [a = '', b = ''] = [shuffled[i], shuffled[j]];
-    shuffled[i] = b;
-    shuffled[j] = a;
+    [shuffled[i], shuffled[j]] = [shuffled[j] as Item, shuffled[i] as Item];
   }
   return shuffled;
 }

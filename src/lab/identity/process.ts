@@ -1,0 +1,143 @@
+/** A process of the simulation: a replica with its guard and file store, put together as in `startNode`. */
+
+import { Guard, type Standing } from '../../identity/index.ts';
+import type { StateMachine } from '../../machine/machine.ts';
+import { SessionMachine } from '../../machine/sessions.ts';
+import {
+  asNodeId,
+  defaultSettings,
+  membershipOf,
+  nextInteger,
+  type RaftView,
+  type Random,
+} from '../../raft/index.ts';
+import { type Clock, joinObservers, Replica } from '../../replica/index.ts';
+import { FileStore } from '../../storage/index.ts';
+import { withLoading } from '../../storage/with-loading.ts';
+import { connect, type Network, sessionFormat } from '../../transport/index.ts';
+import { mountDisk } from '../simulation/mounted-disk.ts';
+import { NodeClock } from '../simulation/node-clock.ts';
+import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
+
+export interface ProcessOptions {
+  readonly node: string;
+  readonly first: readonly string[];
+  readonly disk: SimulatedDisk;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly snapshotEntries: number;
+  readonly mayRejoin: boolean;
+  /** The machine is about to append a write to these. */
+  readonly onApply: (write: string, earlier: readonly string[]) => void;
+  readonly onStanding: (standing: Standing) => void;
+  readonly onHalted: (reason: string) => void;
+}
+
+const text = {
+  encode: (value: string): Uint8Array => Buffer.from(value),
+  decode: (bytes: Uint8Array): string => Buffer.from(bytes).toString(),
+};
+
+const format = sessionFormat({ command: text, result: text });
+
+/** Keeps all writes in their order. A query returns them, with spaces between. */
+class Journal implements StateMachine<string, null, string, Uint8Array> {
+  #writes: string[] = [];
+  readonly #onApply: ProcessOptions['onApply'];
+
+  constructor(onApply: ProcessOptions['onApply']) {
+    this.#onApply = onApply;
+  }
+
+  apply(write: string): string {
+    this.#onApply(write, this.#writes);
+    this.#writes.push(write);
+    return '';
+  }
+
+  query(): string {
+    return this.#writes.join(' ');
+  }
+
+  snapshot(): Uint8Array {
+    return text.encode(this.query());
+  }
+
+  restore(snapshot: Uint8Array): void {
+    this.#writes = text.decode(snapshot).split(' ').filter(Boolean);
+  }
+}
+
+export class Process {
+  readonly guard: Guard;
+  readonly clock: NodeClock;
+  /** Null until the store is loaded. */
+  replica: Replica<string, null, string> | null = null;
+  core: RaftView | null = null;
+
+  constructor(options: ProcessOptions) {
+    const { node, first, random, mayRejoin, onStanding, onHalted } = options;
+    const disk = mountDisk(options.disk);
+    const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
+    this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
+    this.guard = new Guard({
+      ...{ node, first, disk, clock: this.clock, createId, isRestoreNew: false },
+      rejoinsAs: mayRejoin ? 'voter' : null,
+      onChange: onStanding,
+      onSaveFailed: (reason) => onHalted(`${reason}`),
+    });
+    const store = new FileStore({
+      disk,
+      node,
+      format: format.command,
+      segmentBytes: 8192,
+      createId,
+    });
+    this.#start(options, store).catch((error: Error) => onHalted(error.stack ?? error.message));
+  }
+
+  async #start(options: ProcessOptions, store: FileStore<Logged>): Promise<void> {
+    const { node, first, network, random, snapshotEntries, onApply, onHalted } = options;
+    const { guard, clock } = this;
+    const seed = nextInteger(random, 0, 2 ** 31);
+    let links: Awaited<ReturnType<typeof open>> | null = null;
+    const open = () =>
+      connect({
+        ...{ id: node, cluster: '', isDurable: true, relaying: true },
+        ...{ network, guard, clock, seed, format },
+        receive: (message) => this.replica?.receive(message),
+        checkCommand: () => {},
+        lost: (peer) => this.replica?.notePeerLost(peer),
+        onMalformed: (_, fault) => onHalted(fault),
+      });
+    const load = async () => {
+      const stored = await store.load();
+      await guard.load({ ...stored, snapshot: stored.snapshot?.meta ?? null });
+      links = await open();
+      return stored;
+    };
+    const sizeOf = ({ length }: string): number => length;
+    this.replica = await Replica.start<string, null, string>({
+      id: asNodeId(node),
+      membership: membershipOf(first.map(asNodeId)),
+      settings: { ...defaultSettings, snapshotEntries, trailingEntries: 5 },
+      machine: new SessionMachine(new Journal(onApply), { sizeOf, results: text }),
+      store: withLoading(store, { load }),
+      transport: {
+        send: (message) => links?.transport.send(message),
+        reaches: (peer) => links?.transport.reaches(peer) ?? false,
+      },
+      observer: joinObservers(guard.observer, {
+        onLoaded: (core) => {
+          this.core = core;
+        },
+        onHalted,
+      }),
+      ...{ seed, sizeOf, clock, isHeld: guard.isHeld },
+    });
+    guard.attach(this.replica);
+  }
+}
+
+type Logged = ReturnType<typeof format.command.decode>;

@@ -144,7 +144,7 @@ test('what is not supported or not right is refused by name', () => {
     [['--cert-file', 'x'], {}, /^--cert-file is for https, and the address is http:/],
     [['--auto-tls'], {}, /^--auto-tls is for https, and the address is http:/],
     [['--client-cert-auth'], {}, /^--client-cert-auth is for https/],
-    [['--peer-trusted-ca-file', 'x'], {}, /^--peer-trusted-ca-file is for https/],
+    [['--peer-trusted-ca-file', 'x'], {}, /needs --peer-cert-file and --peer-key-file$/],
     [
       ['--auto-tls', '--key-file', 'x'],
       {},

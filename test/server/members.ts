@@ -5,6 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../src/lab/testbed/free-ports.ts';
 import { Child, repositoryFile, run } from '../process.ts';
 
@@ -107,7 +108,13 @@ export class Members {
   async add(sign?: RegExp): Promise<void> {
     const [port = 0, peerPort] = await freePorts(2);
     const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
-    const answer = await post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
+    const ask = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
+    let answer = await ask();
+    // Members must have been connected for some seconds.
+    while (/unhealthy cluster/.test(String(answer.body['message']))) {
+      await setTimeout(100);
+      answer = await ask();
+    }
     if (answer.status !== 200) throw new Error(JSON.stringify(answer.body));
     this.#cluster.push(`${name}=${peerURL}`);
     this.ports.push(port);
@@ -117,6 +124,21 @@ export class Members {
       ...['--initial-cluster', this.#cluster.join(), '--initial-cluster-state', 'existing'],
     ]);
     await this.restart(this.ports.length - 1, sign);
+  }
+
+  /** Adds flags for the next starts of a member. They replace earlier ones of the same name. */
+  setFlags(at: number, ...flags: readonly string[]): void {
+    this.#flags[at]?.push(...flags);
+  }
+
+  /** Where a member was first said to listen to the others. */
+  peerUrlOf(at: number): string {
+    return this.#cluster[at]?.split('=')[1] ?? '';
+  }
+
+  /** Resolves when the log of a running member has something. */
+  async untilLogged(at: number, sign: RegExp): Promise<void> {
+    await this.#children[at]?.until(({ stderr }) => sign.test(stderr));
   }
 
   dataOf(at: number): string {
@@ -136,9 +158,8 @@ export class Members {
 
   /** Resolves when its log says that the member serves clients, or what else is expected. */
   async restart(at: number, sign: RegExp = ready): Promise<void> {
-    const child = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
-    this.#children[at] = child;
-    await child.until(({ stderr }) => sign.test(stderr));
+    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
+    await this.untilLogged(at, sign);
   }
 
   /** What a member has logged since its start. */

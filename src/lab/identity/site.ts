@@ -24,8 +24,10 @@ export class Machine {
   readonly node: string;
   readonly address: string;
   /** Where the members of its cluster are. */
-  readonly addresses: ReadonlyMap<string, string>;
+  addresses: ReadonlyMap<string, string>;
   readonly #world: World;
+  /** The first members of its cluster. */
+  first: readonly string[];
   disk: SimulatedDisk;
   process: Process | null = null;
   /** Whether its directory may lack what the member has promised. */
@@ -37,6 +39,7 @@ export class Machine {
     this.node = node;
     this.address = address;
     this.addresses = addresses;
+    this.first = [...addresses.keys()];
     this.disk = this.newDisk();
   }
 
@@ -56,10 +59,10 @@ export class Machine {
   start(): void {
     if (this.process !== null) return;
     const world = this.#world;
-    const { node, address, addresses, disk, mayRejoin } = this;
+    const { node, first, address, addresses, disk, mayRejoin } = this;
     world.tell(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
     const process: Process = new Process({
-      ...{ ...world, node, first: [...addresses.keys()], disk, mayRejoin },
+      ...{ ...world, node, first, disk, mayRejoin },
       network: world.hosts.networkAt(address, addresses),
       onApply: (write, earlier) => this.process === process && world.onApply(this, write, earlier),
       onStanding: (standing) => this.process === process && world.onStanding(this, standing),

@@ -1,0 +1,28 @@
+/** `raftwright simulate --identity`. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulateIdentity } from '../../src/lab/identity/run.ts';
+import { isDeep } from '../deep.ts';
+import { repositoryFile, run } from '../process.ts';
+
+test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {
+  const stories: string[] = [];
+  for (let seed = 1; seed <= (isDeep ? 1000 : 12); seed++) {
+    const { violation, story } = await simulateIdentity(seed);
+    assert.equal(violation, null, `seed ${seed}`);
+    stories.push(...story);
+  }
+  for (const accident of [/an empty disk/, /its older copy/, /-clone\d+ starts/, /leads to b/]) {
+    assert.match(stories.join('\n'), accident);
+  }
+});
+
+test('the command tells the same story for the same seed', async () => {
+  const args = ['simulate', '--identity', '--seed', '2'];
+  const { status, stdout } = await run(repositoryFile('bin/raftwright'), args);
+  const { story } = await simulateIdentity(2);
+  assert.equal(status, 0);
+  assert.ok(stdout.startsWith(story.join('\n')));
+  assert.match(stdout, /\nVALID\n$/);
+});

@@ -1,0 +1,118 @@
+/** Clusters with guards on virtual time, for stories that are told step by step. */
+
+import assert from 'node:assert/strict';
+import { Hosts } from '../../src/lab/identity/hosts.ts';
+import { createSite, Machine, type World } from '../../src/lab/identity/site.ts';
+import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { asNodeId, createRandom } from '../../src/raft/index.ts';
+import type { Operation } from '../../src/replica/index.ts';
+
+export class Story implements World {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly random: World['random'] = createRandom(1);
+  readonly hosts: Hosts = new Hosts(this.clock, this.random, 1);
+  readonly diskMs: number = 1;
+  readonly snapshotEntries: number = 1000;
+  readonly tell: World['tell'] = () => {};
+  readonly onApply: World['onApply'] = () => {};
+  readonly onStanding: World['onStanding'] = () => {};
+  readonly onHalted: World['onHalted'] = (_, reason) => assert.fail(reason);
+
+  /** Three machines that do not run yet. */
+  site(name = 'a'): [Machine, Machine, Machine] {
+    return createSite(this, name, 3) as [Machine, Machine, Machine];
+  }
+
+  five(): [Machine, Machine, Machine, Machine, Machine] {
+    return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
+  }
+
+  /** Three machines that have founded a cluster, and have written `first`. */
+  async cluster(name = 'a'): Promise<[Machine, Machine, Machine]> {
+    const machines = this.site(name);
+    await this.start(...machines);
+    assert.ok(await this.write(machines[0], `first-${name}`));
+    await this.clock.advance(1000);
+    return machines;
+  }
+
+  /** Starts machines, and gives them time to meet. */
+  async start(...machines: readonly Machine[]): Promise<void> {
+    for (const machine of machines) machine.start();
+    await this.clock.advance(6000);
+  }
+
+  stop(...machines: readonly Machine[]): void {
+    for (const machine of machines) machine.stop();
+  }
+
+  /** A machine at another address, with a copy of this one's directory. */
+  cloneOf(machine: Machine): Machine {
+    const clone = new Machine(this, machine.node, `${machine.address}-clone`, machine.addresses);
+    clone.disk = machine.copyDisk();
+    return clone;
+  }
+
+  /** Returns whether the write was acknowledged. */
+  async write(machine: Machine, command: string): Promise<boolean> {
+    return (await this.#ask(machine, { kind: 'command', command })) !== null;
+  }
+
+  /** All writes, or null if there is no linearizable answer. */
+  read(machine: Machine): Promise<string | null> {
+    return this.#ask(machine, { kind: 'query', query: null });
+  }
+
+  async #ask(machine: Machine, operation: Operation<string, null>): Promise<string | null> {
+    const outcome = await this.#until(machine.process?.replica?.submit(operation, 3000));
+    return outcome.kind === 'done' ? outcome.result : null;
+  }
+
+  /** Has the leader among these machines change the voters. */
+  async changeVoters(machines: readonly Machine[], voters: readonly Machine[]): Promise<void> {
+    const leader = leaderOf(machines).process?.replica;
+    const outcome = await this.#until(
+      leader?.changeMembership(voters.map(({ node }) => asNodeId(node))),
+    );
+    assert.deepEqual(outcome, { kind: 'done' });
+    await this.clock.advance(50);
+  }
+
+  async #until<Value>(promise: Promise<Value> | undefined): Promise<Value> {
+    assert.ok(promise !== undefined, 'the machine runs');
+    let isSettled = false;
+    void promise.then(() => {
+      isSettled = true;
+    });
+    while (!isSettled) await this.clock.advance(5);
+    return await promise;
+  }
+}
+
+export function leaderOf(machines: readonly Machine[]): Machine {
+  const leader = machines.find(({ process }) => process?.core?.role.kind === 'leader');
+  assert.ok(leader !== undefined, 'there is a leader');
+  return leader;
+}
+
+/** The leader, and then the followers. */
+export function byRole(machines: readonly Machine[]): [Machine, Machine, Machine] {
+  const leader = leaderOf(machines);
+  return [leader, ...machines.filter((it) => it !== leader)] as [Machine, Machine, Machine];
+}
+
+/** The kind of a machine's standing, or the reason of its loss. */
+export function standingOf({ process }: Machine): string {
+  const standing = process?.guard.standing;
+  return standing?.kind === 'lost' ? standing.reason : `${standing?.kind}`;
+}
+
+export const identityOf = ({ process }: Machine): string | undefined => process?.guard.cluster?.id;
+
+export const votersAt = ({ process }: Machine): string =>
+  process?.replica?.status().committedMembership.voters.toSorted().join(' ') ?? '';
+
+export function wipe(machine: Machine): void {
+  machine.stop();
+  machine.disk = machine.newDisk();
+}

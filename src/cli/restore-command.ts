@@ -1,9 +1,11 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
 import { RestoreFault } from '../server/backup/read-backup.ts';
-import { defaultBump, type RestoreReport, restore } from '../server/backup/restore.ts';
+import { type RestoreReport, restore } from '../server/backup/restore.ts';
+import { fallbackBump, revisionAt } from '../server/backup/revisions.ts';
 import { FlagFault } from '../server/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/flags.ts';
+import { timeOfDayMs } from '../server/time-of-day.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
@@ -20,11 +22,13 @@ several members, run it on each, with the same file and the same flags as for se
   --initial-advertise-peer-urls URLS  where other members reach this one, if it is the only one
   --initial-cluster-token TEXT        the cluster's own name, if several run on one network
   --skip-hash-check                   read a copy of etcd's database, which has no SHA-256
-  --bump-revision N                   how much higher revisions begin (${defaultBump})
+  --bump-revision N                   begin N revisions above the backup, whatever the time is
   --mark-compacted=false              keep revisions and history as they are
 
-Revisions rise, and all states before the restore count as compacted, so that clients with a cache,
-such as Kubernetes' controllers, notice it and read everything again. docs/backup.md says more.
+The new cluster takes its first revision from the time of day, and all earlier ones count as
+compacted. So clients with a cache, such as Kubernetes' controllers, notice every restore and read
+everything again. With the last two flags, revisions can repeat, and such clients can stay out of
+date. docs/backup.md says more.
 `;
 
 export async function restoreCommand(args: readonly string[]): Promise<number> {
@@ -46,7 +50,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   process.umask(0o077);
   try {
     const report = await restore({ source, skipHashCheck, bumpRevision }, flags);
-    process.stdout.write(summary(flags, report));
+    process.stdout.write(summary(flags, report, bumpRevision));
     return exitStatus.valid;
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
@@ -58,13 +62,28 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-function summary({ dataDir }: MemberFlags, { keys, from, to, cluster }: RestoreReport): string {
-  const revisions =
-    to === from ? `revision ${from}` : `revision ${from}, which is ${to} from now on`;
+function summary(
+  { dataDir }: MemberFlags,
+  { keys, from, cluster, lockedOut }: RestoreReport,
+  bump: number | null,
+): string {
+  const lines = [
+    `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bump)}.`,
+    ...lockedOut.map(
+      (user) => `The store cannot check the password of ${user}: give this user a new one.`,
+    ),
+    `The new cluster is called "${cluster}".`,
+    'Start it by raftwright serve with the same flags.',
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function nextRevision(from: number, bump: number | null): string {
+  if (bump !== null) return bump === 0 ? '' : `, which is ${from + bump} from now on`;
+  if (revisionAt(timeOfDayMs()) > from) return '. The first start raises the revision';
   return (
-    `${dataDir} has the ${keys} keys of ${revisions}.\n` +
-    `The new cluster is called "${cluster}".\n` +
-    'Start it by raftwright serve with the same flags.\n'
+    `.\nThe clock of this machine is behind that revision. Set it before the first start. Otherwise ` +
+    `the revision rises by ${fallbackBump}, and clients may not notice a second restore`
   );
 }
 
@@ -104,10 +123,10 @@ function separated(args: readonly string[]): Separated {
   return { source, own, others };
 }
 
-/** Raised revisions are only safe together with the mark. */
-function bumpOf(own: ReadonlyMap<string, string>): number {
+/** Raised revisions are only safe together with the mark. Null: the time of day decides. */
+function bumpOf(own: ReadonlyMap<string, string>): number | null {
   const [bump, mark] = [own.get('bump-revision'), own.get('mark-compacted')];
-  if (bump === undefined) return mark === 'false' ? 0 : defaultBump;
+  if (bump === undefined) return mark === 'false' ? 0 : null;
   const revisions = integerFlag('bump-revision', bump, 0, 1e12);
   if (mark !== undefined && (mark === 'true') !== revisions > 0) {
     throw new UsageError(

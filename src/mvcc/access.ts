@@ -33,6 +33,7 @@ export interface Identity {
 
 export interface Role {
   readonly name: string;
+  /** A role from a backup of etcd may have several for one range. Each of them counts. */
   readonly permissions: readonly Permission[];
 }
 
@@ -59,7 +60,7 @@ export class AccessControl {
   #isEnabled = false;
   /** Grows with each change of users and roles, as in etcd. */
   #revision = 1;
-  /** Earlier logins have ended, because access was not checked any more. */
+  /** Earlier logins have ended, because access was not checked any more, or by a restore. */
   #loginsFrom = 0;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
@@ -86,9 +87,10 @@ export class AccessControl {
     return this.#revision;
   }
 
-  /** Users that are added from now on refuse what was proved before this revision. */
-  raiseRevision(revision: number): void {
-    this.#revision = Math.max(this.#revision, revision);
+  /** Ends all logins, and goes on with a revision that is above theirs. */
+  endLogins(revision: number): void {
+    this.#revision = revision;
+    this.#loginsFrom = revision;
   }
 
   get users(): readonly User[] {
@@ -127,8 +129,7 @@ export class AccessControl {
   disable(): void {
     if (!this.#isEnabled) return;
     this.#isEnabled = false;
-    this.#revision++;
-    this.#loginsFrom = this.#revision;
+    this.endLogins(this.#revision + 1);
   }
 
   #setUser(user: User): void {

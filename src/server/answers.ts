@@ -10,7 +10,7 @@ import {
   type TxnResponse,
   txnResponse,
 } from '../api/kv.ts';
-import type { OperationResult, RangeResult, TxnResult } from '../mvcc/requests.ts';
+import type { DeleteResult, OperationResult, RangeResult, TxnResult } from '../mvcc/requests.ts';
 import type { Steps } from '../mvcc/steps.ts';
 import { blockBytes, takeBlock } from '../rpc/blocks.ts';
 import type { MessageType } from '../rpc/protobuf/message-type.ts';
@@ -162,7 +162,7 @@ function* encodeOp(answer: OperationResult): Steps<Parts> {
 }
 
 /** Encodes some pairs in each step. */
-export function* encodePairs(
+function* encodePairs(
   kvs: readonly KeyValue[],
   encode: (some: readonly KeyValue[]) => Uint8Array,
 ): Steps<Parts> {
@@ -184,4 +184,10 @@ function fieldOf<T extends object>(
   writer.varint(fields.find((field) => field.name === name)?.tag ?? 0);
   writer.varint(message.reduce((sum, { length }) => sum + length, 0));
   return [writer.finish(), ...message];
+}
+
+/** The answer to a deletion, without its header. */
+export function* encodeDeletion({ deleted, prevKvs }: DeleteResult): Steps<Parts> {
+  const pairs = yield* encodePairs(prevKvs, (prevKvs) => deleteRangeResponse.encode({ prevKvs }));
+  return [deleteRangeResponse.encode({ deleted }), ...pairs];
 }

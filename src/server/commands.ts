@@ -6,14 +6,16 @@ import type { Operation } from '../mvcc/requests.ts';
 import { accessChangeOf } from './auth/access-changes.ts';
 import { tokenNote } from './auth/tokens.ts';
 import { decodeUserCommand } from './auth/user-command.ts';
+import { restoreEnd } from './backup/revisions.ts';
 import {
   parseLevelRise,
   parseMemberChange,
   parsePublication,
   parseRenewal,
 } from './cluster/roster.ts';
+import { leaseExpiry } from './leases/lease-expiry.ts';
 import { countPuts, putsIn } from './plain-puts.ts';
-import { clientKinds, commandKinds, leaseExpiry } from './store-machine.ts';
+import { clientKinds, commandKinds } from './store-machine.ts';
 
 const knownKinds: ReadonlySet<unknown> = new Set(Object.values(commandKinds));
 
@@ -34,6 +36,7 @@ export function checkCommand(command: Uint8Array): void {
   operationOf(command);
   if (command[0] === commandKinds.access)
     accessChangeOf(command.subarray(1)).check(command.subarray(2));
+  if (command[0] === commandKinds.finishRestore) restoreEnd.decode(command.subarray(1));
   if (command[0] === commandKinds.token) tokenNote.decode(command.subarray(1));
   if (command[0] === commandKinds.compact || command[0] === commandKinds.ownCompact)
     compactionRequest.decode(command.subarray(1));

@@ -1,11 +1,10 @@
 /** All services of a member, and what they share. */
 
-import { apiError } from '../api/errors.ts';
 import { compactionRequest } from '../api/kv.ts';
 import type { Guard } from '../identity/index.ts';
 import type { Clock } from '../replica/index.ts';
 import { TimerScope } from '../replica/timer-scope.ts';
-import type { Method, StreamCall } from '../rpc/grpc/server.ts';
+import type { Method } from '../rpc/grpc/server.ts';
 import { authService } from './auth/auth-service.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
@@ -22,15 +21,17 @@ import { concurrencyServices } from './concurrency-service.ts';
 import type { MemberFlags } from './flags.ts';
 import { Gathering } from './gathering.ts';
 import { healthService } from './health-service.ts';
+import { Isolation, withRequiredLeader } from './isolation.ts';
 import { kvService } from './kv-service.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
+import { leaseExpiry } from './leases/lease-expiry.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import type { Log } from './log.ts';
 import { maintenanceServices } from './maintenance-service.ts';
 import type { Member } from './member.ts';
 import { rangeStream } from './range-stream.ts';
-import { commandKinds, leaseExpiry } from './store-machine.ts';
+import { commandKinds } from './store-machine.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
@@ -134,6 +135,7 @@ export class Services {
       // Those in the log from before the start may have ended long ago.
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
+    const isolation = new Isolation(member, clock);
     const methods = [
       ...kvService(member, flags, new Gathering(given, isShort)),
       rangeStream(member, clock),
@@ -153,9 +155,9 @@ export class Services {
         quotaBytes: flags.quotaBytes,
         drain,
       }),
-      ...authService(member, signedTokens),
+      ...authService({ member, isolation, tokens, signedTokens }),
     ];
-    const streamsEnd = withRequiredLeader(methods, member, clock);
+    const streamsEnd = withRequiredLeader(methods, member, isolation);
     this.methods = withUsers(streamsEnd, { member, tokens, signedTokens });
   }
 
@@ -173,36 +175,5 @@ function expireLeases(member: Member, term: number, ids: readonly bigint[]): Pro
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
     const request = leaseExpiry.encode({ term, ids });
     member.command(commandKinds.leaseExpire, request, call, () => resolve(true));
-  });
-}
-
-/** How long a stream stays without a leader, in milliseconds. */
-const leaderlessMs = 1000;
-
-type Methods = readonly (readonly [path: string, method: Method])[];
-
-/** Ends streams that require a leader when there is none, so that their clients use another member. */
-function withRequiredLeader(methods: Methods, { replica }: Member, clock: Clock): Methods {
-  const streams = new Set<StreamCall>();
-  let hadLeaderMs = clock.now();
-  clock.every(leaderlessMs / 4, () => {
-    const nowMs = clock.now();
-    if (replica.leader !== null) hadLeaderMs = nowMs;
-    const isOver = nowMs - hadLeaderMs >= leaderlessMs;
-    for (const call of streams) {
-      if (isOver) call.abort(apiError('noLeader'));
-      if (call.isOver) streams.delete(call);
-    }
-  });
-  return methods.map(([path, method]) => {
-    if (method.kind !== 'stream') return [path, method];
-    const handle: typeof method.handle = (call) => {
-      if (call.metadata('hasleader') === 'true') {
-        if (replica.leader === null) throw apiError('noLeader');
-        streams.add(call);
-      }
-      return method.handle(call);
-    };
-    return [path, { kind: 'stream', handle }];
   });
 }

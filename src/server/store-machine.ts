@@ -6,7 +6,6 @@
 import {
   compactionRequest,
   deleteRangeRequest,
-  deleteRangeResponse,
   putRequest,
   putResponse,
   txnRequest,
@@ -17,27 +16,27 @@ import type { Assembler, MachineFiles, SteppingMachine } from '../machine/machin
 import { AccessControl, type AccessState } from '../mvcc/access.ts';
 import { KeyValueStore } from '../mvcc/key-value-store.ts';
 import type { Lease } from '../mvcc/leases.ts';
-import { type DeleteResult, RefusedRequest } from '../mvcc/requests.ts';
+import { RefusedRequest } from '../mvcc/requests.ts';
 import { Rights } from '../mvcc/rights.ts';
 import { atOnce, type Steps } from '../mvcc/steps.ts';
-import { int, long, repeated } from '../rpc/protobuf/fields.ts';
-import { MessageType } from '../rpc/protobuf/message-type.ts';
-import { encodePairs, encodeTxn } from './answers.ts';
+import { encodeDeletion, encodeTxn } from './answers.ts';
 import { accessChangeOf } from './auth/access-changes.ts';
 import { type TokenNote, tokenNote } from './auth/tokens.ts';
 import { decodeUserCommand } from './auth/user-command.ts';
+import { finishRestore, type PendingRestore, restoreEnd } from './backup/revisions.ts';
 import {
-  type Publication,
   parseLevelRise,
   parseMemberChange,
   parsePublication,
   parseRenewal,
   Roster,
-  type RosterState,
 } from './cluster/roster.ts';
+import type { KeysOnDisk } from './disk/keys-on-disk.ts';
+import { leaseExpiry } from './leases/lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import { countPuts, putsIn } from './plain-puts.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
+import { decodeBeginning, encodeBeginning } from './snapshot-beginning.ts';
 import { SnapshotReader, snapshotParts } from './store-snapshots.ts';
 
 /** The kinds of commands. They stand in logs, so they must not change. */
@@ -65,6 +64,8 @@ export const commandKinds = {
   level: 15,
   /** The puts of several clients: see plain-puts.ts. The result has the revision of the last. */
   puts: 16,
+  /** The first start of a restored cluster: see backup/revisions.ts. */
+  finishRestore: 17,
   /** A member has a new address, or has replaced its former self: see cluster/publish.ts. */
   renewal: 18,
 } as const;
@@ -77,6 +78,7 @@ export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
  */
 export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
   [commandKinds.puts, 2],
+  [commandKinds.finishRestore, 3],
   [commandKinds.renewal, 3],
 ]);
 
@@ -101,44 +103,10 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
 export const operationsIn = (command: Uint8Array): number =>
   command[0] === commandKinds.puts ? countPuts(command) : 1;
 
-/** The leader of a term ends leases, or only announces that it counts their time. */
-export interface LeaseExpiry {
-  readonly term: number;
-  readonly ids: readonly bigint[];
-}
-
-export const leaseExpiry: MessageType<LeaseExpiry> = new MessageType({
-  term: int(1),
-  ids: repeated(long(2)),
-});
-
 /** Reads from this node's copy, when that is linearizable. */
 export type StoreQuery = (machine: StoreMachine) => void;
 
 const nothing = new Uint8Array(0);
-
-function* encodeDeletion({ deleted, prevKvs, revision }: DeleteResult): Steps<Uint8Array> {
-  const pairs = yield* encodePairs(prevKvs, (prevKvs) => deleteRangeResponse.encode({ prevKvs }));
-  return yield* encodeLongResult(revision, [deleteRangeResponse.encode({ deleted }), ...pairs]);
-}
-
-/** What a machine needs whose keys are on disk. */
-export interface KeysOnDisk {
-  readonly files?: MachineFiles;
-  prepare(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null;
-  /** Called before each command, and before each step of a long one. */
-  enter(): void;
-  /** Begins a command that is to be carried out in steps. False for all others. */
-  beginLong(store: KeyValueStore, command: Uint8Array): boolean;
-  /** Called between two steps. */
-  pause(): Promise<void> | null;
-}
-
-/** The first part of a snapshot. */
-interface Beginning {
-  readonly roster: RosterState;
-  readonly access: AccessState;
-}
 
 export class StoreMachine
   implements SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
@@ -157,6 +125,7 @@ export class StoreMachine
   /** The roster may have changed. */
   onMembers: () => void = () => {};
   #access = new AccessControl();
+  #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
   readonly #disk: KeysOnDisk | null;
   /** Loads what commands read. Only there if the store would have to wait for it. */
@@ -188,6 +157,18 @@ export class StoreMachine
 
   get access(): AccessControl {
     return this.#access;
+  }
+
+  /** Whether the state is that of a backup. Clients must not see it yet. */
+  get isRestorePending(): boolean {
+    return this.#pendingRestore !== undefined;
+  }
+
+  /** Makes a new machine the first state of a restored cluster. */
+  beginRestore(access: AccessState, pending: PendingRestore): void {
+    this.#roster.raise({ level: neededLevels.get(commandKinds.finishRestore) ?? 0, members: [] });
+    this.#access = new AccessControl(access);
+    this.#pendingRestore = pending;
   }
 
   apply(command: Uint8Array): Uint8Array {
@@ -267,7 +248,7 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* store.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
-        return yield* encodeDeletion(result);
+        return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {
         const result = yield* store.transactInSteps(txnRequest.decode(request));
@@ -279,6 +260,13 @@ export class StoreMachine
         store.compact(compactionRequest.decode(request).revision);
         this.onCompacted();
         return encodeResult(store.revision, nothing);
+      case commandKinds.finishRestore: {
+        const end = restoreEnd.decode(request);
+        if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
+        this.#pendingRestore = undefined;
+        this.onCompacted();
+        return encodeResult(store.revision, nothing);
+      }
       case commandKinds.member: {
         this.#roster.publish(parsePublication(request));
         this.onMembers();
@@ -353,13 +341,14 @@ export class StoreMachine
   }
 
   snapshotParts(): Iterable<Uint8Array> {
-    const beginning = { roster: this.#roster.save(), access: this.#access.save() };
-    const members = Buffer.from(JSON.stringify(beginning));
-    const length = Buffer.alloc(4);
-    length.writeUInt32BE(members.length);
+    const beginning = encodeBeginning({
+      roster: this.#roster.save(),
+      access: this.#access.save(),
+      pendingRestore: this.#pendingRestore,
+    });
     const parts = snapshotParts(this.#store, this.#roster.level > 0);
     return (function* () {
-      yield Buffer.concat([length, members]);
+      yield beginning;
       yield* parts;
     })();
   }
@@ -374,20 +363,17 @@ export class StoreMachine
     const store = this.#createStore();
     const reader = new SnapshotReader(store);
     let beginning: Buffer | null = Buffer.alloc(0);
+    let pendingRestore: PendingRestore | undefined;
     return {
       add: (part) => {
         if (beginning === null) return reader.add(part);
         beginning = Buffer.concat([beginning, part]);
-        if (beginning.length < 4) return;
-        const end = 4 + beginning.readUInt32BE();
-        if (beginning.length < end) return;
-        const found: Beginning | Publication[] = JSON.parse(beginning.toString('utf8', 4, end));
-        // Earlier versions only had what members published.
-        const { roster, access } = Array.isArray(found) ? {} : found;
+        const found = decodeBeginning(beginning);
+        if (found === null) return;
+        const [{ roster, access }, rest] = found;
         this.#roster = new Roster(roster);
-        if (Array.isArray(found)) for (const member of found) this.#roster.publish(member);
         this.#access = new AccessControl(access);
-        const rest = beginning.subarray(end);
+        pendingRestore = found[0].pendingRestore;
         beginning = null;
         if (rest.length > 0) reader.add(rest);
       },
@@ -395,6 +381,7 @@ export class StoreMachine
         reader.finish();
         // Until now, reads and watches have used the state from before.
         this.#store = store;
+        this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have come to the end of its last compaction.
         this.onCompacted();
         this.onChanged();

@@ -55,7 +55,7 @@ test('it reads and changes keys, and shows the cluster, as texts and as JSON', a
   assert.deepEqual(readdirSync(directory), ['backup']);
   const data = join(directory, 'data');
   const restored = await run(program, ['restore', join(directory, 'backup'), '--data-dir', data]);
-  assert.match(restored.stdout, /has the 0 keys of revision 4,/);
+  assert.match(restored.stdout, /has the 0 keys of revision 4\./);
   rmSync(directory, { recursive: true });
   assert.equal(await ctl('compaction', '4'), 'compacted revision 4\n');
 

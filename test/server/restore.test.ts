@@ -8,12 +8,10 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { KeyValue } from '../../src/api/kv.ts';
 import { leaseLeasesResponse } from '../../src/api/lease.ts';
-import { AccessControl } from '../../src/mvcc/access.ts';
 import { realClock } from '../../src/replica/index.ts';
 import { GrpcClient } from '../../src/rpc/grpc/client.ts';
 import { restoredCluster } from '../../src/server/backup/cluster-name.ts';
 import { writeNewDirectory } from '../../src/server/backup/new-directory.ts';
-import { copyUsers } from '../../src/server/backup/users.ts';
 import { findPlace, savePlace } from '../../src/server/cluster/place.ts';
 import { parseMemberFlags } from '../../src/server/flags.ts';
 import { StoreMachine } from '../../src/server/store-machine.ts';
@@ -39,11 +37,14 @@ test('three members restore one backup, and clients notice that the revision has
   const path = stored('three.db', await old.backup());
   const before = await old.all();
   const members = await Members.restored(3, path);
+  let first = 0;
   for (const at of [0, 1, 2]) {
     const client = await StoreClient.of(members, at);
     const { kvs, revision } = await client.all({ maxModRevision: before.revision });
     assert.deepEqual(kvs, before.kvs);
-    assert.equal(revision, before.revision + 1_000_000_000 + at);
+    first ||= revision;
+    assert.ok(first >= before.revision + 1_000_000_000);
+    assert.equal(revision, first + at);
     await assert.rejects(client.all({ revision: before.revision }), /has been compacted/);
     await client.put(`new ${at}`, '');
     const { leases } = leaseLeasesResponse.decode(await client.call('Lease/LeaseLeases'));
@@ -123,15 +124,6 @@ test('users, roles and passwords come back, and access is still checked', async 
   assert.equal((await post(ports[0], 'kv/range', get, token)).status, 200);
   assert.equal((await post(ports[0], 'kv/range', { key: 'Yg==' }, token)).status, 403);
   assert.equal((await post(ports[0], 'kv/put', get, token)).status, 403);
-});
-
-test('a restore ends the tokens that the old members have signed', () => {
-  const old = new AccessControl();
-  old.addUser('ann', 'hash');
-  old.addRole('reader');
-  const access = new AccessControl();
-  copyUsers(old.save(), access);
-  assert.ok(access.user('ann').since > old.revision);
 });
 
 test('a cluster that has lost its majority goes on from what is left', deep, async () => {

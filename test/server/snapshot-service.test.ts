@@ -96,6 +96,7 @@ test('a member that is busy for too long sends its own copy, and only once', asy
       },
     };
     const member = new Member({ node, cluster: 'x', replica, machine });
+    member.hasCaughtUp = true;
     const [, method] = snapshotService(member, realClock);
     assert.ok(method.kind === 'stream');
     method.handle(call as unknown as StreamCall).onMessage(Buffer.alloc(0));

@@ -1,8 +1,6 @@
 /** etcd's authentication service: users, their passwords and roles. */
 
 import {
-  authenticateRequest,
-  authenticateResponse,
   authStatusResponse,
   grantPermissionRequest,
   nameRequest,
@@ -17,20 +15,20 @@ import { apiError } from '../../api/errors.ts';
 import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
 import type { Method, UnaryCall } from '../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
-import type { Member } from '../member.ts';
 import { commandKinds } from '../store-machine.ts';
 import { attempt, grpcErrorOf, unary } from '../unary.ts';
 import { accessChanges, toMessage } from './access-changes.ts';
 import { isBcrypt } from './bcrypt.ts';
-import { hashPassword, isPassword } from './passwords.ts';
-import type { SignedTokens } from './signed-tokens.ts';
-import { newSecret, tokenNote } from './tokens.ts';
+import { type LoginOptions, logIn } from './login.ts';
+import { hashPassword } from './passwords.ts';
+import { newSecret } from './tokens.ts';
 
 type Entry = [path: string, method: Method];
 
 const service = '/etcdserverpb.Auth/';
 
-export function authService(member: Member, signedTokens: SignedTokens | null): Entry[] {
+export function authService(options: LoginOptions): Entry[] {
+  const { member } = options;
   const { machine } = member;
   const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
     const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
@@ -85,10 +83,7 @@ export function authService(member: Member, signedTokens: SignedTokens | null): 
         );
       }),
     ],
-    [
-      `${service}Authenticate`,
-      unary((bytes, call) => authenticate(member, signedTokens, bytes, call)),
-    ],
+    [`${service}Authenticate`, unary((bytes, call) => logIn(options, bytes, call))],
     read('AuthStatus', (_, call) => {
       member.rightsOf(call)?.demandRoot();
       const { isEnabled: enabled, revision } = machine.access;
@@ -147,40 +142,4 @@ function withHash(
     (hash) => attempt(call, () => use(hash)),
     (error) => call.fail(grpcErrorOf(error)),
   );
-}
-
-/** Checks a password, and answers with a new token. All members are told of it, unless it is signed. */
-function authenticate(
-  member: Member,
-  signedTokens: SignedTokens | null,
-  bytes: Buffer,
-  call: UnaryCall,
-): void {
-  const { name: user, password: given } = authenticateRequest.decode(bytes);
-  const check = async (): Promise<void> => {
-    const { access } = member.machine;
-    if (!access.isEnabled) throw apiError('authNotEnabled');
-    // Users may change while the password is checked.
-    const { revision } = access;
-    const known = access.find(user);
-    if (known?.password === '') {
-      const text = 'auth: authentication failed, password was given for no password user';
-      throw new GrpcError(codes.unknown, text);
-    }
-    if (!(await isPassword(given, known?.password ?? ''))) throw apiError('authenticationFailed');
-    if (signedTokens !== null) {
-      const token = signedTokens.create({ username: user, revision });
-      return call.reply(member.header(), authenticateResponse.encode({ token }));
-    }
-    const { secret, digest } = newSecret();
-    const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
-    member.command(commandKinds.token, note, call, (_, revision, index) =>
-      call.reply(
-        member.header(revision),
-        authenticateResponse.encode({ token: `${secret}.${index}` }),
-      ),
-    );
-  };
-  const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
-  member.query(() => void check().catch(fail), call);
 }

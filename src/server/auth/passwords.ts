@@ -45,6 +45,9 @@ export async function hashPassword(password: string): Promise<string> {
   return [method, costBits, salt.toString('base64'), key.toString('base64')].join(':');
 }
 
+/** Whether a hash has a method and a cost that `isPassword` knows. */
+export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.startsWith(`${method}:`);
+
 /** Takes the same time when there is no such user, whose hash is then ''. */
 export async function isPassword(password: string, hash: string): Promise<boolean> {
   // From a backup of etcd.

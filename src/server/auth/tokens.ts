@@ -55,6 +55,17 @@ export class Tokens {
     this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
   }
 
+  /** Returns a token that no other member hears of. */
+  addLocal({ user, since }: Omit<TokenNote, 'digest'>, revision: number): string {
+    const { secret, digest } = newSecret();
+    this.add({ user, since, digest }, revision);
+    return `${secret}.0`;
+  }
+
+  static isLocal(token: string): boolean {
+    return token.endsWith('.0');
+  }
+
   #deleteOld(): void {
     const sinceMs = this.#clock.now() - this.#ttlMs;
     for (const [digest, { usedAtMs }] of this.#known) {

@@ -1,8 +1,11 @@
-/** Finds out the user of each call, when the store checks users. */
+/** Admits each call: finds out its user, and holds it back until a restore is finished. */
 
 import { apiError } from '../../api/errors.ts';
 import { drainMethod } from '../../api/maintenance.ts';
 import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
+import { snapshotPath } from '../backup/snapshot-service.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf } from '../unary.ts';
 import { accessChanges } from './access-changes.ts';
@@ -60,8 +63,13 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     if (!forOperators.has(path) && machine.roster.corrupt.has(member.node))
       throw apiError('corrupt');
   };
+  /** Without a leader, operators still learn what is wrong. */
+  const isOfOperator = forOperators.has(path) || path === snapshotPath;
+  const mustWait = (): boolean =>
+    machine.isRestorePending && !(isOfOperator && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
-    const rights = path === watchPath ? null : member.rightsOf(call);
+    if (path === watchPath) return checkLocalToken(call);
+    const rights = member.rightsOf(call);
     if (onlyRoot.has(path)) rights?.demandRoot();
   };
   /** Whether users are not checked. A stream may go on when they are. */
@@ -86,8 +94,11 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
       kind: 'stream',
       handle(call) {
         checkKeys();
-        if (isFree(call)) return method.handle(call);
-        return isKnown(call) ? begin(call) : later(call, options, () => begin(call));
+        if (!mustWait()) {
+          if (isFree(call)) return method.handle(call);
+          if (isKnown(call)) return begin(call);
+        }
+        return later(call, options, () => begin(call));
       },
     };
   }
@@ -95,12 +106,13 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     kind: 'unary',
     handle(request, call) {
       checkKeys();
-      if (isFree(call)) return method.handle(request, call);
+      const waits = mustWait();
+      if (!waits && isFree(call)) return method.handle(request, call);
       const begin = (bytes: Buffer): void => {
         check(call);
         method.handle(bytes, call);
       };
-      if (isKnown(call)) return attempt(call, () => begin(request));
+      if (!waits && isKnown(call)) return attempt(call, () => begin(request));
       const copy = Buffer.from(request);
       catchUp(call, options, () => begin(copy));
     },
@@ -135,6 +147,18 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
   );
 }
 
+/**
+ * etcd's Go client logs in before each stream, perhaps at another member that has no leader. It gives up a
+ * watch that is refused, but logs in again when the stream fails.
+ *
+ * @throws GrpcError when that client comes with a token that only another member knows
+ */
+function checkLocalToken(call: UnaryCall): void {
+  if (call.identity !== undefined || call.metadata('client-api-version') === undefined) return;
+  if (!Tokens.isLocal(tokenOf(call) ?? '')) return;
+  throw new GrpcError(codes.unavailable, 'this token is only valid at the member that has made it');
+}
+
 /** Goes on when this member has heard of all that was acknowledged before. */
 function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void {
   const go = (): void => {
@@ -143,7 +167,7 @@ function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void
     identify(call, options);
     next();
   };
-  options.member.query(go, call);
+  queryAfterRestore(options.member, go, call);
 }
 
 /** The most messages that wait for the user of their stream. */

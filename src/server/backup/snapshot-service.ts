@@ -20,8 +20,22 @@ import { sizeOf, storageVersion } from './schema.ts';
 /** The size of a message, as in etcd. */
 const blobBytes = 32 * 1024;
 
+export const snapshotPath = '/etcdserverpb.Maintenance/Snapshot';
+
+/**
+ * Whether a member's copy is worth saving without a majority. After a start, it is the last snapshot: only
+ * a leader can tell which entries of the log are committed.
+ */
+export const hasOwnCopy = ({ hasCaughtUp, machine }: Member): boolean =>
+  hasCaughtUp && !machine.isRestorePending;
+
+export const noOwnCopy: string =
+  'this member has not reached a majority since its start, so a backup would be incomplete. ' +
+  'If the majority is lost, stop the member and run "raftwright restore" on its data directory';
+
 export function snapshotService(member: Member, clock: Clock): [path: string, method: Method] {
   const send = (call: StreamCall): void => {
+    if (!hasOwnCopy(member)) return call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
     const { appliedIndex, currentTerm: term } = member.replica.status();
     const contents = new BackupContents({
       store: member.machine.store,
@@ -37,7 +51,7 @@ export function snapshotService(member: Member, clock: Clock): [path: string, me
     );
   };
   return [
-    '/etcdserverpb.Maintenance/Snapshot',
+    snapshotPath,
     {
       kind: 'stream',
       handle: (call) => ({

@@ -2,23 +2,31 @@
 
 import { type PermissionMessage, permissionMessage } from '../../api/auth.ts';
 import type { BoltReader, Entry } from '../../bolt/index.ts';
-import type { AccessControl, AccessState } from '../../mvcc/access.ts';
-import { bytes, message, repeated, text } from '../../rpc/protobuf/fields.ts';
+import type { AccessState } from '../../mvcc/access.ts';
+import { bool, bytes, message, repeated, text } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { toMessage, toPermission } from '../auth/access-changes.ts';
 import { isBcrypt } from '../auth/bcrypt.ts';
 import { number64, parse64 } from './schema.ts';
 
+interface UserOptions {
+  readonly noPassword: boolean;
+}
+
+const userOptions: MessageType<UserOptions> = new MessageType({ noPassword: bool(1) });
+
 interface StoredUser {
   readonly name: string;
   readonly password: string;
   readonly roles: readonly string[];
+  readonly options: UserOptions | undefined;
 }
 
 const storedUser: MessageType<StoredUser> = new MessageType({
   name: text(1),
   password: bytes(2),
   roles: repeated(text(3)),
+  options: message(4, () => userOptions),
 });
 
 interface StoredRole {
@@ -58,41 +66,39 @@ export function userEntries({ isEnabled, revision, users, roles }: AccessState):
       const keyPermission = permissions.map(toMessage);
       return { key: byteText(name), value: storedRole.encode({ name, keyPermission }) };
     }),
-    authUsers: users.map((user) => ({ key: byteText(user.name), value: storedUser.encode(user) })),
-  };
-}
-
-export function readUsers(reader: BoltReader): AccessState {
-  const auth = new Map(reader.entries('auth'));
-  const isOn = (key: string): boolean => auth.get(key)?.[0] === 1;
-  const revision = auth.get(keys.revision)?.toString('latin1');
-  return {
-    isEnabled: isOn(keys.isEnabled) || isOn(keys.isEnabledHere),
-    revision: revision?.length === 8 ? Number(parse64(revision, 0)) : 1,
-    users: [...reader.entries('authUsers')].map(([, value]) => ({
-      ...storedUser.decode(value),
-      since: 0,
-    })),
-    roles: [...reader.entries('authRoles')].map(([, value]) => {
-      const { name, keyPermission } = storedRole.decode(value);
-      return { name, permissions: keyPermission.map(toPermission) };
+    authUsers: users.map((user) => {
+      const options = { noPassword: user.password === '' };
+      return { key: byteText(user.name), value: storedUser.encode({ options, ...user }) };
     }),
   };
 }
 
-/** Gives a new store the users and roles of another one, whose tokens end. */
-export function copyUsers(
-  { isEnabled, revision, users, roles }: AccessState,
-  access: AccessControl,
-): void {
-  access.raiseRevision(revision);
-  for (const { name, permissions } of roles) {
-    access.addRole(name);
-    for (const permission of permissions) access.grantPermission(name, permission);
-  }
-  for (const user of users) {
-    access.addUser(user.name, user.password);
-    for (const role of user.roles) access.grantRole(user.name, role);
-  }
-  if (isEnabled) access.enable();
+/** A hash by bcrypt of no known password. */
+const unknownPassword = `$2a$10$${'.'.repeat(53)}`;
+
+/**
+ * Takes users and roles as they are stored. Adding them one by one would lose rights, or fail: etcd can
+ * hold two permissions for one range, and its earlier versions have accepted empty ranges.
+ */
+export function readUsers(reader: Pick<BoltReader, 'entries'>): AccessState {
+  const auth = new Map(reader.entries('auth'));
+  const isOn = (key: string): boolean => auth.get(key)?.[0] === 1;
+  const isOfEtcd = !auth.has(keys.isEnabledHere);
+  const revision = auth.get(keys.revision)?.toString('latin1');
+  return {
+    isEnabled: isOn(keys.isEnabled) || isOn(keys.isEnabledHere),
+    revision: revision?.length === 8 ? Number(parse64(revision, 0)) : 1,
+    users: [...reader.entries('authUsers')].map(([, value]) => {
+      const { name, password, roles, options } = storedUser.decode(value);
+      // A user of etcd whose password was emptied can get another one.
+      const isEmptied = isOfEtcd && password === '' && !options?.noPassword;
+      return { name, password: isEmptied ? unknownPassword : password, since: 1, roles };
+    }),
+    roles: [...reader.entries('authRoles')].map(([, value]) => {
+      const { name, keyPermission } = storedRole.decode(value);
+      // In etcd, a range from the empty key has no keys. Here it would begin before all keys.
+      const granted = keyPermission.filter(({ key }) => key !== '' || !isOfEtcd);
+      return { name, permissions: granted.map(toPermission) };
+    }),
+  };
 }

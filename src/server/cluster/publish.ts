@@ -2,6 +2,7 @@
 
 import { bindingOf, type Guard } from '../../identity/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
 import type { MemberFlags } from '../flags.ts';
 import type { Log } from '../log.ts';
 import type { Member } from '../member.ts';
@@ -27,6 +28,7 @@ export function publish({ member, flags, clock, log, hasEnded }: PublishOptions)
   const attempt = (): void => {
     if (hasEnded()) return;
     const call = { timeoutMs: 5000, fail: () => void clock.after(100, attempt) };
+    if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
     const ready = (): void => log('info', 'ready to serve client requests', { member: name });
     member.command(commandKinds.member, request, call, () => member.query(ready, call));
   };

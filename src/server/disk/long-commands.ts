@@ -17,7 +17,8 @@ import { type Keys, rangeOf } from '../../mvcc/requests.ts';
 import { message, repeated } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { decodeUserCommand } from '../auth/user-command.ts';
-import { commandKinds, leaseExpiry } from '../store-machine.ts';
+import { leaseExpiry } from '../leases/lease-expiry.ts';
+import { commandKinds } from '../store-machine.ts';
 
 /** The part of a transaction that has ranges. The rest may be large, and is skipped. */
 interface Ranges {

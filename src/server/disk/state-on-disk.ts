@@ -11,8 +11,9 @@ import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../..
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../machine/machine.ts';
 import { KeyValueStore } from '../../mvcc/key-value-store.ts';
 import { type Pace, pauses } from '../pauses.ts';
-import { type KeysOnDisk, StoreMachine } from '../store-machine.ts';
+import { StoreMachine } from '../store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
+import type { KeysOnDisk } from './keys-on-disk.ts';
 import { Loading } from './loading.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
 import { storedChanges } from './stored-changes.ts';

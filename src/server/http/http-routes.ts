@@ -6,6 +6,7 @@
 import { type Registry, textFormat } from '../../observe/metrics/index.ts';
 import { renderStorePage } from '../../observe/pages/store.ts';
 import { alarmsOf } from '../alarms.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
 import type { Member } from '../member.ts';
 import { apiVersion, clusterVersion } from '../version.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
@@ -103,8 +104,10 @@ async function faultOf(
   const own = alarmsOf(member, quotaBytes).filter(({ memberID }) => memberID === member.id);
   const alarm = own.find(({ name }) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;
-  const isSerializable = parameters.get('serializable') === 'true';
-  return isSerializable || (await isLinearizable(member)) ? '' : 'RAFT NO LEADER';
+  if (parameters.get('serializable') !== 'true') {
+    return (await isLinearizable(member)) ? '' : 'RAFT NO LEADER';
+  }
+  return member.machine.isRestorePending ? 'RESTORE NOT FINISHED' : '';
 }
 
 type Check = readonly [name: string, isOk: () => boolean | Promise<boolean>];
@@ -116,7 +119,7 @@ const liveChecks: readonly Check[] = [['serializable_read', () => true]];
 const readyChecks = (member: Member): readonly Check[] => [
   // Such a member refuses its clients.
   ['data_corruption', () => !member.machine.roster.corrupt.has(member.node)],
-  ...liveChecks,
+  ['serializable_read', () => !member.machine.isRestorePending],
   ['linearizable_read', () => isLinearizable(member)],
   ['non_learner', () => !member.isLearner],
 ];
@@ -139,6 +142,7 @@ async function probe(url: URL, all: readonly Check[], only: string | undefined):
 
 function isLinearizable(member: Member): Promise<boolean> {
   return new Promise((resolve) => {
-    member.query(() => resolve(true), { timeoutMs: healthTimeoutMs, fail: () => resolve(false) });
+    const call = { timeoutMs: healthTimeoutMs, fail: () => resolve(false) };
+    queryAfterRestore(member, () => resolve(true), call);
   });
 }

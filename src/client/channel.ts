@@ -12,6 +12,7 @@ import { connectToAny } from './connecting.ts';
 import type { Endpoint } from './endpoints.ts';
 import { isNotBegun, StoreError, storeErrorOf } from './errors.ts';
 import { type Credentials, Login } from './login.ts';
+import { SameStore } from './same-store.ts';
 
 export interface CallOptions {
   /** Whether the request may be carried out twice. If not, it is repeated only if it never began. */
@@ -25,6 +26,11 @@ export interface CallOptions {
   readonly firstAttemptMs?: number;
   /** Called before each attempt. An answer is that of the last one. */
   readonly onAttempt?: () => void;
+  /**
+   * The `SameStore.signal` of the store whose revisions are in the request. If another store answers by
+   * now, the call fails, and a write is not sent.
+   */
+  readonly store?: AbortSignal | undefined;
 }
 
 /** The wait after a failure: it doubles, up to the second value. */
@@ -36,13 +42,19 @@ const waitsMs = { first: 20, longest: 1000 };
  */
 const loginMs = 30_000;
 
+/** A cheap question that every user may ask. Its request has no fields. */
+const memberListPath = '/etcdserverpb.Cluster/MemberList';
+
 export class Channel {
+  readonly sameStore: SameStore = new SameStore();
   /** How long a call may take, with all its repetitions. */
   readonly timeoutMs: number;
   readonly #endpoints: readonly Endpoint[];
   readonly #login: Login | null;
   #next: number;
   #current: GrpcClient | null = null;
+  /** The connection of the last answer. */
+  #answered: GrpcClient | null = null;
   #opening: Promise<GrpcClient> | null = null;
   readonly #closing = new AbortController();
 
@@ -109,12 +121,18 @@ export class Channel {
     return this.#call(path, request, options, this.#login);
   }
 
+  #note(client: GrpcClient, answer: Buffer): void {
+    this.#answered = client;
+    this.sameStore.note(answer);
+  }
+
   async #call(
     path: string,
     request: Uint8Array,
-    { isRepeatable, timeoutMs = this.timeoutMs, firstAttemptMs = 3000, onAttempt }: CallOptions,
+    options: CallOptions,
     login: Login | null,
   ): Promise<Buffer> {
+    const { isRepeatable, timeoutMs = this.timeoutMs, firstAttemptMs = 3000, store } = options;
     const untilMs = performance.now() + timeoutMs;
     const leftMs = (): number => untilMs - performance.now();
     let waitMs = waitsMs.first;
@@ -127,10 +145,18 @@ export class Channel {
         // Others may have taken all that the server allows on a new connection.
         while (!client?.isOpen) client = await within(leftMs(), this.connected());
         if (login !== null) metadata = await within(leftMs(), login.metadata());
+        if (store !== undefined && !isRepeatable && client !== this.#answered) {
+          const asking = { timeoutMs: Math.min(longestMs, leftMs()), metadata };
+          this.#note(client, await client.unary(memberListPath, new Uint8Array(0), asking));
+        }
+        store?.throwIfAborted();
         wasSent = true;
-        onAttempt?.();
+        options.onAttempt?.();
         const mostMs = isRepeatable ? Math.min(longestMs, leftMs()) : leftMs();
-        return await client.unary(path, request, { timeoutMs: mostMs, metadata });
+        const answer = await client.unary(path, request, { timeoutMs: mostMs, metadata });
+        this.#note(client, answer);
+        if (isRepeatable) store?.throwIfAborted();
+        return answer;
       } catch (error) {
         if (!(error instanceof GrpcError)) throw storeErrorOf(error, !isRepeatable && wasSent);
         const isLost = error.code === codes.unavailable;
@@ -140,7 +166,7 @@ export class Channel {
         const isRefused = isNotBegun(error) || login?.isOutdated(metadata, error.message);
         const hasBegun = wasSent && !isRefused;
         const isPassing = isLost || isLate;
-        const mayRepeat = hasBegun ? isRepeatable && isPassing : wasSent || isPassing;
+        const mayRepeat = hasBegun ? isRepeatable && isPassing : isRefused || isPassing;
         if (!mayRepeat || leftMs() <= waitMs) {
           // The reason why there is no connection says more than that there was no time for another one.
           const cause = isLate && !wasSent && earlier !== null ? earlier : error;

@@ -48,7 +48,7 @@ export const isNotBegun = (error: Error): boolean =>
 export const isLasting = (error: GrpcError | StoreError): boolean =>
   refusals.includes(error.code) && !isNotBegun(error);
 
-/** Whether the store has compacted the revision that was asked for. */
+/** Whether the store has compacted the revision that was asked for, or is another store by now. */
 export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
 

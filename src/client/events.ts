@@ -101,7 +101,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   /**
    * The next change, as soon as there is one.
    *
-   * @throws StoreError when the store has compacted it, or the client was closed
+   * @throws StoreError when the store has compacted it or was restored, or the client was closed
    * @throws whatever the codec throws. This ends the watch
    */
   async next(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {

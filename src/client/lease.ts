@@ -15,6 +15,7 @@ import { StoreError } from './errors.ts';
 /**
  * A lease. It renews itself until it is released, or until its client loses contact with the store for
  * its time to live. Then `signal` is aborted, before others can get what the lease has protected.
+ * It also ends when the client notices that the store was restored.
  */
 export class Lease {
   readonly #channel: Channel;
@@ -25,7 +26,7 @@ export class Lease {
   readonly ttlSeconds: number;
   #lostAtMs: number;
   #cancelTimer: () => void = () => {};
-  readonly #forget: () => void;
+  readonly #forget: readonly (() => void)[];
 
   /** @internal */
   constructor(channel: Channel, id: bigint, ttlSeconds: number, askedAtMs: number) {
@@ -33,7 +34,11 @@ export class Lease {
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.#lostAtMs = askedAtMs + 1000 * ttlSeconds;
-    this.#forget = onAbort(channel.closed, () => this.#end('the client is closed'));
+    this.#forget = [
+      onAbort(channel.closed, () => this.#end('the client is closed')),
+      // A backup may have the lease without its keys, such as that of a lock.
+      onAbort(channel.sameStore.signal, () => this.#end('the store was restored or replaced')),
+    ];
     this.#renewLater();
   }
 
@@ -74,7 +79,7 @@ export class Lease {
 
   #end(reason: string): void {
     this.#cancelTimer();
-    this.#forget();
+    for (const forget of this.#forget) forget();
     this.#controller.abort(new StoreError(codes.notFound, reason, false));
   }
 

@@ -90,9 +90,11 @@ export class StoreClient<Value> {
     const { key, rangeEnd } = keysOf(keys);
     let from = key;
     let revision = options.revision ?? 0;
+    let store: AbortSignal | undefined;
     for (;;) {
       const read = { ...readFields(options), revision, limit: pageEntries };
-      const { kvs, more, header } = await this.#range({ key: from, rangeEnd, ...read });
+      const { kvs, more, header } = await this.#range({ key: from, rangeEnd, ...read }, store);
+      store ??= this.#channel.sameStore.signal;
       revision ||= header?.revision ?? 0;
       for (const kv of kvs) yield toEntry(this.#codec, kv);
       const last = kvs.at(-1);
@@ -107,8 +109,9 @@ export class StoreClient<Value> {
     return (await this.#range(request)).count;
   }
 
-  async #range(request: Partial<RangeRequest>): Promise<RangeResponse> {
-    return rangeResponse.decode(await this.#call('KV/Range', rangeRequest.encode(request), true));
+  async #range(request: Partial<RangeRequest>, store?: AbortSignal): Promise<RangeResponse> {
+    const answer = this.#call('KV/Range', rangeRequest.encode(request), true, store);
+    return rangeResponse.decode(await answer);
   }
 
   /**
@@ -291,8 +294,13 @@ export class StoreClient<Value> {
     }
   }
 
-  #call(method: string, request: Uint8Array, isRepeatable: boolean): Promise<Buffer> {
-    return this.#channel.call(`/etcdserverpb.${method}`, request, { isRepeatable });
+  #call(
+    method: string,
+    request: Uint8Array,
+    isRepeatable: boolean,
+    store?: AbortSignal,
+  ): Promise<Buffer> {
+    return this.#channel.call(`/etcdserverpb.${method}`, request, { isRepeatable, store });
   }
 
   /** Closes the connection. Watches end, and leases are no longer renewed. */
@@ -330,7 +338,7 @@ async function* follow<Value>(
         if (watch.unread === 0) yield entries;
       }
     } catch (error) {
-      // If changes were compacted before they came, the entries are read again.
+      // If changes were compacted before they came, or the store was restored, the entries are read again.
       if (!isCompacted(error) && !signal?.aborted) throw error;
     } finally {
       await watch.return();

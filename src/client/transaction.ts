@@ -61,14 +61,16 @@ export async function transact<Value, Result>(
     }
     /** The revision of the first read, and of each key that was read. */
     let revision = 0;
+    let store: AbortSignal | undefined;
     const seen = new Map<string, number>();
     const known = new Map<string, Value | undefined>();
     const ask = async (key: string): Promise<Value | undefined> => {
       const request = rangeRequest.encode({ key: toByteString(key), revision });
-      const options = { isRepeatable: true, timeoutMs: leftMs };
+      const options = { isRepeatable: true, timeoutMs: leftMs, store };
       const answer = await channel.call('/etcdserverpb.KV/Range', request, options);
       const { header, kvs } = rangeResponse.decode(answer);
       if (revision === 0) revision = header?.revision ?? 0;
+      store ??= channel.sameStore.signal;
       const [kv] = kvs;
       seen.set(key, kv?.modRevision ?? 0);
       known.set(key, kv && fromStored(codec, kv));
@@ -92,11 +94,11 @@ export async function transact<Value, Result>(
       if (writes.size === 0) return result;
       const unchanged = [...seen].map(([key, modRevision]) => ({ key, modRevision }));
       const request = encodeCommit(codec, { if: unchanged, do: [...writes.values()] });
-      const options = { isRepeatable: false, timeoutMs: leftMs };
+      const options = { isRepeatable: false, timeoutMs: leftMs, store };
       const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
       if (txnResponse.decode(answer).succeeded) return result;
     } catch (error) {
-      // The next attempt reads a newer revision.
+      // The next attempt reads a newer revision, or the restored store.
       if (revision === 0 || !isCompacted(error)) throw error;
     }
     await pause(waitMs);

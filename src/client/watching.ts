@@ -1,8 +1,9 @@
 /**
  * The watches of a client, all on one stream. When the stream ends, they go on at another server from
- * behind the last event that each has seen.
+ * behind the last event that each has seen. If that server belongs to another store, they fail.
  */
 
+import { rangeRequest, rangeResponse } from '../api/kv.ts';
 import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';
 import type { ClientStream, GrpcClient } from '../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../rpc/grpc/status.ts';
@@ -10,12 +11,17 @@ import type { Headers } from '../rpc/http2/header-table.ts';
 import { after } from '../rpc/timers.ts';
 import { type Channel, closedError, pause } from './channel.ts';
 import { isLasting, StoreError, storeErrorOf } from './errors.ts';
+import { replacedError } from './same-store.ts';
 
 export interface Subscription {
   readonly key: string;
   readonly rangeEnd: string;
   /** The next revision of interest; 0: from now on. */
   next: number;
+  /** The `SameStore.signal` of the store that `next` belongs to. `Watching` sets it. */
+  store?: AbortSignal;
+  /** That store has had this revision. `Watching` sets it. */
+  seen?: number;
   /** The watch is in place: it sees everything from this revision on. */
   ready(revision: number): void;
   deliver(events: readonly Event[]): void;
@@ -23,6 +29,7 @@ export interface Subscription {
 }
 
 const path = '/etcdserverpb.Watch/Watch';
+const rangePath = '/etcdserverpb.KV/Range';
 
 /** A server that has lost its leader ends the stream. */
 const needsLeader = ['hasleader', 'true'];
@@ -39,6 +46,8 @@ export class Watching {
   readonly #subscriptions = new Map<number, Subscription>();
   #nextId = 1;
   #stream: ClientStream | null = null;
+  /** The last stream whose server was behind a watch. */
+  #checked: ClientStream | null = null;
   #isOpening = false;
   /** How many streams in a row have ended before they were of use. */
   #failures = 0;
@@ -53,6 +62,8 @@ export class Watching {
 
   add(subscription: Subscription): number {
     const id = this.#nextId++;
+    // The revision comes from an earlier answer.
+    if (subscription.next > 0) subscription.store ??= this.#channel.sameStore.signal;
     this.#subscriptions.set(id, subscription);
     if (this.#stream !== null) this.#create(this.#stream, id, subscription);
     else void this.#open();
@@ -138,6 +149,7 @@ export class Watching {
 
   #take(bytes: Buffer, metadata: Headers): void {
     const response = watchResponse.decode(bytes);
+    this.#channel.sameStore.note(bytes);
     const { created, canceled, compactRevision, cancelReason, events } = response;
     const revision = response.header?.revision ?? 0;
     if (!created && response.watchId === -1) return this.#sawAllUntil(revision);
@@ -145,11 +157,18 @@ export class Watching {
     const watchId = created ? (this.#asked.shift() ?? -1) : response.watchId;
     const subscription = this.#subscriptions.get(watchId);
     if (subscription === undefined) return;
+    if (subscription.store?.aborted) {
+      this.delete(watchId);
+      return subscription.fail(replacedError());
+    }
     if (created && !canceled) {
       this.#failures = 0;
+      subscription.store ??= this.#channel.sameStore.signal;
+      if (revision < (subscription.seen ?? 0)) void this.#checkRevision(subscription);
       if (subscription.next === 0) subscription.next = revision + 1;
       subscription.ready(subscription.next);
     }
+    subscription.seen = Math.max(subscription.seen ?? 0, revision);
     const last = events.at(-1)?.kv?.modRevision;
     if (last !== undefined) {
       subscription.next = last + 1;
@@ -166,11 +185,35 @@ export class Watching {
     subscription.fail(refusalOf(cancelReason, compactRevision));
   }
 
+  /**
+   * A server is behind a watch. It may only be slow. But if a linearizable read is behind, too, the store
+   * was restored and has kept its ID, as etcd does.
+   */
+  async #checkRevision({ key, seen = 0, store }: Subscription): Promise<void> {
+    if (this.#checked === this.#stream) return;
+    const stream = this.#stream;
+    this.#checked = stream;
+    const request = rangeRequest.encode({ key, countOnly: true });
+    try {
+      const answer = await this.#channel.call(rangePath, request, { isRepeatable: true });
+      if ((rangeResponse.decode(answer).header?.revision ?? 0) >= seen) return;
+      if (!store?.aborted) this.#channel.sameStore.noteReplaced();
+    } catch {
+      // The next stream asks again.
+    }
+    if (this.#stream !== stream) return;
+    this.#leave();
+    this.#failures++;
+    void this.#open();
+  }
+
   /** All watches that are in place have seen everything up to this revision. */
   #sawAllUntil(revision: number): void {
     const asked = new Set(this.#asked);
     for (const [id, subscription] of this.#subscriptions) {
-      if (!asked.has(id)) subscription.next = Math.max(subscription.next, revision + 1);
+      if (asked.has(id)) continue;
+      subscription.next = Math.max(subscription.next, revision + 1);
+      subscription.seen = Math.max(subscription.seen ?? 0, revision);
     }
   }
 }

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
-import { bindingOf, type ClusterRecord } from '../identity/index.ts';
+import { bindingOf, type ClusterRecord, type Standing } from '../identity/index.ts';
 import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
 import type { Outcome, Replica } from '../replica/index.ts';
@@ -63,6 +63,8 @@ export class Member {
   raftTerm: number;
   /** Whether this member has had all that was acknowledged before its start. */
   hasCaughtUp = false;
+  /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
+  takesPart = true;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
   /** The highest revision that this member has acknowledged. */
@@ -80,7 +82,7 @@ export class Member {
     this.#neededLevels = options.neededLevels ?? neededLevels;
     this.#name = cluster;
     this.node = node;
-    this.identify(null);
+    this.identify(null, { kind: 'unidentified' });
     this.replica = replica;
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
@@ -94,9 +96,12 @@ export class Member {
   }
 
   /** Notes the identity of the cluster and its members. The owner tells each change. */
-  identify(cluster: ClusterRecord | null): void {
+  identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
-    this.#ids = responseHeader.encode({ clusterId: idOf(this.#origin), memberId: this.id });
+    this.takesPart = kind === 'admitted' || kind === 'unidentified';
+    // Clients take another id for another store, so a member without a cluster tells none.
+    const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
+    this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
     this.#header = { ...this.#header, revision: -1 };
   }
 

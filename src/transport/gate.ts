@@ -25,7 +25,7 @@ export interface GatedConnection {
 export interface Checkpoint {
   /** Whether messages pass. Others are dropped. */
   readonly isOpen: boolean;
-  /** This node's credentials, for its hello. */
+  /** This node's credentials, for its hello and before it closes. */
   greeting(): string;
   /**
    * Takes the peer's credentials; null if it has none.

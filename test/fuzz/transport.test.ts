@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { loggedFormat } from '../../src/embedding/logged-command.ts';
+import { type Credentials, parseCredentials } from '../../src/identity/credentials.ts';
+import { mergeRecords } from '../../src/identity/record.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { asNodeId, nextInteger, type Random } from '../../src/raft/index.ts';
 import type { Packet } from '../../src/replica/index.ts';
@@ -19,7 +21,7 @@ interface Said {
 
 function someFrames(random: Random): Said[] {
   return several(random, 6, () => ({
-    kind: pick(random, 'hello', 'welcome', 'refused', 'message', 'ping', 'pong'),
+    kind: pick(random, 'hello', 'welcome', 'refused', 'credentials', 'message', 'ping', 'pong'),
     body: someText(random),
   }));
 }
@@ -126,6 +128,40 @@ fuzz<Uint8Array>({
     } catch (error) {
       assert.ok(error instanceof Error && !(error instanceof RangeError), String(error));
     }
+  },
+});
+
+const position = { term: 2, index: 7 };
+const binding = {
+  node: 'a',
+  generation: 0,
+  directory: 'd',
+  isAdmitted: true,
+  since: position,
+  mark: position,
+};
+const term = { term: 2, leader: { run: 'r', firstIndex: 3 }, commitIndex: 7 };
+const record = { id: 'c', isUpgraded: false, bindings: [binding], terms: [term] };
+const credentials: Credentials = {
+  ...{ run: 'r', version: 1, directory: 'd', contents: 'empty', cluster: record },
+  ...{ proposal: null, pledge: null, loss: null, mayRejoin: false, rejoinsAs: null },
+};
+
+fuzz<unknown>({
+  name: 'spoilt credentials are refused, or leave a record that can be told again',
+  file: import.meta.url,
+  seeds: 1000,
+  generate: (random) => mutateAnywhere(random, credentials),
+  check(value) {
+    let parsed: Credentials;
+    try {
+      parsed = parseCredentials(JSON.stringify(value) ?? '');
+    } catch (error) {
+      assert.ok(error instanceof Error && !(error instanceof RangeError), String(error));
+      return;
+    }
+    const merged = { ...parsed, cluster: mergeRecords(record, parsed.cluster ?? record) };
+    assert.deepEqual(parseCredentials(JSON.stringify(merged)), JSON.parse(JSON.stringify(merged)));
   },
 });
 

@@ -135,7 +135,10 @@ test('a member without its data is refused, and replaced by a new one', async ()
   const members = await Members.start(3);
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
-  assert.match(await members.refusal(2), /has been a member.*--rejoin.*member remove ID.*member add n2/);
+  assert.match(
+    await members.refusal(2),
+    /has been a member.*--rejoin.*member remove ID.*member add n2/,
+  );
   const lost = (await list(members.ports[0])).find(({ name }) => name === 'n2');
   await remove(members.ports[0], lost?.ID);
   await members.add();

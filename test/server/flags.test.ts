@@ -170,7 +170,7 @@ test('what is not supported or not right is refused by name', () => {
     [
       ['--listen-peer-urls', 'https://h:1', '--initial-cluster', 'default=http://h:1'],
       {},
-      /^either all .* begin with https/,
+      /^https:.* needs --peer-cert-file/,
     ],
     [['--listen-peer-urls', 'https://h:1'], {}, /needs .*--peer-trusted-ca-file$/],
     [['--listen-client-urls', '127.0.0.1:2379'], {}, /addresses such as http:/],

@@ -1,7 +1,7 @@
 /** Members of a store as processes. */
 
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
@@ -134,6 +134,11 @@ export class Members {
   /** Where a member was first said to listen to the others. */
   peerUrlOf(at: number): string {
     return this.#cluster[at]?.split('=')[1] ?? '';
+  }
+
+  /** Whether a member has noted what the others know of it. */
+  hasPublished(at: number): boolean {
+    return 'published' in JSON.parse(readFileSync(join(this.dataOf(at), 'members.json'), 'utf8'));
   }
 
   /** Resolves when the log of a running member has something. */

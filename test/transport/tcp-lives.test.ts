@@ -63,6 +63,23 @@ test('no earlier life of a peer gets its place back, however many came after it'
   }
 });
 
+test('a run that was displaced comes back when the later one has gone', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  await open(t, 'a', addresses);
+  const call = async (life: string): Promise<Stranger> => {
+    const caller = new Stranger(addresses['a'] ?? '');
+    t.after(() => caller.socket.destroy());
+    caller.hello({ life });
+    await until(`the ${life} has its answer`, () => caller.frames.length > 0);
+    return caller;
+  };
+  await call('member');
+  const clone = await call('clone');
+  clone.socket.end();
+  await until('the clone has gone', () => clone.isClosed);
+  assert.equal((await call('member')).refusal, null);
+});
+
 test('what a stranger says of itself is told in one line, and not without end', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);

@@ -349,8 +349,12 @@ test('an address that is taken, or is none, is said so', async (t) => {
       /an address is host:port, .*and addresses\.a is/,
     );
   }
-  assert.deepEqual(parseAddress('[::1]:80'), { host: '::1', port: 80 });
-  assert.deepEqual(parseAddress('node-1.example:7000'), { host: 'node-1.example', port: 7000 });
+  assert.deepEqual(parseAddress('[::1]:80'), { host: '::1', port: 80, isPlain: false });
+  assert.deepEqual(parseAddress('node-1.example:7000'), {
+    host: 'node-1.example',
+    port: 7000,
+    isPlain: false,
+  });
 });
 
 test('closing leaves nothing open, also while peers are not there', async () => {

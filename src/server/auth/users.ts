@@ -1,4 +1,4 @@
-/** Admits each call: finds out its user, and holds it back until a restore is finished. */
+/** Admits each call: finds out its user, and holds it back until the member has a state to show. */
 
 import { apiError } from '../../api/errors.ts';
 import { drainMethod } from '../../api/maintenance.ts';
@@ -66,7 +66,8 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
   /** Without a leader, operators still learn what is wrong. */
   const isOfOperator = forOperators.has(path) || path === snapshotPath;
   const mustWait = (): boolean =>
-    machine.isRestorePending && !(isOfOperator && member.replica.leader === null);
+    (machine.isRestorePending || !member.takesPart) &&
+    !(isOfOperator && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
     if (path === watchPath) return checkLocalToken(call);
     const rights = member.rightsOf(call);

@@ -128,7 +128,7 @@ export class Peers {
     const { flags, peerTls, machine, clock, log } = this.#options;
     this.#member = member;
     this.guard.attach(member.replica);
-    member.identify(this.guard.cluster);
+    member.identify(this.guard.cluster, this.guard.standing);
     this.#directory.begin();
     machine.onMembers = () => this.#directory.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(String(url)));
@@ -202,7 +202,7 @@ export class Peers {
   #noteStanding(standing: Standing): void {
     const { flags, clock, log, fail } = this.#options;
     const { cluster } = this.guard;
-    this.#member?.identify(cluster);
+    this.#member?.identify(cluster, standing);
     if (standing.kind === this.#standing || this.#isStopped) return;
     this.#standing = standing.kind;
     this.#cancelWarning();

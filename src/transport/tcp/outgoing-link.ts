@@ -134,6 +134,9 @@ export class OutgoingLink {
     const socket = this.#socket;
     const wasWelcome = this.#isWelcome;
     if (socket !== null) this.#flush(socket);
+    // So the peer recognises every copy from before the end of this node.
+    const last = wasWelcome && this.#hasCredentials ? this.#checkpoint?.greeting() : undefined;
+    if (last !== undefined) socket?.write(frame('credentials', Buffer.from(last)));
     this.#socket = null;
     this.#checkpoint?.close();
     return new Promise((resolve) => {

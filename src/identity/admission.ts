@@ -20,7 +20,7 @@ import { commitPosition, committedMembership, hasMember, membershipOf } from './
 import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
 
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
-export const silenceMs = 5000;
+const silenceMs = 5000;
 
 /** The claims of connected members whose names are vacant. Any admitted node may add them. */
 export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {

@@ -84,7 +84,7 @@ export class Replica<Command, Query, Result> {
       send: (message) => this.#send(message),
       propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
     });
-    this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer());
+    this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer(), options.isHeld);
     this.#setTimer();
   }
 
@@ -240,8 +240,7 @@ export class Replica<Command, Query, Result> {
   }
 
   #step(input: Input<SessionCommand<Command>>): void {
-    if (this.#isStopped || (input.kind === 'tick' && this.#options.isHeld?.(this.#core.view)))
-      return;
+    if (this.#isStopped) return;
     for (const tick of this.#ticks.beforeInput(this.#core.view)) this.#step(tick);
     try {
       this.#core.step(input);

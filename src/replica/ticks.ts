@@ -22,6 +22,7 @@ export class Ticks {
   readonly #clock: Clock;
   readonly #tickMs: number;
   readonly #onTimer: () => void;
+  readonly #isHeld: (core: RaftView) => boolean;
   readonly #startMs: number;
   /** The ticks that the core has got or missed since the start. */
   #passed = 0;
@@ -29,10 +30,12 @@ export class Ticks {
   #due = Number.POSITIVE_INFINITY;
   #cancelTimer: Cancel = () => {};
 
-  constructor(clock: Clock, tickMs: number, onTimer: () => void) {
+  /** @param isHeld whether the core gets no ticks at the moment */
+  constructor(clock: Clock, tickMs: number, onTimer: () => void, isHeld = (_: RaftView) => false) {
     this.#clock = clock;
     this.#tickMs = tickMs;
     this.#onTimer = onTimer;
+    this.#isHeld = isHeld;
     this.#startMs = clock.now();
   }
 
@@ -66,7 +69,7 @@ export class Ticks {
     const count = last - this.#passed;
     this.#passed = now;
     this.#due = Number.POSITIVE_INFINITY;
-    return ticks(count, core, lateTicks);
+    return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
   }
 
   /** The inputs for the core before another one. */
@@ -77,7 +80,7 @@ export class Ticks {
     const count = now - this.#passed;
     if (count <= 0) return none;
     this.#passed = now;
-    return ticks(count, core, 0);
+    return this.#isHeld(core) ? none : ticks(count, core, 0);
   }
 
   stop(): void {

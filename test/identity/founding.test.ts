@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { identityOf, Story, standingOf, votersAt, wipe } from './world.ts';
+import { byRole, identityOf, Story, standingOf, votersAt, wipe } from './world.ts';
 
 test('clusters with the same names have different identities, and keep them', async () => {
   const story = new Story();
@@ -39,14 +39,12 @@ test('a late member counts only when a majority of the others knows its director
   assert.ok(await story.write(n3, 'y'));
 });
 
-test('one member and a leader do not admit a directory to five', async () => {
+test('two members of five do not admit a directory, although one of them leads', async () => {
   const story = new Story();
   const [n1, n2, n3, n4] = story.five();
   await story.start(n1, n2, n3);
   // The leader goes on for a moment without its majority.
-  const founders = [n1, n2, n3];
-  const follower = founders.find(({ process }) => process?.core?.role.kind === 'follower');
-  follower?.stop();
+  story.stop(byRole([n1, n2, n3])[1]);
   await story.start(n4);
   assert.equal(standingOf(n4), 'waiting');
 });
@@ -75,6 +73,17 @@ test('an address that leads to another cluster harms neither', async () => {
   assert.ok(await story.write(b[2], 'b'));
   assert.equal(await story.read(a[1]), 'first-a a');
   assert.equal(await story.read(b[2]), 'first-b b');
+});
+
+test('a member of another cluster is refused by name', async () => {
+  const story = new Story();
+  const [[own], [, stranger]] = [await story.cluster('a'), await story.cluster('b')];
+  const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
+  const greeting = stranger.process?.guard.watch('n1', connection).greeting() ?? '';
+  assert.throws(
+    () => own.process?.guard.watch('n2', connection).hear(greeting),
+    new RegExp(`n2 belongs to the cluster ${identityOf(stranger)}, and n1 to ${identityOf(own)}`),
+  );
 });
 
 test('an empty node does not join a cluster that only calls it', async () => {

@@ -173,7 +173,9 @@ test('a founder that rejoins does not elect itself by the first membership in it
   n1.mayRejoin = true;
   n1.start();
   await story.clock.advance(100);
-  while (standingOf(n1) !== 'admitted') await story.clock.advance(0.2);
+  const endMs = story.clock.now() + 20_000;
+  while (standingOf(n1) !== 'admitted' && story.clock.now() < endMs) await story.clock.advance(0.2);
+  assert.equal(standingOf(n1), 'admitted');
   story.hosts.partition([n1.address]);
   await story.clock.advance(3000);
   assert.equal(await story.write(n1, 'alone'), false);

@@ -59,7 +59,7 @@ export class Accidents {
   strike(accident: Accident): void {
     this.#noteRecoveries();
     const [machine, ...others] = shuffle(this.#site, this.#world.random) as [Machine, ...Machine[]];
-    const some = [machine, ...others.filter(() => this.#chance(0.3))];
+    const some = [machine, ...others.filter(() => this.#chance(0.4))];
     switch (accident) {
       case 'crash':
         for (const each of some) this.#stopForAWhile(each);
@@ -67,11 +67,8 @@ export class Accidents {
       case 'partition':
         return this.#partition(some.map(({ address }) => address));
       case 'wipe':
-        return this.#replaceDisk(machine, null);
-      case 'rollback': {
-        const copy = this.#copies.get(machine);
-        return copy === undefined ? this.#takeCopy(machine) : this.#replaceDisk(machine, copy);
-      }
+      case 'rollback':
+        return this.#forget(this.#isReckless ? some : [machine], accident === 'wipe');
       case 'clone':
         return this.#clone(machine);
       case 'stranger':
@@ -89,15 +86,12 @@ export class Accidents {
     return nextFraction(this.#world.random) < probability;
   }
 
-  #later(action: () => void): void {
+  #later(action: () => void, mostMs: number = this.#chance(0.5) ? 500 : 8000): void {
     const end = (): void => {
       if (this.#endings.delete(end)) action();
     };
     this.#endings.add(end);
-    this.#world.clock.after(
-      nextInteger(this.#world.random, 0, this.#chance(0.5) ? 500 : 8000),
-      end,
-    );
+    this.#world.clock.after(nextInteger(this.#world.random, mostMs / 10, mostMs), end);
   }
 
   #stopForAWhile(machine: Machine): void {
@@ -115,13 +109,38 @@ export class Accidents {
     });
   }
 
-  #takeCopy(machine: Machine): void {
-    const core = machine.process?.core;
-    if (!core || (machine.hasForgotten && !this.#isReckless)) return;
-    if (this.#chance(0.5)) this.#stopForAWhile(machine);
-    this.#world.tell(`the directory of ${machine.address} is copied`);
-    const generation = generationOf(machine);
-    this.#copies.set(machine, { disk: machine.copyDisk(), holdings: holdings(core), generation });
+  /** Keeps copies of all directories for later. */
+  takeCopies(): void {
+    for (const machine of this.#site) {
+      const core = machine.process?.core;
+      if (!core || (machine.hasForgotten && !this.#isReckless)) continue;
+      const generation = generationOf(machine);
+      this.#copies.set(machine, { disk: machine.copyDisk(), holdings: holdings(core), generation });
+    }
+  }
+
+  /**
+   * Half of the time, in the worst order: some members go down, and miss writes. Then the others go down, and
+   * those that have forgotten start again with those that are behind.
+   */
+  #forget(machines: readonly Machine[], isWiped: boolean): void {
+    const copies = machines.map((machine) => (isWiped ? null : this.#copies.get(machine)));
+    const replaceDisks = (): void => {
+      for (const [at, machine] of machines.entries()) {
+        const copy = copies[at];
+        if (copy !== undefined) this.#replaceDisk(machine, copy);
+      }
+    };
+    if (this.#chance(0.5)) return replaceDisks();
+    const others = this.#site.filter((other) => !machines.includes(other));
+    const behind = others.slice(0, Math.max(0, majority(this.#site.length) - machines.length));
+    for (const other of behind) other.stop();
+    this.#later(() => {
+      for (const each of this.#site) each.stop();
+      replaceDisks();
+      for (const each of [...machines, ...behind]) each.start();
+      this.#later(() => this.#site.forEach((each) => void each.start()), 5000);
+    }, 1500);
   }
 
   /** @param copy null for an empty disk */
@@ -130,19 +149,15 @@ export class Accidents {
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
     const isPutBack = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
-    // The members that know better are often down when it comes back.
-    for (const other of this.#site)
-      if (other === machine || this.#chance(0.4)) this.#stopForAWhile(other);
     const original = isPutBack ? machine.disk : null;
+    this.#stopForAWhile(machine);
     this.#world.tell(
       `${machine.address} gets ${copy === null ? 'an empty disk' : 'its older copy'}`,
     );
     this.#losses.set(machine, { original, generation });
-    this.#copies.delete(machine);
-    machine.disk = copy?.disk ?? machine.newDisk();
+    machine.disk = copy?.disk.copy() ?? machine.newDisk();
     machine.hasForgotten = true;
     machine.mayRejoin = !isPutBack;
-    if (this.#chance(0.5)) machine.start();
     if (original !== null) this.#later(() => this.#putBack(machine, original));
   }
 

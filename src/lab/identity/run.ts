@@ -30,6 +30,9 @@ export interface IdentityResult {
 const faultyMs = 20_000;
 const recoveryMs = 60_000;
 
+/** The possible times between two copies of directories, in milliseconds. */
+const copyMs = [3000, 7000];
+
 /** The time between two requests, and their time limit, in milliseconds. */
 const requestMs = 100;
 const timeoutMs = 1000;
@@ -120,12 +123,14 @@ class Run {
   async #disturb(kinds: readonly Accident[]): Promise<void> {
     const endMs = this.#clock.now() + faultyMs;
     const everyMs = this.#one([500, 1500, 4000]);
+    const stopCopying = this.#clock.every(this.#one(copyMs), () => this.#accidents.takeCopies());
     // Founding takes a moment, so some runs have more accidents at first.
     let early = this.#one([0, 4]);
     while (kinds.length > 0 && this.#clock.now() < endMs && this.#violation === null) {
       await this.#pass(nextInteger(this.#random, 0, early-- > 0 ? 100 : everyMs));
       this.#accidents.strike(this.#one(kinds));
     }
+    stopCopying();
   }
 
   async #recover(machines: readonly Machine[]): Promise<void> {

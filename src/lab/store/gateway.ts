@@ -1,6 +1,8 @@
 /** Calls of the JSON gateway that etcd and this store have in common, for what the client library lacks. */
 
 const longestMs = 8000;
+/** For calls that are repeated soon. */
+const briefMs = 2000;
 
 async function post(
   endpoint: string,
@@ -80,9 +82,44 @@ export async function isLeader(endpoint: string): Promise<boolean> {
   return leader === header.member_id;
 }
 
+/** Whether a member has caught up, and votes. */
+export async function isHealthyVoter(endpoint: string): Promise<boolean> {
+  const answer = await post(endpoint, 'cluster/member/list', { linearizable: true }).catch(
+    () => null,
+  );
+  if (answer === null) return false;
+  const { header, members } = JSON.parse(answer);
+  const all = members as readonly { readonly ID: string; readonly isLearner?: boolean }[];
+  return all.some(({ ID, isLearner }) => ID === header.member_id && !isLearner);
+}
+
+/** The id of a member's cluster; null if the member has never taken part, and so belongs to none. */
+export async function clusterIdOf(endpoint: string): Promise<string | null> {
+  const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, briefMs));
+  return Number(header.raft_term ?? 0) === 0 ? null : header.cluster_id;
+}
+
+/** Puts a key, without another attempt. */
+export async function putOnce(
+  endpoint: string,
+  key: string,
+): Promise<{ readonly revision: number; readonly clusterId: string }> {
+  const request = { key: btoa(key), value: btoa('x') };
+  const { header } = JSON.parse(await post(endpoint, 'kv/put', request, briefMs));
+  return { revision: Number(header.revision), clusterId: header.cluster_id };
+}
+
+/** All keys, each with the revision that has put it. The read is linearizable. */
+export async function keysAt(endpoint: string): Promise<ReadonlyMap<string, number>> {
+  const request = { key: btoa('\0'), range_end: btoa('\0'), keys_only: true };
+  const { kvs = [] } = JSON.parse(await post(endpoint, 'kv/range', request));
+  const all = kvs as readonly { readonly key: string; readonly mod_revision: string }[];
+  return new Map(all.map(({ key, mod_revision }) => [atob(key), Number(mod_revision)]));
+}
+
 export async function compact(endpoint: string, revision: number): Promise<void> {
   // Another member is asked soon.
-  await post(endpoint, 'kv/compaction', { revision: String(revision) }, 2000);
+  await post(endpoint, 'kv/compaction', { revision: String(revision) }, briefMs);
 }
 
 /** Puts a value into a key that is there, and leaves its lease. */

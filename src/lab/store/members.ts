@@ -1,9 +1,10 @@
 /** The members of a store under test, as processes. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { stateFile } from '../../identity/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import { freePort } from '../testbed/free-ports.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';
@@ -39,6 +40,19 @@ const restartMs = 1000;
 export const blamesDisk = (line: string): boolean =>
   /^\{"level":"fatal",.*\b(ENOSPC|EIO): /.test(line);
 
+/** Why a member exits that has forgotten something, or whose empty directory has met another cluster. */
+const refusals = [
+  /directory is empty/,
+  /runs on an older copy/,
+  /another directory has taken the place/,
+  /the cluster has no member at/,
+  /start this one when/,
+];
+
+/** Whether a member's last log line says that it has no place in its cluster, and why. */
+export const isRefusal = (line: string): boolean =>
+  line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
+
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
 export class StoreMembers {
@@ -53,6 +67,16 @@ export class StoreMembers {
   readonly #mayEnd = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
+  /** Members that may exit because they are refused, and the processes that were such members. */
+  readonly #excuses = new Set<{ readonly name: string; readonly when: 'always' | 'ifEmpty' }>();
+  readonly #mayBeRefused = new WeakSet<ChildProcess>();
+  /** Processes that have started without a cluster. */
+  readonly #startedEmpty = new WeakSet<ChildProcess>();
+  readonly #refused = new Set<string>();
+  readonly #rejoining = new Set<string>();
+  readonly #lives = new Map<string, number>();
+  #second: StoreMembers | null = null;
+  #isClosed = false;
   /** What members have done as processes that they must not do. */
   readonly faults: string[] = [];
   #noteEnd: () => void = () => {};
@@ -68,6 +92,13 @@ export class StoreMembers {
   }
 
   static async start(options: MembersOptions): Promise<StoreMembers> {
+    const members = await StoreMembers.prepare(options);
+    members.startAll();
+    return members;
+  }
+
+  /** Chooses addresses and flags, and starts no process. */
+  static async prepare(options: MembersOptions): Promise<StoreMembers> {
     const members = new StoreMembers(options);
     const listening = new Map<string, string>();
     for (const name of options.names) {
@@ -92,9 +123,41 @@ export class StoreMembers {
           ? ['--keys-in-memory-bytes', '0', '--memtable-bytes', String(memtableBytes)]
           : []),
       ]);
-      members.restart(name);
     }
     return members;
+  }
+
+  startAll(): void {
+    for (const name of this.names) this.restart(name);
+  }
+
+  /** Starts a cluster with the same names and token, which ends with this one. */
+  async startSecondCluster(): Promise<StoreMembers> {
+    const directory = join(this.#options.directory, 'stranger');
+    mkdirSync(join(directory, 'data'), { recursive: true });
+    this.#second = await StoreMembers.prepare({ ...this.#options, directory });
+    if (this.#isClosed) await this.#second.close();
+    this.#second.startAll();
+    return this.#second;
+  }
+
+  /** Starts a process with a member's name, on a copy of its directory and at other addresses. */
+  async addClone(
+    name: string,
+    path: string,
+  ): Promise<{ readonly label: string; readonly endpoint: string }> {
+    const label = `${name}-clone`;
+    const [client, peer] = [urlAt(await freePort()), urlAt(await freePort())];
+    const cluster = this.names.map((it) => `${it}=${it === name ? peer : this.peerUrlOf(it)}`);
+    // Of two equal flags, the last one counts.
+    this.#flags.set(label, [
+      ...(this.#flags.get(name) ?? []),
+      ...['--data-dir', path, '--initial-cluster', cluster.join()],
+      ...['--listen-client-urls', client, '--advertise-client-urls', client],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ]);
+    this.restart(label);
+    return { label, endpoint: new URL(client).host };
   }
 
   get #cluster(): string {
@@ -103,6 +166,10 @@ export class StoreMembers {
 
   get endpoints(): readonly string[] {
     return [...this.#clientPorts.values()].map((port) => `127.0.0.1:${port}`);
+  }
+
+  endpointOf(name: string): string {
+    return `127.0.0.1:${this.#clientPorts.get(name)}`;
   }
 
   peerUrlOf(name: string): string {
@@ -114,9 +181,14 @@ export class StoreMembers {
   }
 
   restart(name: string): void {
+    if (this.#isClosed) return;
     const { bin, directory } = this.#options;
     const log = openSync(join(directory, `${name}.log`), 'a');
-    const flags = this.#flags.get(name) ?? [];
+    const isEmpty = !existsSync(join(this.dataOf(name), stateFile));
+    const flags = [
+      ...(this.#flags.get(name) ?? []),
+      ...(this.#rejoining.has(name) ? ['--rejoin'] : []),
+    ];
     const own = ['--import', jumpingClock, '--import', failingDisk, ownProgram, 'serve', ...flags];
     // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
     const detached = true;
@@ -127,9 +199,18 @@ export class StoreMembers {
     closeSync(log);
     this.#processes.set(name, child);
     this.#mayEnd.delete(name);
+    if (isEmpty) this.#startedEmpty.add(child);
+    this.#excuse();
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
-      if (!this.#hadBadDisk.has(child) || !blamesDisk(this.#lastLines(name, 1).join())) {
+      const line = this.#lastLines(name, 1).join();
+      // A clone may also find that its member was removed.
+      const isClone = !this.names.includes(name);
+      const isExpected = isClone
+        ? isRefusal(line) || status === 0 || /was removed/.test(line)
+        : this.#hadBadDisk.has(child) && blamesDisk(line);
+      if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
+      else if (!isExpected) {
         this.faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
         this.#noteEnd();
       }
@@ -137,6 +218,54 @@ export class StoreMembers {
         if (!this.#mayEnd.has(name) && this.#processes.get(name) === child) this.restart(name);
       });
     });
+  }
+
+  /**
+   * It is no fault if a member exits with a refusal. Returns what ends that for its later processes.
+   *
+   * @param when `ifEmpty`: only for a process that has started without a cluster
+   */
+  excuseRefusals(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
+    const excuse = { name, when };
+    this.#excuses.add(excuse);
+    this.#refused.delete(name);
+    this.#excuse();
+    return () => void this.#excuses.delete(excuse);
+  }
+
+  #excuse(): void {
+    for (const { name, when } of this.#excuses) {
+      const child = this.#processes.get(name);
+      if (child && (when === 'always' || this.#startedEmpty.has(child)))
+        this.#mayBeRefused.add(child);
+    }
+  }
+
+  /** Whether a member has exited with a refusal, since that was last excused. */
+  wasRefused(name: string): boolean {
+    return this.#refused.has(name);
+  }
+
+  isRunning(name: string): boolean {
+    const child = this.#processes.get(name);
+    return child?.exitCode === null && child.signalCode === null;
+  }
+
+  /** Whether a member gets --rejoin at its next starts. */
+  setRejoining(name: string, isRejoining: boolean): void {
+    if (!isRejoining) return void this.#rejoining.delete(name);
+    this.#rejoining.add(name);
+    this.endLife(name);
+  }
+
+  /** How often a member was replaced. */
+  lifeOf(name: string): number {
+    return this.#lives.get(name) ?? 0;
+  }
+
+  /** The member is about to be replaced. Copies of its directory are those of a former member. */
+  endLife(name: string): void {
+    this.#lives.set(name, this.lifeOf(name) + 1);
   }
 
   /** The last lines that the members have written, of each one. */
@@ -148,7 +277,8 @@ export class StoreMembers {
   }
 
   #lastLines(name: string, count: number): readonly string[] {
-    const text = readFileSync(join(this.#options.directory, `${name}.log`), 'utf8').trimEnd();
+    const file = join(this.#options.directory, `${name}.log`);
+    const text = existsSync(file) ? readFileSync(file, 'utf8').trimEnd() : '';
     return text === '' ? [] : text.split('\n').slice(-count);
   }
 
@@ -168,6 +298,7 @@ export class StoreMembers {
   /** Ends all at once, because this process ends. Also kills those that are paused. */
   abandon(): void {
     for (const child of this.#processes.values()) child.kill('SIGKILL');
+    this.#second?.abandon();
     this.#removeData();
   }
 
@@ -221,7 +352,9 @@ export class StoreMembers {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.names.map((name) => this.kill(name)));
+    this.#isClosed = true;
+    await Promise.all([...this.#processes.keys()].map((name) => this.kill(name)));
+    await this.#second?.close();
     this.links.close();
     this.#removeData();
   }

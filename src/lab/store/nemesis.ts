@@ -1,15 +1,24 @@
 /** The faults in a test of a store. Each kind comes and goes by itself, so they meet in every way. */
 
-import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
-import type { Clock } from '../../replica/index.ts';
+import { nextInteger } from '../../raft/index.ts';
 import { allPartitionShapes, drawPartition } from '../testbed/partitions.ts';
 import { drawTarget } from '../testbed/targets.ts';
+import { clone } from './clones.ts';
+import { rollBack, wipe } from './forgetting.ts';
+import { foundWith } from './founding-faults.ts';
 import { changeMember, isLeader } from './gateway.ts';
+import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
+import { type Injected, type Span, Stage, type StageOptions } from './stage.ts';
+import { Stranger } from './stranger.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-export const storeFaults = [
+/** Those in which a name or an address is not what it was. */
+export type IdentityFault = 'wipe' | 'rollback' | 'clone' | 'stranger';
+const identityFaults: readonly IdentityFault[] = ['wipe', 'rollback', 'clone', 'stranger'];
+
+export const storeFaults: readonly StoreFault[] = [
   'partition',
   'slow',
   'kill',
@@ -17,11 +26,23 @@ export const storeFaults = [
   'disk',
   'member',
   'clock',
-] as const;
-export type StoreFault = (typeof storeFaults)[number];
+  ...identityFaults,
+];
+
+type ProcessFault = 'kill' | 'pause' | 'disk';
+export type StoreFault = 'partition' | 'slow' | 'member' | 'clock' | ProcessFault | IdentityFault;
 
 /** Those that only this package's own store can be given. */
-export const ownStoreFaults: readonly StoreFault[] = ['partition', 'slow', 'disk', 'clock'];
+export const ownStoreFaults: readonly StoreFault[] = [
+  'partition',
+  'slow',
+  'disk',
+  'clock',
+  ...identityFaults,
+];
+
+/** Those that need a majority without their member, so at least three members. */
+const minorityFaults: readonly StoreFault[] = ['member', 'wipe', 'rollback', 'clone'];
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
 
@@ -31,93 +52,124 @@ const maxDelayMs = 1000;
 /** How long to look for the leader, in milliseconds. */
 const lookMs = 300;
 
-export interface NemesisOptions {
-  readonly clock: Clock;
+export interface NemesisOptions extends StageOptions {
   readonly names: readonly string[];
   readonly faults: readonly StoreFault[];
   readonly nemesisIntervalSeconds: number;
-  readonly seed: number;
-  readonly print: (line: string) => void;
 }
 
 type End = () => Promise<void>;
 
-/** A fault that was injected, for the report. */
-export interface Injected {
-  readonly kind: StoreFault;
-  readonly text: string;
-  /** Members that were hit themselves, and not only their links. */
-  readonly members: readonly string[];
-  readonly fromMs: number;
-  toMs: number;
-}
-
 export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #members: StoreMembers;
-  readonly #random: Random;
-  /** Members that have a fault of their own. No other one may touch them. */
-  readonly #away = new Set<string>();
-  readonly injected: Injected[] = [];
-  #isStopped = false;
+  readonly #stage: Stage;
+  readonly #stranger: Stranger;
+  readonly #faults: readonly StoreFault[];
 
-  constructor(options: NemesisOptions, members: StoreMembers) {
+  constructor(options: NemesisOptions, members: StoreMembers, ledger: Ledger) {
     this.#options = options;
     this.#members = members;
-    this.#random = createRandom(options.seed + 1);
+    this.#stage = new Stage(options, members, ledger);
+    this.#stranger = new Stranger(this.#stage);
+    const { minority } = this.#stage;
+    this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
+  }
+
+  get injected(): readonly Injected[] {
+    return this.#stage.injected;
+  }
+
+  /** Starts the members, with a fault if one of those chosen can strike then. Resolves when that is over. */
+  async found(): Promise<void> {
+    const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
+    if (possible.length === 0) return this.#members.startAll();
+    await foundWith(this.#stage.one(possible), this.#stage, this.#stranger);
+    // Later faults rest on this: a member that has never met the others cannot tell who has forgotten.
+    await this.#stage.untilHealthy(this.#members.names);
   }
 
   /** Resolves when the time is over, and all faults have ended. */
   async run(limit: TimeLimit): Promise<void> {
-    await Promise.all(this.#options.faults.map((fault) => this.#repeat(fault, limit)));
+    await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit)));
   }
 
-  /** Gives up a change of members that is still not done. */
+  /** Resolves when all members, also those of a second cluster, have caught up and vote. */
+  async untilHealthy(): Promise<void> {
+    await this.#stage.untilHealthy(this.#members.names);
+    await this.#stranger.untilHealthy();
+  }
+
+  /** Gives up all that is still not done. */
   stop(): void {
-    this.#isStopped = true;
+    this.#stage.stop();
+  }
+
+  /** What the faults themselves have seen. Call it when they are over. */
+  async judge(): Promise<string[]> {
+    return [...(await this.#stranger.judge()), ...this.#stage.faults];
   }
 
   async #repeat(fault: StoreFault, limit: TimeLimit): Promise<void> {
     const { nemesisIntervalSeconds } = this.#options;
     const pause = (): Promise<void> =>
-      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#random, 500, 1500));
-    for (await pause(); limit.leftMs > 0; await pause()) {
-      const end = await this.#begin(fault);
-      await pause();
-      await end();
+      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#stage.random, 500, 1500));
+    const span = { pause, isOver: () => limit.leftMs === 0 };
+    for (await pause(); limit.leftMs > 0; await pause()) await this.#inject(fault, span);
+  }
+
+  /** Resolves when one fault has come and gone. */
+  async #inject(fault: StoreFault, span: Span): Promise<void> {
+    switch (fault) {
+      case 'wipe':
+        return wipe(this.#stage, span);
+      case 'rollback':
+        return rollBack(this.#stage, span);
+      case 'clone':
+        return clone(this.#stage, span);
+      case 'stranger':
+        return this.#stranger.cross(span);
+      case 'member':
+        return this.#replace(span);
+      default: {
+        const end = await this.#begin(fault);
+        await span.pause();
+        await end();
+      }
     }
   }
 
   /** Tells of a fault. Returns what ends it, and notes when. */
   #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
-    const { clock, print } = this.#options;
-    print(`${kind}: ${text}`);
-    const injected = { kind, text, members, fromMs: clock.now(), toMs: Number.POSITIVE_INFINITY };
-    this.injected.push(injected);
+    const noteEnd = this.#stage.note(kind, text, members);
     return async () => {
       await end();
-      injected.toMs = clock.now();
+      noteEnd();
     };
   }
 
   /** Begins a fault. Returns what ends it. */
-  async #begin(fault: StoreFault): Promise<End> {
+  async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<End> {
     if (fault === 'partition') return this.#partition();
+    const stage = this.#stage;
     const { names } = this.#options;
-    if (fault === 'slow') return this.#slow(this.#one(names));
-    const leader = nextInteger(this.#random, 0, 2) === 0 ? await this.#findLeader() : '';
-    if (fault === 'clock') return this.#setClock(leader || this.#one(names));
-    const here = names.filter((name) => !this.#away.has(name));
-    if (here.length === 0) return async () => {};
-    const drawn = fault === 'member' ? [this.#one(here)] : drawTarget(here, this.#random).nodes;
-    // A new leader takes over leases, clients and half-finished commands.
-    const nodes = here.includes(leader) ? [leader] : drawn;
-    for (const name of nodes) this.#away.add(name);
+    if (fault === 'slow') return this.#slow(stage.one(names));
+    const leader = await this.#perhapsLeader();
+    if (fault === 'clock') return this.#setClock(leader || stage.one(names));
+    const { free } = stage.turns;
+    if (free.length === 0) return async () => {};
+    const nodes = free.includes(leader) ? [leader] : drawTarget(free, stage.random).nodes;
+    const release = stage.turns.take(nodes);
     const end = await this.#strike(fault, nodes);
     return async () => {
       await end();
-      for (const name of nodes) this.#away.delete(name);
+      release();
     };
+  }
+
+  /** Half of the faults aim at it. A new leader takes over leases, clients and half-finished commands. */
+  async #perhapsLeader(): Promise<string> {
+    return this.#stage.one([true, false]) ? await this.#findLeader() : '';
   }
 
   /** Its name, or '' if no member says that it leads. */
@@ -131,39 +183,31 @@ export class Nemesis {
     return await Promise.race([Promise.any(answers).catch(() => none), none]);
   }
 
-  #one(names: readonly string[]): string {
-    return names[nextInteger(this.#random, 0, names.length)] as string;
-  }
-
   #partition(): End {
     const { links } = this.#members;
-    const shape = allPartitionShapes[nextInteger(this.#random, 0, allPartitionShapes.length)];
-    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#random));
+    const shape = allPartitionShapes[nextInteger(this.#stage.random, 0, allPartitionShapes.length)];
+    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#stage.random));
     return this.#note('partition', `${shape}`, [], async () => links.cut(new Map()));
   }
 
   #slow(member: string): End {
     const { links } = this.#members;
-    const ms = nextInteger(this.#random, 10, maxDelayMs);
+    const ms = nextInteger(this.#stage.random, 10, maxDelayMs);
     links.slow({ member, ms });
     return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
   }
 
   /** Jumps by a second up to twelve days, and at the end back again. */
   #setClock(member: string): End {
-    const seconds = 2 ** nextInteger(this.#random, 0, 21);
-    const isAhead = nextInteger(this.#random, 0, 2) === 0;
+    const seconds = 2 ** nextInteger(this.#stage.random, 0, 21);
+    const isAhead = nextInteger(this.#stage.random, 0, 2) === 0;
     this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
     const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
     return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
   }
 
-  async #strike(
-    fault: 'kill' | 'pause' | 'disk' | 'member',
-    nodes: readonly string[],
-  ): Promise<End> {
+  async #strike(fault: ProcessFault, nodes: readonly string[]): Promise<End> {
     const members = this.#members;
-    if (fault === 'member') return this.#replace(nodes[0] as string);
     if (fault === 'disk') return this.#breakDisks(nodes);
     const forEach = (action: (name: string) => void) => async () => nodes.forEach(action);
     if (fault === 'pause') {
@@ -179,7 +223,7 @@ export class Nemesis {
 
   #breakDisks(nodes: readonly string[]): End {
     const members = this.#members;
-    const state = diskStates[nextInteger(this.#random, 0, diskStates.length)] ?? 'full';
+    const state = diskStates[nextInteger(this.#stage.random, 0, diskStates.length)] ?? 'full';
     for (const name of nodes) members.breakDisk(name, state);
     const mend = async (name: string): Promise<void> => {
       if (state !== 'lost') return members.mendDisk(name);
@@ -192,23 +236,36 @@ export class Nemesis {
   }
 
   /** Removes a member, and adds it again without its data. */
-  async #replace(name: string): Promise<End> {
-    if (this.#options.names.length < 3) return async () => {};
-    const end = this.#note('member', `${name} is replaced`, [name], async () => {
+  async #replace({ pause, isOver }: Span): Promise<void> {
+    const [stage, members] = [this.#stage, this.#members];
+    const releaseLoss = await stage.losses.wait(isOver);
+    if (releaseLoss === null) return;
+    const leader = await this.#perhapsLeader();
+    const name = stage.intact.includes(leader) ? leader : stage.one(stage.intact);
+    stage.forgetful.add(name);
+    const release = await stage.turns.wait([name], isOver);
+    if (release !== null) {
+      const noteEnd = stage.note('member', `${name} is replaced`, [name]);
+      members.letEnd(name);
+      members.endLife(name);
+      await this.#change('remove', name);
+      await members.kill(name);
+      await pause();
       await this.#change('add', name);
-      this.#members.replace(name);
-    });
-    this.#members.letEnd(name);
-    await this.#change('remove', name);
-    await this.#members.kill(name);
-    return end;
+      members.replace(name);
+      release();
+      await stage.untilHealthy([name]);
+      noteEnd();
+    }
+    stage.forgetful.delete(name);
+    releaseLoss();
   }
 
   /** Asks all members in turn, until one has carried it out. */
   async #change(what: 'add' | 'remove', name: string): Promise<void> {
     const { endpoints } = this.#members;
     const peerURLs = [this.#members.peerUrlOf(name)];
-    for (let at = 0; !this.#isStopped; at++) {
+    for (let at = 0; !this.#stage.isStopped(); at++) {
       const endpoint = endpoints[at % endpoints.length] as string;
       const change = changeMember(endpoint, what, peerURLs);
       const isDone = await change.then(

@@ -22,6 +22,10 @@ export class PeerLinks {
   readonly #links = new Set<Link>();
   readonly #servers: Server[] = [];
   readonly #clock: Clock;
+  /** Where each member listens. */
+  readonly #ports = new Map<string, number>();
+  /** Addresses of members that lead to another port. */
+  readonly #diversions = new Map<string, number>();
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
 
@@ -31,10 +35,23 @@ export class PeerLinks {
 
   /** Opens the way to a member. Returns the port at which the others reach it. */
   async open(to: string, port: number): Promise<number> {
-    const server = createServer((caller) => this.#called(caller, to, port));
+    this.#ports.set(to, port);
+    const server = createServer((caller) => this.#called(caller, to));
     this.#servers.push(server);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return (server.address() as { readonly port: number }).port;
+  }
+
+  /** The port at which a member itself listens. */
+  portOf(member: string): number {
+    return this.#ports.get(member) ?? 0;
+  }
+
+  /** The address of a member leads to this port, or with null to the member again. Its connections end. */
+  divert(member: string, port: number | null): void {
+    if (port === null) this.#diversions.delete(member);
+    else this.#diversions.set(member, port);
+    for (const { to, called } of this.#links) if (to === member) called.destroy();
   }
 
   /** Cuts these links, and repairs all others. */
@@ -70,7 +87,7 @@ export class PeerLinks {
   }
 
   /** Waits for the first frame, which tells who calls. */
-  #called(caller: Socket, to: string, port: number): void {
+  #called(caller: Socket, to: string): void {
     caller.on('error', () => {});
     let first = Buffer.alloc(0);
     const take = (chunk: Buffer): void => {
@@ -82,7 +99,7 @@ export class PeerLinks {
       const { from = '' } = JSON.parse(first.toString('utf8', headerBytes, end)) as {
         from?: string;
       };
-      this.#connect({ from, to }, caller, port, first);
+      this.#connect({ from, to }, caller, this.#diversions.get(to) ?? this.portOf(to), first);
     };
     caller.on('data', take);
   }

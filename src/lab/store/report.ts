@@ -9,8 +9,8 @@ import type { ClientEvent } from '../testbed/history.ts';
 import type { RunDirectory } from '../testbed/run-directory.ts';
 import { completedOperations, computeStatistics } from '../testbed/statistics.ts';
 import { type Call, showWrites } from './judge.ts';
-import type { Injected } from './nemesis.ts';
 import { checkRegisters, registerEvents, smallestFault } from './registers.ts';
+import type { Injected } from './stage.ts';
 import type { Write } from './timeline.ts';
 
 export interface StoreReport {

@@ -11,6 +11,7 @@ import { RunDirectory } from '../testbed/run-directory.ts';
 import { Agreement } from './agreement.ts';
 import { type Call, judgeBackups, judgeCalls, judgeRevisions, judgeWatches } from './judge.ts';
 import { LeaseTest } from './leases.ts';
+import { Ledger } from './ledger.ts';
 import { Load, prefix, rotated } from './load.ts';
 import { judgeLocks, LockTest } from './locks.ts';
 import { ManyKeys } from './many-keys.ts';
@@ -69,7 +70,7 @@ const maxCalmSeconds = 20;
 export async function runStoreTest(options: StoreTestOptions): Promise<StoreTestResult> {
   const directory = new RunDirectory(options.store, 'store', options.startedAt);
   mkdirSync(directory.file('data'));
-  const members = await StoreMembers.start({ ...options, directory: directory.path });
+  const members = await StoreMembers.prepare({ ...options, directory: directory.path });
   const onExit = (): void => members.abandon();
   process.once('exit', onExit);
   try {
@@ -94,6 +95,7 @@ class StoreTest {
   readonly #copies: OwnCopies;
   readonly #manyKeys: ManyKeys;
   readonly #agreement: Agreement;
+  readonly #ledger: Ledger;
   readonly #nemesis: Nemesis;
   /** Aborted when the test is interrupted, or need not go on. */
   readonly #over: AbortSignal;
@@ -107,7 +109,8 @@ class StoreTest {
     this.#options = options;
     this.#members = members;
     this.#directory = directory;
-    this.#nemesis = new Nemesis(options, members);
+    this.#ledger = new Ledger(members, 'own');
+    this.#nemesis = new Nemesis(options, members, this.#ledger);
     this.#startMs = options.clock.now();
     const { endpoints } = members;
     this.#users = new UserTest(endpoints, options.seed);
@@ -126,14 +129,7 @@ class StoreTest {
 
   async run(): Promise<StoreTestResult> {
     const { endpoints } = this.#members;
-    const { oneHasEnded, faults } = this.#members;
-    const begin = Promise.race([this.#untilWritten(), oneHasEnded]);
-    if (!(await happens(this.#options.clock, begin)) || faults.length > 0) {
-      this.#giveUp();
-      this.#agreement.close();
-      const [why = 'the members do not serve clients: see their logs'] = faults;
-      throw new MembersFailure(`${why} in ${this.#directory.path}\n${this.#members.lastWords()}`);
-    }
+    if (!(await this.#found())) return await this.#judgeFounding();
     const compactRevision = (): number => this.#upkeep.compactRevision;
     for (let at = 0; at < watcherCount; at++) this.#watch(String(at), rotated(endpoints, at), 2);
     const { clock, seed } = this.#options;
@@ -152,11 +148,41 @@ class StoreTest {
     if (!this.#over.aborted) {
       const listed = this.#upkeep.untilListed(this.#members.names);
       await this.#rest(listed, 'a member does not list all members');
+      await this.#rest(this.#nemesis.untilHealthy(), 'a member does not catch up and vote');
     }
+    this.#nemesis.stop();
     this.#agreement.close();
     await this.#upkeep.compare(this.#over.aborted);
     for (const watcher of this.#watchers) watcher.close();
-    return this.#judge(load, leases, last ?? 0);
+    return this.#judge(load, leases, last ?? 0, await this.#judgeIdentity());
+  }
+
+  /**
+   * Starts the members. Resolves to false if a fault of the founding has broken the store.
+   *
+   * @throws MembersFailure when the store does not work without any fault
+   */
+  async #found(): Promise<boolean> {
+    const { oneHasEnded, faults } = this.#members;
+    let isWanted = true;
+    const written = this.#nemesis.found().then(() => (isWanted ? this.#untilWritten() : 0));
+    const begin = Promise.race([written, oneHasEnded]);
+    const hasBegun = await happens(this.#options.clock, begin, this.#agreement.isBroken);
+    if (hasBegun && faults.length === 0) return true;
+    isWanted = false;
+    this.#giveUp();
+    this.#nemesis.stop();
+    this.#agreement.close();
+    if (!hasBegun) this.#faults.push(`the cluster is not founded${this.#unfinished}`);
+    if (this.#nemesis.injected.length > 0) return false;
+    const [why = 'the members do not serve clients: see their logs'] = faults;
+    throw new MembersFailure(`${why} in ${this.#directory.path}\n${this.#members.lastWords()}`);
+  }
+
+  /** Names the faults from which the store has not recovered. */
+  get #unfinished(): string {
+    const open = this.#nemesis.injected.filter(({ toMs }) => !Number.isFinite(toMs));
+    return open.map(({ kind, text }) => ` (${kind}: ${text})`).join('');
   }
 
   /** Resolves to the revision of a write, as soon as the store takes one; to 0 after `#giveUp`. */
@@ -181,7 +207,8 @@ class StoreTest {
     const { faults, isBroken } = this.#agreement;
     if (await happens(this.#options.clock, something, isBroken)) return something;
     this.#giveUp();
-    if (faults.length === 0) this.#faults.push(`${fault}, although all faults are over`);
+    if (faults.length > 0) return null;
+    this.#faults.push(`${fault}${this.#unfinished}, although all faults are over`);
     return null;
   }
 
@@ -204,7 +231,14 @@ class StoreTest {
     const running = load.run();
     const calmSeconds = Math.min(maxCalmSeconds, timeLimitSeconds / 3);
     const faultLimit = new TimeLimit(clock, timeLimitSeconds - calmSeconds, over);
-    const tests = [this.#upkeep, this.#users, this.#locks, this.#copies, this.#manyKeys];
+    const tests = [
+      this.#upkeep,
+      this.#users,
+      this.#locks,
+      this.#copies,
+      this.#manyKeys,
+      this.#ledger,
+    ];
     const others = tests.map((test) => test.run(limit));
     others.push(...this.#members.endpoints.map((endpoint) => load.stayAt(endpoint, limit)));
     others.push(this.#nemesis.run(faultLimit));
@@ -218,8 +252,8 @@ class StoreTest {
       others.push(leases.abandon(limit, ttlSeconds, renewedMs));
       await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
     }
-    await this.#rest(Promise.all(others), 'a member can be neither added nor removed');
-    this.#nemesis.stop();
+    await this.#rest(Promise.all(others), 'a member is not replaced, or stays refused');
+    if (this.#faults.length > 0 || this.#agreement.faults.length > 0) this.#nemesis.stop();
     // Meanwhile the clients go on, and see what the faults have left.
     if (!over.aborted) await Promise.race([leases.end(), this.#agreement.isBroken]);
     leases.close();
@@ -227,10 +261,29 @@ class StoreTest {
     await running;
   }
 
+  /** Lost writes, keys of another cluster, and ids. */
+  async #judgeIdentity(): Promise<string[]> {
+    return [...(await this.#ledger.judge()), ...(await this.#nemesis.judge())];
+  }
+
+  async #judgeFounding(): Promise<StoreTestResult> {
+    const faults = [
+      ...(await this.#judgeIdentity()),
+      ...[...this.#agreement.faults, ...this.#members.faults, ...this.#faults],
+    ];
+    this.#write(storeCallsName, []);
+    return {
+      ...{ faults, calls: [], revisions: 0, leases: 0, compactions: 0, backups: 0, locks: 0 },
+      directory: this.#directory.path,
+      smallest: this.#report([], faults),
+    };
+  }
+
   #judge(
     { calls, ranges, watched: short, refusals }: Load,
     leases: LeaseTest,
     last: number,
+    ofIdentity: readonly string[],
   ): StoreTestResult {
     const { compactions, backups } = this.#upkeep;
     const watched = this.#watchers.flatMap(({ parts }) => parts);
@@ -238,6 +291,7 @@ class StoreTest {
     const own = all.filter(({ key }) => key.startsWith(prefix));
     const events = own.filter(({ value }) => value !== 'marker');
     const faults = [
+      ...ofIdentity,
       ...[...this.#agreement.faults, ...this.#members.faults, ...this.#faults],
       ...judgeCalls(calls, events),
       ...judgeRanges(ranges, own),

@@ -42,3 +42,18 @@ export async function happens(
   }
   return hasHappened;
 }
+
+/**
+ * Resolves to true as soon as something holds, or to false when it is time to give up.
+ *
+ * @param everyMs how often to look, in milliseconds
+ */
+export async function until(
+  clock: Clock,
+  holds: () => boolean | Promise<boolean>,
+  isOver: () => boolean,
+  everyMs = 50,
+): Promise<boolean> {
+  for (; !isOver(); await sleep(clock, everyMs)) if (await holds()) return true;
+  return false;
+}

@@ -1,0 +1,103 @@
+/** A fault that strikes while the members found their cluster, before the first write. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { nextInteger } from '../../raft/index.ts';
+import { placeFile } from '../../server/cluster/place.ts';
+import { runClone } from './clones.ts';
+import { isKnownOld, type MemberCopy, takeCopy } from './copying.ts';
+import { forget, Loss } from './forgetting.ts';
+import { isHealthyVoter } from './gateway.ts';
+import type { IdentityFault } from './nemesis.ts';
+import { sleep, until } from './sleep.ts';
+import type { Span, Stage } from './stage.ts';
+import type { Stranger } from './stranger.ts';
+
+/** How long a step of such a fault lasts, in milliseconds. An election fits into it. */
+const stepMs = 2500;
+
+/** How often to look whether a member has its directory, in milliseconds. */
+const lookMs = 2;
+
+/** A fault strikes up to 2 to this power of milliseconds later. */
+const maxDelayPower = 9;
+
+/** Starts the members. Resolves when the fault is over. */
+export async function foundWith(
+  fault: IdentityFault,
+  stage: Stage,
+  stranger: Stranger,
+): Promise<void> {
+  const { members, clock } = stage;
+  const span: Span = { pause: () => sleep(clock, stepMs), isOver: stage.isStopped };
+  if (fault === 'stranger') {
+    await stranger.found();
+    const pause = (): Promise<void> => {
+      members.startAll();
+      return span.pause();
+    };
+    return await stranger.cross({ ...span, pause });
+  }
+  const name = stage.one(members.names);
+  if (fault === 'wipe') return await wipeFounder(stage, name);
+  members.startAll();
+  // Without writes, a copy stays current. Only the connections of the real member keep such a clone out.
+  if (fault === 'clone' && stage.one([true, false])) await stage.untilHealthy(members.names);
+  else await untilFounding(stage, name);
+  let copy: MemberCopy | null = null;
+  while (copy === null && !stage.isStopped()) {
+    copy = await takeCopy(stage, name, fault === 'clone' ? 'clone' : 'older');
+    await stage.untilHealthy(members.names);
+  }
+  if (copy !== null) await useCopy(fault, stage, copy, span);
+}
+
+async function useCopy(
+  fault: 'clone' | 'rollback',
+  stage: Stage,
+  copy: MemberCopy,
+  span: Span,
+): Promise<void> {
+  const { name } = copy;
+  if (fault === 'clone') return await runClone(stage, copy, span);
+  const isOld = async (): Promise<boolean> => {
+    if (await isKnownOld(stage, copy)) return true;
+    await stage.ledger.write(name);
+    return false;
+  };
+  if (await until(stage.clock, isOld, stage.isStopped)) await forget(stage, name, copy, span);
+}
+
+/** Resolves at some moment after a member has begun to look for the others. */
+async function untilFounding(stage: Stage, name: string): Promise<void> {
+  const file = join(stage.members.dataOf(name), placeFile);
+  await until(stage.clock, () => existsSync(file), stage.isStopped, lookMs);
+  await sleep(stage.clock, 2 ** nextInteger(stage.random, 0, maxDelayPower + 1) - 1);
+}
+
+/**
+ * The cluster may have counted on the member, or not yet. The members that it has met stay up: with
+ * the others alone, it would found a second cluster, and nobody could know.
+ */
+async function wipeFounder(stage: Stage, name: string): Promise<void> {
+  const { members, clock } = stage;
+  const late = stage.one([[], [stage.one(stage.othersThan(name))]]);
+  for (const other of members.names) if (!late.includes(other)) members.restart(other);
+  await untilFounding(stage, name);
+  if (stage.isStopped()) return;
+  const order = late.length === 0 ? '' : `, before ${late.join()} has started`;
+  const noteEnd = stage.note('wipe', `${name} loses its directory${order}`, [name]);
+  await members.kill(name);
+  const loss = new Loss(stage, name, null);
+  for (const other of [name, ...late]) members.restart(other);
+  const isHealthy = (other: string): Promise<boolean> => isHealthyVoter(members.endpointOf(other));
+  const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
+  await until(clock, isDecided, stage.isStopped);
+  if (members.wasRefused(name)) {
+    // The others cannot replace it, if they need it for a majority.
+    const health = stage.one([true, false]) ? stage.othersThan(name).map(isHealthy) : [false];
+    await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
+  }
+  await loss.end();
+  noteEnd();
+}

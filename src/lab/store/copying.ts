@@ -1,6 +1,7 @@
 /** Takes copies of a member's directory for the faults `rollback` and `clone`. */
 
-import { cp, lstat, rm } from 'node:fs/promises';
+import { cp, rm } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { type Copy, examineCopy, isOutdated } from './copies.ts';
 import { sleep, until } from './sleep.ts';
 import type { Stage } from './stage.ts';
@@ -17,8 +18,8 @@ export interface MemberCopy extends Copy {
   readonly origin: 'stopped' | 'running';
 }
 
-/** The lock of a directory has a socket, which cannot be copied. */
-const filter = async (path: string): Promise<boolean> => !(await lstat(path)).isSocket();
+/** Locks name a process of this machine, and have a socket, which cannot be copied. */
+const filter = (path: string): boolean => !/^lock(-\d+)?$/.test(basename(path));
 
 /** Copies a member that no other fault has. Null if that has failed. */
 export async function takeCopy(

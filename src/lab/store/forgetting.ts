@@ -1,9 +1,9 @@
 /** The faults `wipe` and `rollback`: a member starts without its data, or on an older copy of them. */
 
 import { renameSync, rmSync } from 'node:fs';
-import { shuffle } from '../testbed/targets.ts';
 import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
 import type { Span, Stage } from './stage.ts';
+import { WorstOrder } from './worst-order.ts';
 
 /** What the operator does. `rejoinAtOnce` is a member that has --rejoin in its flags anyway. */
 const remedies = ['putBack', 'putBack', 'rejoin', 'rejoinAtOnce'] as const;
@@ -14,9 +14,6 @@ const remedyTexts: { readonly [remedy in Remedy]: string } = {
   rejoin: 'later it gets --rejoin',
   rejoinAtOnce: 'it has --rejoin',
 };
-
-/** How often to try a write that the members which are down will lack. Other faults may prevent it. */
-const maxWrites = 4;
 
 export async function wipe(stage: Stage, span: Span): Promise<void> {
   const release = await stage.losses.wait(span.isOver);
@@ -102,7 +99,7 @@ export async function forget(
 interface Plan {
   readonly name: string;
   readonly copy: MemberCopy | null;
-  /** Whether the member starts before all others that have the last writes. */
+  /** Whether the member starts before all others that have the last write: see worst-order.ts. */
   readonly isFirst: boolean;
   /** Leaves the members to other faults. */
   readonly release: () => void;
@@ -113,27 +110,22 @@ async function strike(stage: Stage, plan: Plan, { pause }: Span): Promise<void> 
   const { name, copy, isFirst, release } = plan;
   const remedy = stage.undecided.has(name) ? 'putBack' : stage.one(remedies);
   if (remedy !== 'putBack') stage.undecided.add(name);
-  const others = isFirst ? shuffle(stage.othersThan(name), stage.random) : [];
-  // With these, the member is a majority.
-  const behind = others.splice(0, stage.minority);
+  const order = isFirst ? new WorstOrder(stage, name) : null;
   const what = copy ? `a copy from when it was ${copy.origin}` : 'an empty directory';
-  const order = isFirst ? `, with ${behind.join(', ')} behind and ${others.join(', ')} down` : '';
-  const text = `${name} starts on ${what}${order}; ${remedyTexts[remedy]}`;
+  const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
   const noteEnd = stage.note(copy ? 'rollback' : 'wipe', text, [name]);
 
-  await Promise.all(behind.map((other) => members.kill(other)));
-  for (let at = 0; isFirst && at < maxWrites && !(await ledger.write(name)); at++);
-  await Promise.all([name, ...others].map((other) => members.kill(other)));
+  await (order?.begin() ?? members.kill(name));
   const loss = new Loss(stage, name, copy);
   if (remedy === 'rejoinAtOnce') members.setRejoining(name, true);
-  for (const other of [name, ...behind]) members.restart(other);
+  members.restart(name);
 
   if (!isFirst) release();
   await pause();
   if (remedy !== 'rejoinAtOnce' && (await ledger.write(name))) {
-    stage.faults.push(`${name} has acknowledged a write on ${what}`);
+    stage.fail(`${name} has acknowledged a write on ${what}`);
   }
-  for (const other of others) members.restart(other);
+  order?.end();
   if (isFirst) release();
 
   if (remedy === 'putBack') await stage.withMember(name, () => loss.putBack());

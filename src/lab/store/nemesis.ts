@@ -80,6 +80,11 @@ export class Nemesis {
     return this.#stage.injected;
   }
 
+  /** Resolves when a member has taken part that must not. */
+  get isBroken(): Promise<void> {
+    return this.#stage.isBroken;
+  }
+
   /** Starts the members, with a fault if one of those chosen can strike then. Resolves when that is over. */
   async found(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));

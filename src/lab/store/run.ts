@@ -97,6 +97,9 @@ class StoreTest {
   readonly #agreement: Agreement;
   readonly #ledger: Ledger;
   readonly #nemesis: Nemesis;
+  /** Resolves, and is aborted, when the store is known to be wrong. */
+  readonly #isBroken: Promise<void>;
+  readonly #broken: AbortSignal;
   /** Aborted when the test is interrupted, or need not go on. */
   readonly #over: AbortSignal;
   readonly #startMs: number;
@@ -119,7 +122,9 @@ class StoreTest {
     this.#manyKeys = new ManyKeys(endpoints, options.seed);
     this.#agreement = new Agreement({ ...options, endpoints });
     const broken = new AbortController();
-    void this.#agreement.isBroken.then(() => broken.abort());
+    this.#isBroken = Promise.race([this.#agreement.isBroken, this.#nemesis.isBroken]);
+    this.#broken = broken.signal;
+    void this.#isBroken.then(() => broken.abort());
     this.#over = AbortSignal.any([options.interrupt, broken.signal]);
     this.#upkeep = new Upkeep({
       ...{ ...options, endpoints, users: this.#users, file: directory.file('backup.db') },
@@ -167,7 +172,7 @@ class StoreTest {
     let isWanted = true;
     const written = this.#nemesis.found().then(() => (isWanted ? this.#untilWritten() : 0));
     const begin = Promise.race([written, oneHasEnded]);
-    const hasBegun = await happens(this.#options.clock, begin, this.#agreement.isBroken);
+    const hasBegun = await happens(this.#options.clock, begin, this.#isBroken);
     if (hasBegun && faults.length === 0) return true;
     isWanted = false;
     this.#giveUp();
@@ -204,10 +209,9 @@ class StoreTest {
 
   /** Waits for what a store must do as soon as all faults are over. */
   async #rest<T>(something: Promise<T>, fault: string): Promise<T | null> {
-    const { faults, isBroken } = this.#agreement;
-    if (await happens(this.#options.clock, something, isBroken)) return something;
+    if (await happens(this.#options.clock, something, this.#isBroken)) return something;
     this.#giveUp();
-    if (faults.length > 0) return null;
+    if (this.#broken.aborted) return null;
     this.#faults.push(`${fault}${this.#unfinished}, although all faults are over`);
     return null;
   }
@@ -253,9 +257,9 @@ class StoreTest {
       await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
     }
     await this.#rest(Promise.all(others), 'a member is not replaced, or stays refused');
-    if (this.#faults.length > 0 || this.#agreement.faults.length > 0) this.#nemesis.stop();
+    if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
     // Meanwhile the clients go on, and see what the faults have left.
-    if (!over.aborted) await Promise.race([leases.end(), this.#agreement.isBroken]);
+    if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);
     leases.close();
     load.stop();
     await running;

@@ -55,6 +55,11 @@ export class Stage {
   readonly injected: Injected[] = [];
   /** What members have done that they must not do. */
   readonly faults: string[] = [];
+  #noteFault: () => void = () => {};
+  /** Resolves at the first of these. */
+  readonly isBroken: Promise<void> = new Promise((resolve) => {
+    this.#noteFault = resolve;
+  });
   readonly #print: (line: string) => void;
   #isStopped = false;
 
@@ -75,6 +80,11 @@ export class Stage {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  fail(fault: string): void {
+    this.faults.push(fault);
+    this.#noteFault();
   }
 
   one<Choice>(choices: readonly Choice[]): Choice {

@@ -1,7 +1,15 @@
 /** The members of a store under test, as processes. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stateFile } from '../../identity/index.ts';
@@ -34,7 +42,7 @@ const memtableBytes = 32 * 1024;
 const restartMs = 1000;
 
 /**
- * Whether a member's last log line names a failure of its disk. The disk may be mended between that
+ * Whether a member's fatal log line names a failure of its disk. The disk may be mended between that
  * failure and the exit.
  */
 export const blamesDisk = (line: string): boolean =>
@@ -49,7 +57,7 @@ const refusals = [
   /start this one when/,
 ];
 
-/** Whether a member's last log line says that it has no place in its cluster, and why. */
+/** Whether a member's fatal log line says that it has no place in its cluster, and why. */
 export const isRefusal = (line: string): boolean =>
   line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
 
@@ -122,6 +130,10 @@ export class StoreMembers {
         ...(options.bin === null && name === options.names[0]
           ? ['--keys-in-memory-bytes', '0', '--memtable-bytes', String(memtableBytes)]
           : []),
+        // Otherwise members could hardly be changed while other faults go on.
+        ...(options.bin === null && name === options.names.at(-1)
+          ? ['--strict-reconfig-check=false']
+          : []),
       ]);
     }
     return members;
@@ -184,6 +196,7 @@ export class StoreMembers {
     if (this.#isClosed) return;
     const { bin, directory } = this.#options;
     const log = openSync(join(directory, `${name}.log`), 'a');
+    const logStart = fstatSync(log).size;
     const isEmpty = !existsSync(join(this.dataOf(name), stateFile));
     const flags = [
       ...(this.#flags.get(name) ?? []),
@@ -203,7 +216,9 @@ export class StoreMembers {
     this.#excuse();
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
-      const line = this.#lastLines(name, 1).join();
+      // Connections may still log something after the reason.
+      const line =
+        this.#linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
       // A clone may also find that its member was removed.
       const isClone = !this.names.includes(name);
       const isExpected = isClone
@@ -271,15 +286,18 @@ export class StoreMembers {
   /** The last lines that the members have written, of each one. */
   lastWords(): string {
     const words = this.names.flatMap((name) =>
-      this.#lastLines(name, 3).map((line) => `  ${name}: ${line}`),
+      this.#linesOf(name)
+        .slice(-3)
+        .map((line) => `  ${name}: ${line}`),
     );
     return words.join('\n') || '  they have written nothing';
   }
 
-  #lastLines(name: string, count: number): readonly string[] {
+  /** @param start in bytes */
+  #linesOf(name: string, start = 0): readonly string[] {
     const file = join(this.#options.directory, `${name}.log`);
-    const text = existsSync(file) ? readFileSync(file, 'utf8').trimEnd() : '';
-    return text === '' ? [] : text.split('\n').slice(-count);
+    const text = existsSync(file) ? readFileSync(file).toString('utf8', start).trimEnd() : '';
+    return text === '' ? [] : text.split('\n');
   }
 
   /** From now on, it is no fault if the process ends. */

@@ -120,7 +120,9 @@ export class Nemesis {
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#stage.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
-    for (await pause(); limit.leftMs > 0; await pause()) await this.#inject(fault, span);
+    // Its copy must get old first.
+    if (fault !== 'rollback') await pause();
+    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span);
   }
 
   /** Resolves when one fault has come and gone. */

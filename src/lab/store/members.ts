@@ -12,9 +12,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { stateFile } from '../../identity/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import { freePort } from '../testbed/free-ports.ts';
+import { blamesDisk, hasCluster, isRefusal } from './exits.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';
 import { PeerLinks } from './peer-links.ts';
 import { happens } from './sleep.ts';
@@ -40,26 +40,6 @@ const memtableBytes = 32 * 1024;
 
 /** When to restart a member that has ended by itself, in milliseconds. */
 const restartMs = 1000;
-
-/**
- * Whether a member's fatal log line names a failure of its disk. The disk may be mended between that
- * failure and the exit.
- */
-export const blamesDisk = (line: string): boolean =>
-  /^\{"level":"fatal",.*\b(ENOSPC|EIO): /.test(line);
-
-/** Why a member exits that has forgotten something, or whose empty directory has met another cluster. */
-const refusals = [
-  /directory is empty/,
-  /runs on an older copy/,
-  /another directory has taken the place/,
-  /the cluster has no member at/,
-  /start this one when/,
-];
-
-/** Whether a member's fatal log line says that it has no place in its cluster, and why. */
-export const isRefusal = (line: string): boolean =>
-  line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
 
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
@@ -197,7 +177,7 @@ export class StoreMembers {
     const { bin, directory } = this.#options;
     const log = openSync(join(directory, `${name}.log`), 'a');
     const logStart = fstatSync(log).size;
-    const isEmpty = !existsSync(join(this.dataOf(name), stateFile));
+    const isEmpty = !hasCluster(this.dataOf(name));
     const flags = [
       ...(this.#flags.get(name) ?? []),
       ...(this.#rejoining.has(name) ? ['--rejoin'] : []),

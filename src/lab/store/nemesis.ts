@@ -135,7 +135,9 @@ export class Nemesis {
       case 'clone':
         return clone(this.#stage, span);
       case 'stranger':
-        return this.#stranger.cross(span);
+        await this.#stranger.cross(span);
+        // It cuts links as a partition does. With both so often, members could hardly rejoin.
+        return span.pause();
       case 'member':
         return this.#replace(span);
       default: {

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/client/index.ts';
-import { blamesDisk, StoreMembers } from '../../../src/lab/store/members.ts';
+import { blamesDisk } from '../../../src/lab/store/exits.ts';
+import { StoreMembers } from '../../../src/lab/store/members.ts';
 import { sleep } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
 

@@ -5,7 +5,7 @@ import { join, relative, resolve } from 'node:path';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { realClock } from '../../replica/index.ts';
-import { ownStoreFaults, storeFaults } from '../store/nemesis.ts';
+import { ownStoreFaults, storeFaults } from '../store/fault-kinds.ts';
 import { MembersFailure, runStoreTest, type StoreTestResult } from '../store/run.ts';
 import { startFaultOf } from '../testbed/start-fault.ts';
 import { interruptible } from './interruptible.ts';

@@ -4,6 +4,12 @@ import { nextInteger } from '../../raft/index.ts';
 import { allPartitionShapes, drawPartition } from '../testbed/partitions.ts';
 import { drawTarget } from '../testbed/targets.ts';
 import { clone } from './clones.ts';
+import {
+  identityFaults,
+  minorityFaults,
+  type ProcessFault,
+  type StoreFault,
+} from './fault-kinds.ts';
 import { rollBack, wipe } from './forgetting.ts';
 import { foundWith } from './founding-faults.ts';
 import { changeMember, isLeader } from './gateway.ts';
@@ -13,36 +19,6 @@ import { sleep } from './sleep.ts';
 import { type Injected, type Span, Stage, type StageOptions } from './stage.ts';
 import { Stranger } from './stranger.ts';
 import type { TimeLimit } from './time-limit.ts';
-
-/** Those in which a name or an address is not what it was. */
-export type IdentityFault = 'wipe' | 'rollback' | 'clone' | 'stranger';
-const identityFaults: readonly IdentityFault[] = ['wipe', 'rollback', 'clone', 'stranger'];
-
-export const storeFaults: readonly StoreFault[] = [
-  'partition',
-  'slow',
-  'kill',
-  'pause',
-  'disk',
-  'member',
-  'clock',
-  ...identityFaults,
-];
-
-type ProcessFault = 'kill' | 'pause' | 'disk';
-export type StoreFault = 'partition' | 'slow' | 'member' | 'clock' | ProcessFault | IdentityFault;
-
-/** Those that only this package's own store can be given. */
-export const ownStoreFaults: readonly StoreFault[] = [
-  'partition',
-  'slow',
-  'disk',
-  'clock',
-  ...identityFaults,
-];
-
-/** Those that need a majority without their member, so at least three members. */
-const minorityFaults: readonly StoreFault[] = ['member', 'wipe', 'rollback', 'clone'];
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
 

@@ -2,10 +2,10 @@
 
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
+import type { StoreFault } from './fault-kinds.ts';
 import { isHealthyVoter } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
-import type { StoreFault } from './nemesis.ts';
 import { until } from './sleep.ts';
 import { type IsOver, Permits, Turns } from './turns.ts';
 

@@ -80,7 +80,14 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
       (other) =>
         other.peer === peer && other.credentials && other.credentials.run !== credentials?.run,
     );
-    const reason = `another process goes by the name ${peer}: stop the one that runs on a copy`;
+    const clusters = new Set(
+      [checkpoint, ...rivals].flatMap((it) => it.credentials?.cluster?.id ?? []),
+    );
+    const remedy =
+      clusters.size > 1
+        ? `correct the address that joins the clusters ${[...clusters].sort().join(' and ')}`
+        : 'stop the one that runs on a copy';
+    const reason = `another process goes by the name ${peer}: ${remedy}`;
     if (rivals.some((rival) => rankOf(rival) >= rankOf(checkpoint))) return reason;
     for (const rival of rivals) {
       this.delete(rival);

@@ -305,6 +305,7 @@ class Running implements RunningMember {
 
   /** @param methods none for an address that only tells of metrics and health */
   async #openFront(url: URL, methods: Services['methods'], ready: Promise<void>): Promise<void> {
+    if (this.#ending.reason !== null) return;
     const { hostname, protocol } = url;
     const { flags, log, ...setup } = this.#setup;
     const clientTls = protocol === 'https:' ? setup.clientTls : null;

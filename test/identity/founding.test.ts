@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Machine } from '../../src/lab/identity/site.ts';
 import { byRole, identityOf, Story, standingOf, votersAt, wipe } from './world.ts';
+
+const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
+
+const greetingOf = ({ process }: Machine): string =>
+  process?.guard.watch('n1', connection).greeting() ?? '';
 
 test('clusters with the same names have different identities, and keep them', async () => {
   const story = new Story();
@@ -78,12 +84,22 @@ test('an address that leads to another cluster harms neither', async () => {
 test('a member of another cluster is refused by name', async () => {
   const story = new Story();
   const [[own], [, stranger]] = [await story.cluster('a'), await story.cluster('b')];
-  const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
-  const greeting = stranger.process?.guard.watch('n1', connection).greeting() ?? '';
   assert.throws(
-    () => own.process?.guard.watch('n2', connection).hear(greeting),
+    () => own.process?.guard.watch('n2', connection).hear(greetingOf(stranger)),
     new RegExp(`n2 belongs to the cluster ${identityOf(stranger)}, and n1 to ${identityOf(own)}`),
   );
+});
+
+test('an empty node that meets two clusters under one name says so', async () => {
+  const story = new Story();
+  const [a, b] = [await story.cluster('a'), await story.cluster('b')];
+  const greetings = [a[1], b[1]].map(greetingOf);
+  story.stop(...a);
+  wipe(a[0]);
+  await story.start(a[0]);
+  assert.throws(() => {
+    for (const greeting of greetings) a[0].process?.guard.watch('n2', connection).hear(greeting);
+  }, /goes by the name n2: correct the address that joins the clusters \w+ and \w+/);
 });
 
 test('an empty node does not join a cluster that only calls it', async () => {

@@ -34,8 +34,13 @@ export function isOfServer(file: string): boolean {
   return /^(mvcc|server)\//.test(file);
 }
 
+/** Whether a file only runs where nodes connect and are known by their directories. */
+export function isOfIdentity(file: string): boolean {
+  return /^(identity|transport)\//.test(file);
+}
+
 export function isOfCore(file: string): boolean {
-  return !isOfFileStore(file) && !isOfServer(file);
+  return !isOfFileStore(file) && !isOfServer(file) && !isOfIdentity(file);
 }
 
 export interface Net {

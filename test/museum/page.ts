@@ -2,7 +2,7 @@
 
 import type { Exhibit } from './exhibit.ts';
 import { listedCount } from './exhibits/index.ts';
-import { isOfCore, isOfFileStore, isOfServer, type Net, reaches } from './net.ts';
+import { isOfCore, isOfFileStore, isOfIdentity, isOfServer, type Net, reaches } from './net.ts';
 import { type Finding, type Findings, isCaught, seedsOf } from './record.ts';
 
 const seedBudgets = [200, 1_000, 20_000];
@@ -40,6 +40,7 @@ export function renderPage(
     `## Further exhibits\n\n${table(further.filter(({ file }) => isOfCore(file)))}\n`,
     `## The file store\n\n${table(further.filter(({ file }) => isOfFileStore(file)))}\n`,
     `## The networked store\n\n${table(further.filter(({ file }) => isOfServer(file)))}\n`,
+    `## Identity\n\n${table(further.filter(({ file }) => isOfIdentity(file)))}\n`,
     `## What goes wrong\n\n${exhibits.map(account).join('\n')}\n`,
   ].join('\n');
 }
@@ -59,9 +60,10 @@ function summary(listed: readonly Exhibit[], nets: readonly Net[], findings: Fin
     );
     return `${within} within ${seeds.toLocaleString('en')} seeds`;
   });
-  const names = nets.filter(({ isRandom }) => isRandom).map(({ name }) => `*${name}*`);
-  const each = nets
-    .filter((net) => !net.isRandom && listed.some((exhibit) => reaches(net, exhibit)))
+  const looking = nets.filter((net) => listed.some((exhibit) => reaches(net, exhibit)));
+  const names = looking.filter(({ isRandom }) => isRandom).map(({ name }) => `*${name}*`);
+  const each = looking
+    .filter(({ isRandom }) => !isRandom)
     .map(({ name }) => `*${name}* catches ${count((found) => isCaught(found[name]))}`);
   return (
     `Of ${listedCount} well-known defects ${listed.length} are on show, and ${caught} of these ` +

@@ -7,6 +7,7 @@ import { fileStore } from './file-store.ts';
 import { fileStoreSnapshots } from './file-store-snapshots.ts';
 import { fileStoreStarts } from './file-store-starts.ts';
 import { foundHere } from './found-here.ts';
+import { identity } from './identity.ts';
 import { membership } from './membership.ts';
 import { reads } from './reads.ts';
 import { replication } from './replication.ts';
@@ -36,6 +37,7 @@ export const exhibits: readonly Exhibit[] = [
   ...secondLives,
   ...slowLinks,
   ...store,
+  ...identity,
 ].sort((a, b) => a.number - b.number);
 
 /** Changes nothing: whoever catches it is a broken net. */

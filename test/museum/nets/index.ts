@@ -5,8 +5,8 @@ import { crashes } from './crashes.ts';
 import { exploration } from './exploration.ts';
 import { faults } from './faults.ts';
 import { rules } from './rules.ts';
-import { simulation, specification } from './simulation.ts';
-import { storeStories, stories } from './stories.ts';
+import { accidents, simulation, specification } from './simulation.ts';
+import { identityStories, storeStories, stories } from './stories.ts';
 
 export const nets: readonly Net[] = [
   rules,
@@ -17,4 +17,6 @@ export const nets: readonly Net[] = [
   exploration,
   storeStories,
   faults,
+  identityStories,
+  accidents,
 ];

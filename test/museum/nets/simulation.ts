@@ -1,10 +1,10 @@
 /** Whole clusters on virtual time: `raftwright simulate`. */
 
 import { runNode } from '../child.ts';
-import { type Build, type Catch, isOfServer, type Net, type Task } from '../net.ts';
+import { type Build, type Catch, isOfIdentity, isOfServer, type Net, type Task } from '../net.ts';
 
-/** A seed takes about 0.05 s. */
-const secondsPerSeed = 1;
+/** A seed takes about 0.05 s, and ten times as long with --identity. */
+const secondsPerSeed = 5;
 
 async function simulate(
   build: Build,
@@ -13,37 +13,47 @@ async function simulate(
 ): Promise<Catch | null> {
   // An exhibit says within how many seeds; which of them it is changes with every draw of chance.
   const range = `1..${isQuick && known !== null ? known : seeds}`;
-  const args = ['simulate', '--seeds', range, '--jobs', '1', '--max-failures', '1', '--json'];
+  const args = ['simulate', '--seeds', range, '--max-failures', '1', '--json'];
   const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
     processorSeconds: 60 + seeds * secondsPerSeed,
   });
   if (end !== null) return { by: end };
   const [failure] = (JSON.parse(stdout) as Summary).failures;
   if (failure === undefined) return null;
-  const { seed, net, rule } = failure;
+  const { seed, net = 'identity', rule } = failure;
   return { by: `seed ${seed}: ${net}: ${rule}`, seeds: seed };
 }
 
 interface Summary {
   readonly failures: readonly {
     readonly seed: number;
-    readonly net: string;
+    readonly net?: string;
     readonly rule: string;
   }[];
 }
+
+const isSimulated = (file: string): boolean => !isOfServer(file) && !isOfIdentity(file);
 
 export const simulation: Net = {
   name: 'simulation',
   what: '`raftwright simulate`, without the specification: invariants, answers, coming to rest',
   isRandom: true,
-  reaches: (file) => !isOfServer(file),
-  run: (build, task) => simulate(build, task, ['--no-specification']),
+  reaches: isSimulated,
+  run: (build, task) => simulate(build, task, ['--jobs', '1', '--no-specification']),
 };
 
 export const specification: Net = {
   name: 'specification',
   what: '`raftwright simulate`, the specification alone',
   isRandom: true,
-  reaches: (file) => !isOfServer(file),
-  run: (build, task) => simulate(build, task, ['--net', 'specification']),
+  reaches: isSimulated,
+  run: (build, task) => simulate(build, task, ['--jobs', '1', '--net', 'specification']),
+};
+
+export const accidents: Net = {
+  name: 'accidents',
+  what: '`raftwright simulate --identity`: wipes, old copies, clones, and a second cluster',
+  isRandom: true,
+  reaches: isOfIdentity,
+  run: (build, task) => simulate(build, task, ['--identity']),
 };

@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runNode } from '../child.ts';
-import { type Build, isOfServer, type Net } from '../net.ts';
+import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
 
 /** A net of its own. */
 const excluded = 'storage/file-store-crashes.test.js';
@@ -52,7 +52,7 @@ function testsOf(
 export const stories: Net = testsOf(
   'stories',
   ['machine', 'raft', 'replica', 'storage'],
-  (file) => !isOfServer(file),
+  (file) => !isOfServer(file) && !isOfIdentity(file),
   processorSecondsOfAll,
 );
 
@@ -61,10 +61,17 @@ export const storeStories: Net = testsOf(
   'stories of the store',
   [
     ...['mvcc', 'server/lease-clock', 'server/simulated-store', 'server/store-machine'],
-    'server/watch-hub',
+    ...['server/reconfiguration', 'server/watch-hub'],
   ],
   isOfServer,
   processorSecondsOfStore,
+);
+
+export const identityStories: Net = testsOf(
+  'stories of identity',
+  ['identity/founding', 'identity/losses', 'transport/tcp-lives'],
+  isOfIdentity,
+  processorSeconds,
 );
 
 /** "raft/reads.test: a read waits" is a test of test/raft/reads.test.ts. */

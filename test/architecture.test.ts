@@ -94,6 +94,7 @@ const product: { readonly [folder: string]: Rule } = {
   },
   cli: {
     values: [
+      'identity',
       ...['client', 'api', 'rpc', 'maelstrom', 'server', 'lsm', 'storage', 'replica', 'machine'],
       'common',
       ...['observe/metrics', 'observe/instruments', 'observe/trace', 'observe/pages', 'node:'],

@@ -2,6 +2,7 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { examineState } from '../identity/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Examination, examineStore } from '../storage/examine.ts';
 import { identityFile } from '../storage/identity.ts';
@@ -147,7 +148,7 @@ async function repair(args: readonly string[]): Promise<number> {
 }
 
 async function repairNow(disk: Disk): Promise<number> {
-  const examination = await withTables(await examineStore(disk), disk);
+  const examination = await examineOnce(disk);
   const plan = await planRepair(disk);
   sayPlan(plan, examination, disk);
   if (plan.kind === 'notNeeded') return statusOf(examination);
@@ -210,6 +211,13 @@ function noStore(directory: string): string {
   return `${directory} has the data directories of several nodes; name one: ${stores.join(', ')}`;
 }
 
+async function examineOnce(disk: Disk): Promise<WithTables> {
+  const examination = await withTables(await examineStore(disk), disk);
+  const state = await examineState(disk);
+  if (!('problem' in state)) return examination;
+  return { ...examination, findings: [...examination.findings, state] };
+}
+
 const attemptsInUse = 3;
 const retry = 'try again, or stop the process that uses it';
 
@@ -224,7 +232,7 @@ async function examine(disk: Disk, user: number | null): Promise<WithTables> {
   for (let attempt = 1; ; attempt++) {
     const isLast = user === null || attempt === attemptsInUse;
     try {
-      const examination = await withTables(await examineStore(disk), disk);
+      const examination = await examineOnce(disk);
       if (isLast || examination.findings.length === 0) return examination;
     } catch (error) {
       if (user === null || (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;

@@ -1,5 +1,6 @@
 /** The text of `raftwright wal` about damages, their repair, and the loss. */
 
+import { afterDamage, stateFile } from '../identity/index.ts';
 import type { Examination } from '../storage/examine.ts';
 import type { Damage } from '../storage/log-reading.ts';
 import type { StoreRepair } from '../storage/opening.ts';
@@ -48,6 +49,7 @@ export function adviceLines(
   if (findings[0]?.problem === 'newerFormat') {
     return ['Nothing can be done here. Use the version that wrote it, or a newer one.'];
   }
+  if (findings[0]?.file === stateFile) return [`${afterDamage}.`];
   if (plan.kind === 'possible' && plan.repairSteps.every(({ loss }) => loss === null)) {
     return [
       `This can be repaired without any loss: raftwright wal repair ${directory}`,

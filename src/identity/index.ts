@@ -4,4 +4,4 @@ export type { RejoinRole } from './credentials.ts';
 export { Guard, type GuardOptions } from './guard.ts';
 export type { Standing } from './knowledge.ts';
 export { bindingOf, type ClusterRecord } from './record.ts';
-export { stateFile } from './state-file.ts';
+export { afterDamage, examineState, stateFile } from './state-file.ts';

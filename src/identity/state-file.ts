@@ -3,6 +3,7 @@
 import { messageOf } from '../common/message-of.ts';
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk } from '../storage/disk.ts';
+import type { Damage } from '../storage/log-reading.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import type { Pledge } from './founding.ts';
 import type { ClusterRecord } from './record.ts';
@@ -23,25 +24,35 @@ export const blankState: GuardState = { cluster: null, pledge: null, isRejoining
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 
-/** @throws StoreRefusal when the file is damaged, or has a newer format */
-export async function readState(disk: Disk): Promise<GuardState> {
+export const afterDamage: string = `Delete ${stateFile}: the other members have its contents. An only member gets new IDs`;
+
+/** Reads the file, or says what is wrong with it. */
+export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   if (!(await disk.list()).includes(stateFile)) return blankState;
   const text = Buffer.from(await disk.read(stateFile)).toString();
-  const where = `${disk.path}/${stateFile}`;
-  const damaged = (what: string): Error =>
-    new Error(`${where} is damaged: ${what}. Delete it: the other members have its contents`);
+  const damage = { problem: 'damaged', file: stateFile, offset: null } as const;
   let file: { readonly format?: number; readonly state?: GuardState; readonly checksum?: number };
   try {
     file = JSON.parse(text) ?? {};
-  } catch (error) {
-    throw damaged(messageOf(error));
+  } catch {
+    return { ...damage, what: 'it is not JSON' };
   }
   if ((file.format ?? 0) > format) {
     const what = `it is of format ${file.format}, and this version knows those up to ${format}`;
-    throw new StoreRefusal('newerFormat', where, what, disk.path);
+    return { ...damage, problem: 'newerFormat', what };
   }
   if (file.state !== undefined && file.checksum === checksumOf(file.state)) return file.state;
-  throw damaged('its checksum is wrong');
+  return { ...damage, what: 'its checksum is wrong' };
+}
+
+/** @throws Error when the file is damaged, StoreRefusal when it has a newer format */
+export async function readState(disk: Disk): Promise<GuardState> {
+  const found = await examineState(disk);
+  if (!('problem' in found)) return found;
+  const where = `${disk.path}/${stateFile}`;
+  if (found.problem === 'newerFormat')
+    throw new StoreRefusal(found.problem, where, found.what, disk.path);
+  throw new Error(`${where} is damaged: ${found.what}. ${afterDamage}`);
 }
 
 export async function writeState(disk: Disk, state: GuardState): Promise<void> {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Network, type Standing, startNode, TcpNetwork } from '../../src/embedding/index.ts';
-import { repositoryFile } from '../process.ts';
+import { repositoryFile, run } from '../process.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
 import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 
@@ -98,12 +98,15 @@ test('a node opens the first format of its cluster file, and names the cause if 
   await cp(repositoryFile('test/embedding/identified-store'), directory, { recursive: true });
   const text = await readFile(file, 'utf8');
   for (const [spoilt, cause] of [
-    ['', /cluster\.json is damaged.*Delete it/],
+    ['', /cluster\.json is damaged.*Delete cluster/],
     [text.replace('true', 'false'), /its checksum is wrong/],
     [text.replace(/"format": ?1/, '"format":2'), /is of format 2/],
   ] as const) {
     await writeFile(file, spoilt);
     await assert.rejects(start('a'), cause);
+    const verified = await run(repositoryFile('bin/raftwright'), ['wal', 'verify', directory]);
+    assert.equal(verified.status, 1);
+    assert.match(verified.stdout, /damage +cluster\.json.*(Delete cluster\.json|Use the version)/s);
   }
   await writeFile(file, text);
   const node = await start('a');

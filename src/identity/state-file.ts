@@ -20,7 +20,7 @@ export const stateFile = 'cluster.json';
 const draft = `${stateFile}.tmp`;
 const format = 1;
 
-export const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false };
+const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false };
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 
@@ -55,7 +55,7 @@ export async function readState(disk: Disk): Promise<GuardState> {
   throw new Error(`${where} is damaged: ${found.what}. ${afterDamage}`);
 }
 
-export async function writeState(disk: Disk, state: GuardState): Promise<void> {
+async function writeState(disk: Disk, state: GuardState): Promise<void> {
   // A longer draft would keep its end.
   if ((await disk.list()).includes(draft)) await disk.remove(draft);
   const file = await disk.open(draft);

@@ -11,7 +11,7 @@ import type { TimeLimit } from './time-limit.ts';
 const pauseMs = 250;
 
 /** The keys of the ledgers of the cluster under test, and of the second cluster, begin with these. */
-export const ledgerPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
+const ledgerPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
 
 export interface Cluster {
   readonly names: readonly string[];

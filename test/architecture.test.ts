@@ -32,9 +32,9 @@ const imports: Import[] = sources.flatMap(({ file, text }) =>
   }),
 );
 
-/** The observing folders and the laboratory's have rules of their own. */
+/** The folders within lab, observe and store have rules of their own. */
 const folderOf = (file: string): string =>
-  /^(?:(?:lab|observe)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
+  /^(?:(?:lab|observe|store)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
 
 interface Rule {
   readonly values: readonly string[];
@@ -52,17 +52,17 @@ const product: { readonly [folder: string]: Rule } = {
   transport: { values: ['replica', 'raft', 'common', 'node:'] },
   identity: { values: ['replica', 'raft', 'storage', 'common'], types: ['transport'] },
   rpc: { values: ['common', 'node:'] },
-  api: { values: ['rpc'] },
-  mvcc: { values: [] },
-  bolt: { values: [] },
+  'store/api': { values: ['rpc'] },
+  'store/mvcc': { values: [] },
+  'store/bolt': { values: [] },
   lsm: { values: ['storage', 'common'] },
-  server: {
+  'store/server': {
     values: [
       ...[
         'rpc',
-        'api',
-        'mvcc',
-        'bolt',
+        'store/api',
+        'store/mvcc',
+        'store/bolt',
         'lsm',
         'identity',
         'transport',
@@ -74,7 +74,7 @@ const product: { readonly [folder: string]: Rule } = {
       ...['common', 'observe/metrics', 'observe/instruments', 'observe/pages', 'node:'],
     ],
   },
-  client: { values: ['api', 'rpc', 'common', 'node:'] },
+  'store/client': { values: ['store/api', 'rpc', 'common', 'node:'] },
   'observe/metrics': { values: ['common', 'node:'] },
   'observe/instruments': { values: ['replica', 'raft', 'observe/metrics', 'common'] },
   'observe/trace': { values: ['common', 'raft', 'node:'] },
@@ -95,7 +95,17 @@ const product: { readonly [folder: string]: Rule } = {
   cli: {
     values: [
       'identity',
-      ...['client', 'api', 'rpc', 'maelstrom', 'server', 'lsm', 'storage', 'replica', 'machine'],
+      ...[
+        'store/client',
+        'store/api',
+        'rpc',
+        'maelstrom',
+        'store/server',
+        'lsm',
+        'storage',
+        'replica',
+        'machine',
+      ],
       'common',
       ...['observe/metrics', 'observe/instruments', 'observe/trace', 'observe/pages', 'node:'],
     ],
@@ -151,8 +161,8 @@ test('no file imports itself by a detour', () => {
 const pure: readonly string[] = [
   'raft',
   'machine',
-  'mvcc',
-  'bolt',
+  'store/mvcc',
+  'store/bolt',
   'lab/checker',
   'lab/specification',
 ];
@@ -178,7 +188,7 @@ test('time and chance come in at one place each', () => {
   const timers = ['replica/clock.ts', 'rpc/timers.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Whether a signed token is valid depends on the time of day, and nothing else does.
-  const timeOfDay = ['server/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
+  const timeOfDay = ['store/server/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
   assert.deepEqual(where(/Date\.now\(/).sort(), timeOfDay.sort());
   assert.deepEqual(where(/Math\.random\(/), []);
 });
@@ -191,7 +201,7 @@ test('a clock that is set while members run changes nothing: its time is only sh
     'cli/node-watch.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
-    'server/log.ts',
+    'store/server/log.ts',
   ]);
 });
 

@@ -26,13 +26,13 @@ const shared: readonly string[] = [
   'lab/workloads',
   'machine',
   'maelstrom',
-  'mvcc',
   'observe/metrics',
   'package',
   'raft',
   'replica',
   'rpc',
   'scenarios',
+  'store/mvcc',
 ];
 
 /** These take longest, so they begin first. */

@@ -1,12 +1,12 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
-import { RestoreFault } from '../server/backup/read-backup.ts';
-import { type RestoreReport, restore } from '../server/backup/restore.ts';
-import { fallbackBump, revisionAt } from '../server/backup/revisions.ts';
-import { FlagFault } from '../server/flag-values.ts';
-import { type MemberFlags, parseMemberFlags } from '../server/flags.ts';
-import { timeOfDayMs } from '../server/time-of-day.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
+import { RestoreFault } from '../store/server/backup/read-backup.ts';
+import { type RestoreReport, restore } from '../store/server/backup/restore.ts';
+import { fallbackBump, revisionAt } from '../store/server/backup/revisions.ts';
+import { FlagFault } from '../store/server/flag-values.ts';
+import { type MemberFlags, parseMemberFlags } from '../store/server/flags.ts';
+import { timeOfDayMs } from '../store/server/time-of-day.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
 

@@ -3,8 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { portOf } from '../server/cluster/urls.ts';
-import type { MemberFlags } from '../server/flags.ts';
+import { portOf } from '../store/server/cluster/urls.ts';
+import type { MemberFlags } from '../store/server/flags.ts';
 
 export async function runLocal({
   local,

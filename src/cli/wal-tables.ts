@@ -3,11 +3,11 @@
 import { join } from 'node:path';
 import { type CheckedTable, checkSnapshot, nodeDisk } from '../lsm/index.ts';
 import { partsOf } from '../replica/files-format.ts';
-import { stateDirectory } from '../server/disk/state-directory.ts';
 import type { Disk } from '../storage/disk.ts';
 import type { Examination } from '../storage/examine.ts';
 import type { Damage } from '../storage/log-reading.ts';
 import { SnapshotReader } from '../storage/snapshot-file.ts';
+import { stateDirectory } from '../store/server/disk/state-directory.ts';
 
 export interface WithTables extends Examination {
   readonly tables: readonly CheckedTable[];

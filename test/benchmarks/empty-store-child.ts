@@ -4,10 +4,10 @@
  */
 
 import { parseArgs } from 'node:util';
-import { putRequest, putResponse, rangeResponse } from '../../src/api/kv.ts';
-import { eventTypes, watchRequest, watchResponse } from '../../src/api/watch.ts';
 import type { Method, StreamCall, UnaryMethod } from '../../src/rpc/grpc/server.ts';
-import { openFront } from '../../src/server/front.ts';
+import { putRequest, putResponse, rangeResponse } from '../../src/store/api/kv.ts';
+import { eventTypes, watchRequest, watchResponse } from '../../src/store/api/watch.ts';
+import { openFront } from '../../src/store/server/front.ts';
 import { BareReplication, type Replication } from './bare-replication.ts';
 
 const text = { type: 'string' } as const;

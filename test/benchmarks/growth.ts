@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, type StoreClient } from '../../src/client/index.ts';
+import { connect, type StoreClient } from '../../src/store/client/index.ts';
 import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 

@@ -1,6 +1,6 @@
 /** What stores are asked in benchmarks, by clients in this process. */
 
-import { connect, type StoreClient } from '../../src/client/index.ts';
+import { connect, type StoreClient } from '../../src/store/client/index.ts';
 import { median } from './benchmark.ts';
 import type { StoreCluster } from './store-cluster.ts';
 

@@ -5,9 +5,9 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { connect } from '../../src/client/index.ts';
+import { connect } from '../../src/store/client/index.ts';
 import { Child, repositoryFile, run } from '../process.ts';
-import { Members } from '../server/members.ts';
+import { Members } from '../store/server/members.ts';
 
 const program = repositoryFile('bin/raftwright');
 const patience = ['--command-timeout', '1000'];

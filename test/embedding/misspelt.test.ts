@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connect } from '../../src/client/index.ts';
 import { jsonFormat, LocalNetwork, startNode, TcpNetwork } from '../../src/embedding/index.ts';
 import { simulate } from '../../src/lab/simulator.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
@@ -10,6 +9,7 @@ import { MaelstromNode } from '../../src/maelstrom/index.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { Replica } from '../../src/replica/index.ts';
 import { FileStore } from '../../src/storage/index.ts';
+import { connect } from '../../src/store/client/index.ts';
 import { passing, Sum, type SumNode } from './cluster.ts';
 
 const alone = (more: object = {}): never => {

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
-import { needsEtcd, startEtcd } from '../client/stores.ts';
 import { repositoryFile, run } from '../process.ts';
-import { Members } from '../server/members.ts';
+import { needsEtcd, startEtcd } from '../store/client/stores.ts';
+import { Members } from '../store/server/members.ts';
 import { shownIn } from './shown.ts';
 
 const shown = shownIn('examples/store/README.md');

@@ -1,9 +1,9 @@
 /** bbolt files, as backups have them. */
 
 import assert from 'node:assert/strict';
-import { BoltFault } from '../../src/bolt/index.ts';
 import { nextInteger } from '../../src/raft/index.ts';
-import { contentsOf, written } from '../bolt/files.ts';
+import { BoltFault } from '../../src/store/bolt/index.ts';
+import { contentsOf, written } from '../store/bolt/files.ts';
 import { several } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes } from './mutators.ts';

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { keyValue, putRequest, rangeRequest, txnRequest } from '../../src/api/kv.ts';
 import { nextInteger, type Random } from '../../src/raft/index.ts';
 import { type Method, serveCall } from '../../src/rpc/grpc/server.ts';
 import { Connection } from '../../src/rpc/http2/connection.ts';
@@ -11,6 +10,7 @@ import { HeaderDecoder } from '../../src/rpc/http2/header-decoder.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
 import { ConnectionFault, preface } from '../../src/rpc/http2/protocol.ts';
 import { ProtobufFault } from '../../src/rpc/protobuf/reader.ts';
+import { keyValue, putRequest, rangeRequest, txnRequest } from '../../src/store/api/kv.ts';
 import { framed } from '../rpc/framed.ts';
 import { happens, pick, several, someText } from './generators.ts';
 import { fuzz } from './harness.ts';

@@ -2,6 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fromJson, toJson } from '../../src/rpc/protobuf/json.ts';
+import { jsonText } from '../../src/rpc/protobuf/json-text.ts';
+import { ProtobufFault } from '../../src/rpc/protobuf/reader.ts';
 import {
   keyValue,
   putRequest,
@@ -10,10 +13,7 @@ import {
   requestOp,
   txnRequest,
   txnResponse,
-} from '../../src/api/kv.ts';
-import { fromJson, toJson } from '../../src/rpc/protobuf/json.ts';
-import { jsonText } from '../../src/rpc/protobuf/json-text.ts';
-import { ProtobufFault } from '../../src/rpc/protobuf/reader.ts';
+} from '../../src/store/api/kv.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 

@@ -1,6 +1,7 @@
 /** The commands of `raftwright ctl` about the members of a store. */
 
-import { compactionRequest } from '../../api/kv.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { compactionRequest } from '../../store/api/kv.ts';
 import {
   alarmRequest,
   alarmResponse,
@@ -13,8 +14,7 @@ import {
   moveLeaderRequest,
   type StatusResponse,
   statusResponse,
-} from '../../api/maintenance.ts';
-import { messageOf } from '../../common/message-of.ts';
+} from '../../store/api/maintenance.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson, printTable, sizeText } from './output.ts';

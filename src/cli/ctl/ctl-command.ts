@@ -1,7 +1,7 @@
 /** `raftwright ctl`: a store's command line, with the names of `etcdctl`. */
 
-import { StoreError } from '../../client/index.ts';
 import { messageOf } from '../../common/message-of.ts';
+import { StoreError } from '../../store/client/index.ts';
 import { exitStatus, UsageError } from '../exit-status.ts';
 import { integerFlag, numberFlag, parseFlags } from '../flags.ts';
 import { clusterCommands } from './cluster.ts';

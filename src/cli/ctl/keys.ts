@@ -1,6 +1,6 @@
 /** The commands of `raftwright ctl` that read and change keys. */
 
-import type { Keys } from '../../client/index.ts';
+import type { Keys } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand, CtlFlags } from './commands.ts';
 import { jsonEntry, jsonValue, print, printJson, whileRead } from './output.ts';

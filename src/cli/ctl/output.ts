@@ -1,6 +1,6 @@
 /** What `raftwright ctl` prints: texts, tables and JSON. */
 
-import type { Entry } from '../../client/index.ts';
+import type { Entry } from '../../store/client/index.ts';
 import { table } from '../table.ts';
 
 export const print = (...parts: readonly (string | Uint8Array)[]): void => {

@@ -2,10 +2,10 @@
 
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
-import { type Member, memberListRequest, memberListResponse } from '../../api/maintenance.ts';
-import { Channel } from '../../client/channel.ts';
-import { parseEndpoints } from '../../client/endpoints.ts';
-import { bytes, type Credentials, connect, type StoreClient } from '../../client/index.ts';
+import { type Member, memberListRequest, memberListResponse } from '../../store/api/maintenance.ts';
+import { Channel } from '../../store/client/channel.ts';
+import { parseEndpoints } from '../../store/client/endpoints.ts';
+import { bytes, type Credentials, connect, type StoreClient } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 
 export interface SessionFlags {

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { open, rename, unlink } from 'node:fs/promises';
-import { snapshotResponse } from '../../api/maintenance.ts';
+import { snapshotResponse } from '../../store/api/maintenance.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson, sizeText } from './output.ts';
 import type { Session } from './session.ts';

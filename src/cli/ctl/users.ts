@@ -14,9 +14,9 @@ import {
   userGrantRoleRequest,
   userListResponse,
   userRevokeRoleRequest,
-} from '../../api/auth.ts';
-import { emptyMessage } from '../../api/maintenance.ts';
-import { afterPrefix } from '../../api/prefix.ts';
+} from '../../store/api/auth.ts';
+import { emptyMessage } from '../../store/api/maintenance.ts';
+import { afterPrefix } from '../../store/api/prefix.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson } from './output.ts';

@@ -7,9 +7,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bindingOf, isBefore, type Position } from '../../identity/record.ts';
 import { readState } from '../../identity/state-file.ts';
-import { type Place, placeFile } from '../../server/cluster/place.ts';
 import { examineStore } from '../../storage/examine.ts';
 import { nodeDisk } from '../../storage/index.ts';
+import { type Place, placeFile } from '../../store/server/cluster/place.ts';
 
 export interface Copy {
   readonly path: string;

@@ -4,6 +4,7 @@
  * pages of a store.
  */
 
+import { nextInteger, type Random } from '../../raft/index.ts';
 import {
   type Compare,
   compare,
@@ -13,8 +14,7 @@ import {
   requestOp,
   type TxnRequest,
   txnRequest,
-} from '../../api/kv.ts';
-import { nextInteger, type Random } from '../../raft/index.ts';
+} from '../../store/api/kv.ts';
 import { drawRange, type Known } from './ranges.ts';
 
 const keyCount = 256;

@@ -4,8 +4,8 @@
  * is enough to check that both agree, and that the order respects time.
  */
 
-import type { TxnRequest, TxnResponse } from '../../api/kv.ts';
-import { filterTypes, type WatchCreateRequest } from '../../api/watch.ts';
+import type { TxnRequest, TxnResponse } from '../../store/api/kv.ts';
+import { filterTypes, type WatchCreateRequest } from '../../store/api/watch.ts';
 import { mayBeOld } from './drawn-transactions.ts';
 import { transact } from './model.ts';
 import { showOperations } from './ranges.ts';

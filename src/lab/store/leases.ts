@@ -3,9 +3,9 @@
  * not never.
  */
 
-import { connect, type Lease, type StoreClient } from '../../client/index.ts';
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
+import { connect, type Lease, type StoreClient } from '../../store/client/index.ts';
 import { listLeases, lookAtLease, putAgain, renew } from './gateway.ts';
 import { happens, sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';

@@ -1,11 +1,11 @@
 /** Clients that send random transactions to a store. */
 
-import { afterPrefix } from '../../api/prefix.ts';
-import { filterTypes, type WatchCreateRequest, watchCreateRequest } from '../../api/watch.ts';
-import { Channel } from '../../client/channel.ts';
-import { parseEndpoints } from '../../client/endpoints.ts';
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
+import { afterPrefix } from '../../store/api/prefix.ts';
+import { filterTypes, type WatchCreateRequest, watchCreateRequest } from '../../store/api/watch.ts';
+import { Channel } from '../../store/client/channel.ts';
+import { parseEndpoints } from '../../store/client/endpoints.ts';
 import { anyDrawnKey, drawTransaction } from './drawn-transactions.ts';
 import type { Call, Condition, Watched } from './judge.ts';
 import { drawRange, judgeRefusal, type Known, type RangeRead, readRange } from './ranges.ts';

@@ -3,6 +3,7 @@
  * long ranges. What it reads is judged like other ranges.
  */
 
+import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import {
   deleteRangeRequest,
   putRequest,
@@ -10,10 +11,9 @@ import {
   rangeRequest,
   requestOp,
   txnRequest,
-} from '../../api/kv.ts';
-import { Channel } from '../../client/channel.ts';
-import { parseEndpoints } from '../../client/endpoints.ts';
-import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
+} from '../../store/api/kv.ts';
+import { Channel } from '../../store/client/channel.ts';
+import { parseEndpoints } from '../../store/client/endpoints.ts';
 import { type RangeRead, readRange } from './ranges.ts';
 import type { TimeLimit } from './time-limit.ts';
 import { sendDrawn } from './transactions.ts';

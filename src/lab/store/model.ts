@@ -13,7 +13,7 @@ import {
   type TxnRequest,
   type TxnResponse,
   txnResponse,
-} from '../../api/kv.ts';
+} from '../../store/api/kv.ts';
 import type { Pair, Timeline, Write } from './timeline.ts';
 
 export type Found = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };

@@ -3,10 +3,10 @@
  * member knows a leader, its copy must have what it has acknowledged.
  */
 
-import { rangeRequest } from '../../api/kv.ts';
-import { Channel } from '../../client/channel.ts';
-import { parseEndpoints } from '../../client/endpoints.ts';
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
+import { rangeRequest } from '../../store/api/kv.ts';
+import { Channel } from '../../store/client/channel.ts';
+import { parseEndpoints } from '../../store/client/endpoints.ts';
 import { leadersOf } from './gateway.ts';
 import { readRange } from './ranges.ts';
 import type { TimeLimit } from './time-limit.ts';

@@ -1,16 +1,16 @@
 /** Reads of ranges with all that a request can ask for. A plain list of pairs says what is right. */
 
+import { nextInteger, type Random } from '../../raft/index.ts';
+import { codes } from '../../rpc/grpc/status.ts';
 import {
   type RangeRequest,
   type RangeResponse,
   rangeRequest,
   rangeResponse,
   type TxnResponse,
-} from '../../api/kv.ts';
-import type { Channel } from '../../client/channel.ts';
-import { StoreError } from '../../client/index.ts';
-import { nextInteger, type Random } from '../../raft/index.ts';
-import { codes } from '../../rpc/grpc/status.ts';
+} from '../../store/api/kv.ts';
+import type { Channel } from '../../store/client/channel.ts';
+import { StoreError } from '../../store/client/index.ts';
 import { type Found, readRange as readPlain, sortTargetCount } from './model.ts';
 import { type Pair, type StoreEvent, showPair, Timeline } from './timeline.ts';
 

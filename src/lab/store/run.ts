@@ -4,9 +4,9 @@
  */
 
 import { mkdirSync } from 'node:fs';
-import { connect, type StoreClient } from '../../client/index.ts';
 import { createRandom, nextInteger } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
+import { connect, type StoreClient } from '../../store/client/index.ts';
 import { RunDirectory } from '../testbed/run-directory.ts';
 import { Agreement } from './agreement.ts';
 import type { StoreFault } from './fault-kinds.ts';

@@ -3,14 +3,14 @@
  * they have seen all until some revision, and then they must have.
  */
 
+import type { Clock } from '../../replica/index.ts';
 import {
   eventTypes,
   type WatchCreateRequest,
   watchRequest,
   watchResponse,
-} from '../../api/watch.ts';
-import type { Channel } from '../../client/channel.ts';
-import type { Clock } from '../../replica/index.ts';
+} from '../../store/api/watch.ts';
+import type { Channel } from '../../store/client/channel.ts';
 import type { Watched } from './judge.ts';
 import type { StoreEvent } from './timeline.ts';
 

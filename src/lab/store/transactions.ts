@@ -12,9 +12,9 @@ import {
   type TxnRequest,
   txnRequest,
   txnResponse,
-} from '../../api/kv.ts';
-import type { Channel } from '../../client/channel.ts';
-import { StoreError } from '../../client/index.ts';
+} from '../../store/api/kv.ts';
+import type { Channel } from '../../store/client/channel.ts';
+import { StoreError } from '../../store/client/index.ts';
 import type { Answer, Call, Condition } from './judge.ts';
 import type { Write } from './timeline.ts';
 

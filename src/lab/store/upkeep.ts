@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { createRandom, nextInteger } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
-import { readBackup } from '../../server/backup/read-backup.ts';
+import { readBackup } from '../../store/server/backup/read-backup.ts';
 import { backUp, compact, listMembers } from './gateway.ts';
 import type { Backup } from './judge.ts';
 import { rotated } from './load.ts';

@@ -1,6 +1,6 @@
 /** A watch that goes on until it is closed, whatever happens to members. */
 
-import { connect, type StoreClient } from '../../client/index.ts';
+import { connect, type StoreClient } from '../../store/client/index.ts';
 import type { Watched } from './judge.ts';
 import type { StoreEvent } from './timeline.ts';
 

@@ -1,6 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  type Answer,
+  type Call,
+  judgeBackups,
+  judgeCalls,
+  judgeRevisions,
+  judgeWatches,
+} from '../../../src/lab/store/judge.ts';
+import { judgeRanges, judgeRefusal } from '../../../src/lab/store/ranges.ts';
+import type { Pair, StoreEvent } from '../../../src/lab/store/timeline.ts';
+import {
   compare,
   deleteRangeRequest,
   deleteRangeResponse,
@@ -18,18 +28,8 @@ import {
   responseOp,
   txnRequest,
   txnResponse,
-} from '../../../src/api/kv.ts';
-import { filterTypes, watchCreateRequest } from '../../../src/api/watch.ts';
-import {
-  type Answer,
-  type Call,
-  judgeBackups,
-  judgeCalls,
-  judgeRevisions,
-  judgeWatches,
-} from '../../../src/lab/store/judge.ts';
-import { judgeRanges, judgeRefusal } from '../../../src/lab/store/ranges.ts';
-import type { Pair, StoreEvent } from '../../../src/lab/store/timeline.ts';
+} from '../../../src/store/api/kv.ts';
+import { filterTypes, watchCreateRequest } from '../../../src/store/api/watch.ts';
 
 let clock = 0;
 

@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect } from '../../../src/client/index.ts';
 import { blamesDisk } from '../../../src/lab/store/exits.ts';
 import { StoreMembers } from '../../../src/lab/store/members.ts';
 import { sleep } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
+import { connect } from '../../../src/store/client/index.ts';
 
 test('a member whose disk fails acknowledges nothing more, stops, and comes back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));

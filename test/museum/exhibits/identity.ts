@@ -101,12 +101,12 @@ export const identity: readonly Exhibit[] = [
     number: 193,
     title: 'a healthy member is removed while another one is dead',
     note: 'The call fails, and the removal happens later. This project had it.',
-    file: 'server/cluster/reconfiguration.ts',
+    file: 'store/server/cluster/reconfiguration.ts',
     find: 'leaving.connectedMs !== null && healthy(others) < needed',
     replace: 'leaving.connectedMs !== null && healthy(voters) < needed',
     caughtBy: {
       'stories of the store':
-        'server/reconfiguration.test: a voter is removed only if the others have a majority, or it is down',
+        'store/server/reconfiguration.test: a voter is removed only if the others have a majority, or it is down',
     },
   },
 ];

@@ -3,23 +3,23 @@
 import type { Exhibit } from '../exhibit.ts';
 
 const restarts =
-  'server/store-machine.test: a member that crashes while it applies commands comes back to the same ' +
+  'store/server/store-machine.test: a member that crashes while it applies commands comes back to the same ' +
   'revisions and keys';
 
 const watches =
-  'server/watch-hub.test: a watch sees every event of its keys once and in order, wherever it goes on';
+  'store/server/watch-hub.test: a watch sees every event of its keys once and in order, wherever it goes on';
 
 export const store: readonly Exhibit[] = [
   {
     number: 175,
     title: 'a watch that begins at the compacted revision loses the events of that revision',
     note: 'etcd lost deletions in this way until 3.4.34 and 3.5.16.',
-    file: 'mvcc/collector.ts',
+    file: 'store/mvcc/collector.ts',
     find: 'from: this.#collectedUntil, to: compacted }',
     replace: 'from: this.#collectedUntil, to: sortable(state.compactRevision + 1) }',
     caughtBy: {
       'stories of the store':
-        'mvcc/history.test: the events of each revision lead from the state before to the state after',
+        'store/mvcc/history.test: the events of each revision lead from the state before to the state after',
     },
   },
   {
@@ -27,12 +27,12 @@ export const store: readonly Exhibit[] = [
     title: 'a leader that was deposed ends a lease',
     note: 'The new leader has renewed the lease since then.',
     seen: 'https://github.com/etcd-io/etcd/issues/12528',
-    file: 'mvcc/key-value-store.ts',
+    file: 'store/mvcc/key-value-store.ts',
     find: '    if (term < this.leases.term) return this.#revision;\n',
     replace: '',
     caughtBy: {
       'stories of the store':
-        'mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
+        'store/mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
         'none',
     },
   },
@@ -40,7 +40,7 @@ export const store: readonly Exhibit[] = [
     number: 177,
     title: 'a notice of progress overtakes the events of a watch that is behind',
     note: 'Kubernetes would serve an old state as the newest one.',
-    file: 'server/watches/watch-hub.ts',
+    file: 'store/server/watches/watch-hub.ts',
     find: 'return !this.#behind.has(watch) && watch.next <= this.#seen + 1;',
     replace: 'return watch.next <= this.#seen + 1;',
     caughtBy: { 'stories of the store': watches },
@@ -50,12 +50,12 @@ export const store: readonly Exhibit[] = [
     title:
       'a member that was restored from a snapshot tells its watches nothing of what it skipped',
     note: 'The watches stay open, so their clients do not notice.',
-    file: 'server/watches/watch-hub.ts',
+    file: 'store/server/watches/watch-hub.ts',
     find: 'const isReplaced = store !== this.#store;',
     replace: 'const isReplaced = false;',
     caughtBy: {
       'stories of the store':
-        'server/watch-hub.test: a member that is restored from a snapshot ends watches that have ' +
+        'store/server/watch-hub.test: a member that is restored from a snapshot ends watches that have ' +
         'missed something',
     },
   },
@@ -64,12 +64,12 @@ export const store: readonly Exhibit[] = [
     title: 'a leader that has stalled ends leases whose renewals wait in its sockets',
     note: 'All clients lose their locks at once.',
     seen: 'https://github.com/etcd-io/etcd/issues/15247',
-    file: 'server/leases/lease-clock.ts',
+    file: 'store/server/leases/lease-clock.ts',
     find: 'Math.min(sinceMs, 2 * lookMs)',
     replace: 'sinceMs',
     caughtBy: {
       'stories of the store':
-        'server/lease-clock.test: a leader that stalls does not count the time in which it could not be ' +
+        'store/server/lease-clock.test: a leader that stalls does not count the time in which it could not be ' +
         'asked',
     },
   },
@@ -78,7 +78,7 @@ export const store: readonly Exhibit[] = [
     title: 'a member that crashes while it applies commands has other revisions afterwards',
     note: 'Its state is stored with a later revision than its own, and the next commands count again.',
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
-    file: 'server/store-snapshots.ts',
+    file: 'store/server/store-snapshots.ts',
     find: 'yield beginning;',
     replace: 'yield beginningOf(store, isLevelled);',
     caughtBy: { 'stories of the store': restarts },
@@ -87,7 +87,7 @@ export const store: readonly Exhibit[] = [
     number: 181,
     title: 'a lease does not know its keys after a restart',
     note: 'When it ends, only members that were not restarted delete them.',
-    file: 'server/store-snapshots.ts',
+    file: 'store/server/store-snapshots.ts',
     find: '        leases.move(kv.key, 0n, kv.lease);\n',
     replace: '',
     caughtBy: { 'stories of the store': restarts },
@@ -97,7 +97,7 @@ export const store: readonly Exhibit[] = [
     title: 'a watch that begins in the future is told earlier events when its member is restored',
     note: 'Its client comes from another member, which was ahead of this one, and sees them again.',
     seen: 'https://github.com/etcd-io/etcd/issues/20221',
-    file: 'server/watches/watch-hub.ts',
+    file: 'store/server/watches/watch-hub.ts',
     find: 'watch.next = Math.max(watch.next, revision);',
     replace: 'watch.next = revision;',
     caughtBy: { 'stories of the store': watches },
@@ -106,12 +106,12 @@ export const store: readonly Exhibit[] = [
     number: 183,
     title: 'a key that has moved to another lease still ends with the first',
     note: 'Its new owner loses it, although it renews its lease.',
-    file: 'mvcc/leases.ts',
+    file: 'store/mvcc/leases.ts',
     find: '    this.#leases.get(before)?.keys.delete(key);\n',
     replace: '',
     caughtBy: {
       'stories of the store':
-        'mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
+        'store/mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +
         'none',
     },
   },
@@ -119,12 +119,12 @@ export const store: readonly Exhibit[] = [
     number: 184,
     title: 'a compaction deletes versions that the compacted revision still has',
     note: 'A range of this revision lacks the keys that the next one has changed.',
-    file: 'mvcc/collector.ts',
+    file: 'store/mvcc/collector.ts',
     find: 'const last = yield* read({ from, to: sortable(state.compactRevision + 1) });',
     replace: 'const last = yield* read({ from, to: sortable(state.compactRevision + 2) });',
     caughtBy: {
       'stories of the store':
-        'mvcc/history.test: the events of each revision lead from the state before to the state after',
+        'store/mvcc/history.test: the events of each revision lead from the state before to the state after',
     },
   },
 ];

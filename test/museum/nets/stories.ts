@@ -56,12 +56,17 @@ export const stories: Net = testsOf(
   processorSecondsOfAll,
 );
 
-/** Other tests of test/server start processes, which takes long. */
+/** Other tests of test/store/server start processes, which takes long. */
 export const storeStories: Net = testsOf(
   'stories of the store',
   [
-    ...['mvcc', 'server/lease-clock', 'server/simulated-store', 'server/store-machine'],
-    ...['server/reconfiguration', 'server/watch-hub'],
+    ...[
+      'store/mvcc',
+      'store/server/lease-clock',
+      'store/server/simulated-store',
+      'store/server/store-machine',
+    ],
+    ...['store/server/reconfiguration', 'store/server/watch-hub'],
   ],
   isOfServer,
   processorSecondsOfStore,

@@ -1,0 +1,120 @@
+/** Opens connections to servers, and says why one cannot be opened. */
+
+import { connect as connectTcp, isIP } from 'node:net';
+import { addAbortSignal } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import { messageOf } from '../../common/message-of.ts';
+import { GrpcClient } from '../../rpc/grpc/client.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import { frames } from '../../rpc/http2/protocol.ts';
+import { after } from '../../rpc/timers.ts';
+import type { Endpoint } from './endpoints.ts';
+import { keepAlive } from './keepalive.ts';
+
+/** How long a server may take to answer a new connection, in milliseconds. */
+const answerMs = 5000;
+
+/** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
+const headStartMs = 300;
+
+/**
+ * Connects to the server that answers first. Earlier ones have a head start.
+ *
+ * @param closed closes the connection
+ * @throws GrpcError when there is none. With the code `failedPrecondition`, it is no use to try again
+ */
+export function connectToAny(
+  endpoints: readonly Endpoint[],
+  closed: AbortSignal,
+): Promise<GrpcClient> {
+  return new Promise((resolve, reject) => {
+    const waiting = [...endpoints];
+    const faults: GrpcError[] = [];
+    let isDone = false;
+    let cancelTimer = (): void => {};
+    const tryNext = (): void => {
+      cancelTimer();
+      const endpoint = waiting.shift();
+      if (endpoint === undefined || isDone) return;
+      cancelTimer = after(headStartMs, tryNext);
+      connectTo(endpoint, closed).then(
+        (client) => {
+          if (isDone) return client.close();
+          isDone = true;
+          cancelTimer();
+          resolve(client);
+        },
+        (fault: GrpcError) => {
+          faults.push(fault);
+          if (faults.length < endpoints.length) return tryNext();
+          cancelTimer();
+          const isPassing = faults.some(({ code }) => code === codes.unavailable);
+          const text = faults.map(({ message }) => message).join('; ');
+          reject(new GrpcError(isPassing ? codes.unavailable : fault.code, text));
+        },
+      );
+    };
+    tryNext();
+  });
+}
+
+/** Resolves when the server has answered: a process that is stopped still accepts connections. */
+function connectTo({ host, port, tls }: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
+  const name = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  return new Promise((resolve, reject) => {
+    const socket = tls
+      ? connectTls({
+          ...(isIP(host) ? {} : { servername: host }),
+          ...{ ...tls, host, port, ALPNProtocols: ['h2'] },
+        })
+      : connectTcp({ host, port });
+    addAbortSignal(closed, socket);
+    const fail = (code: number, text: string): void => {
+      cancelTimer();
+      reject(new GrpcError(code, `${name}: ${text}`));
+      socket.destroy();
+    };
+    const late = () => fail(codes.unavailable, `no answer within ${answerMs / 1000} s`);
+    const cancelTimer = after(answerMs, late);
+    socket.on('error', (error: Error & { readonly code?: string }) => {
+      const cause = lastingCauseOf(error);
+      if (cause !== null) fail(codes.failedPrecondition, cause);
+      else if (error.code !== 'ECONNRESET') fail(codes.unavailable, messageOf(error));
+    });
+    // Servers often do not say why.
+    const reason = tls
+      ? 'It may want another client certificate'
+      : 'If it uses TLS, write https://';
+    const text = `the server has closed the connection. ${reason}`;
+    socket.once('close', () => fail(codes.unavailable, text));
+    socket.once(tls ? 'secureConnect' : 'connect', () => {
+      const client = new GrpcClient(socket, name);
+      socket.once('data', (first: Buffer) => {
+        if (first[3] !== frames.settings) {
+          return fail(codes.failedPrecondition, 'the server does not speak gRPC');
+        }
+        if (!client.isOpen) return fail(codes.unavailable, 'the server takes no calls now');
+        cancelTimer();
+        keepAlive(socket, client);
+        resolve(client);
+      });
+    });
+  });
+}
+
+const isUnknownIssuer = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
+
+/** Why a connection cannot be encrypted; null if this is not the reason. */
+function lastingCauseOf(error: Error & { readonly code?: string }): string | null {
+  const { code = '', message } = error;
+  if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'the server does not use TLS. Write http://';
+  if (code === 'CERT_HAS_EXPIRED') return 'the certificate of the server has expired';
+  if (isUnknownIssuer.test(code)) {
+    return 'the certificate of the server was not issued by a CA in tls.ca';
+  }
+  if (/^ERR_SSL_.*(CERT|UNKNOWN_CA)/.test(code)) {
+    return `the server wants another client certificate in tls.cert (${code})`;
+  }
+  if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS has failed (${code})`;
+  return /^(ERR_TLS|CERT)_/.test(code) ? message : null;
+}

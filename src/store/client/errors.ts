@@ -1,0 +1,67 @@
+/** What the client throws. */
+
+import { CallNotBegun } from '../../rpc/grpc/client.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+
+/** A request that has no answer, or a refusal. */
+export class StoreError extends Error {
+  override readonly name: string = 'StoreError';
+  /**
+   * The code of gRPC: 3 for a wrong request, 4 when there was no answer in time, 7 when the user has no
+   * permission, 14 when no server can be reached, and others.
+   */
+  readonly code: number;
+  /**
+   * Whether a change may have taken effect, or may still do so. When this is false, it surely has not
+   * and will not.
+   */
+  readonly mayHaveHappened: boolean;
+
+  constructor(code: number, message: string, mayHaveHappened: boolean) {
+    super(message);
+    this.code = code;
+    this.mayHaveHappened = mayHaveHappened;
+  }
+}
+
+/** With these codes, a server has refused a request before it did anything. */
+const refusals: readonly number[] = [
+  codes.invalidArgument,
+  codes.notFound,
+  codes.alreadyExists,
+  codes.permissionDenied,
+  codes.unauthenticated,
+  codes.resourceExhausted,
+  codes.failedPrecondition,
+  codes.outOfRange,
+  codes.unimplemented,
+];
+
+/** The server has not begun with a request, and another one, or the same one later, may take it. */
+export const isNotBegun = (error: Error): boolean =>
+  error instanceof CallNotBegun ||
+  /^etcdserver: (no leader|too many requests|unhealthy cluster)$|^raft proposal dropped$/.test(
+    error.message,
+  );
+
+/** Whether a request fails as often as it is sent. */
+export const isLasting = (error: GrpcError | StoreError): boolean =>
+  refusals.includes(error.code) && !isNotBegun(error);
+
+/** Whether the store has compacted the revision that was asked for, or is another store by now. */
+export const isCompacted = (error: unknown): boolean =>
+  error instanceof StoreError && error.code === codes.outOfRange;
+
+/** The error for a caller whose request may have changed something. */
+export function storeErrorOf(error: unknown, isChange: boolean): StoreError {
+  if (error instanceof StoreError) return error;
+  if (!(error instanceof GrpcError)) return new StoreError(codes.unknown, String(error), isChange);
+  const isDefinite = refusals.includes(error.code) || isNotBegun(error);
+  return new StoreError(error.code, explained(error.message), isChange && !isDefinite);
+}
+
+/** Adds what a program can do about an error. */
+const explained = (message: string): string =>
+  message.includes('user name is empty')
+    ? `${message}: name a user in the option auth of connect`
+    : message;

@@ -1,0 +1,156 @@
+/** The events of a watch, for `for await`. */
+
+import { onAbort } from '../../common/on-abort.ts';
+import { codes } from '../../rpc/grpc/status.ts';
+import type { Event } from '../api/watch.ts';
+import { StoreError } from './errors.ts';
+import type { Subscription, Watching } from './watching.ts';
+
+/** A change of a key. */
+export interface WatchEvent<Value> {
+  readonly kind: 'put' | 'delete';
+  readonly key: string;
+  /** The new value; undefined after a deletion. */
+  readonly value: Value | undefined;
+  /** The value before; undefined if there was none, or if it is compacted. */
+  readonly before: Value | undefined;
+  readonly revision: number;
+}
+
+/** When more events or bytes wait for their reader, the watch ends until they were read. */
+const maxWaiting = 10_000;
+const maxWaitingBytes = 64 * 1024 * 1024;
+
+const bytesOf = ({ kv, prevKv }: Event): number =>
+  (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0);
+
+/** The changes of some keys, each once and in order, whatever happens to servers and connections. */
+export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
+  readonly #watching: Watching;
+  readonly #toEvent: (event: Event) => WatchEvent<Value>;
+  readonly #subscription: Subscription;
+  #id: number | null;
+  /** Those before `#at` were read, and are gone. */
+  #waiting: (Event | undefined)[] = [];
+  #at = 0;
+  #waitingBytes = 0;
+  #wake: () => void = () => {};
+  #failure: StoreError | null = null;
+  #hasEnded = false;
+  #isRefused: (error: StoreError) => void = () => {};
+  readonly #forget: () => void;
+  /**
+   * Resolves to the first revision that the watch sees, when it is in place. Rejects if the watch ends
+   * before that.
+   */
+  readonly ready: Promise<number>;
+
+  /** @internal */
+  constructor(
+    watching: Watching,
+    keys: { readonly key: string; readonly rangeEnd: string },
+    from: number,
+    toEvent: (event: Event) => WatchEvent<Value>,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#watching = watching;
+    this.#toEvent = toEvent;
+    let isReady: (revision: number) => void = () => {};
+    this.ready = new Promise((resolve, reject) => {
+      isReady = resolve;
+      this.#isRefused = reject;
+    });
+    // Who does not wait for this sees the error in the loop.
+    this.ready.catch(() => {});
+    this.#subscription = {
+      ...keys,
+      next: from,
+      ready: isReady,
+      deliver: (events) => this.#take(events),
+      fail: (error) => {
+        this.#forget();
+        this.#failure = error;
+        this.#isRefused(error);
+        this.#wake();
+      },
+    };
+    this.#id = watching.add(this.#subscription);
+    const end = (): void => void this.return();
+    this.#forget = signal === undefined ? () => {} : onAbort(signal, end);
+    if (signal?.aborted) end();
+  }
+
+  /** How many changes have come and were not read yet. */
+  get unread(): number {
+    return this.#waiting.length - this.#at;
+  }
+
+  #take(events: readonly Event[]): void {
+    for (const event of events) {
+      this.#waiting.push(event);
+      this.#waitingBytes += bytesOf(event);
+    }
+    const isFull = this.unread > maxWaiting || this.#waitingBytes > maxWaitingBytes;
+    if (isFull && this.#id !== null) {
+      this.#watching.delete(this.#id);
+      this.#id = null;
+    }
+    this.#wake();
+  }
+
+  /**
+   * The next change, as soon as there is one.
+   *
+   * @throws StoreError when the store has compacted it or was restored, or the client was closed
+   * @throws whatever the codec throws. This ends the watch
+   */
+  async next(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
+    for (;;) {
+      const event = this.#waiting[this.#at];
+      if (event !== undefined && !this.#hasEnded) {
+        this.#waiting[this.#at++] = undefined;
+        this.#waitingBytes -= bytesOf(event);
+        // A reader that is always a little late never reads the last one.
+        if (this.unread === 0 || this.#at > maxWaiting) {
+          this.#waiting = this.#waiting.slice(this.#at);
+          this.#at = 0;
+        }
+        // It goes on behind what was read.
+        if (this.unread === 0) this.#id ??= this.#watching.add(this.#subscription);
+        try {
+          return { done: false, value: this.#toEvent(event) };
+        } catch (error) {
+          // A loop ends here, and does not call `return`.
+          await this.return();
+          throw error;
+        }
+      }
+      if (this.#hasEnded) return { done: true, value: undefined };
+      if (this.#failure !== null) throw this.#failure;
+      const wakeOthers = this.#wake;
+      await new Promise<void>((resolve) => {
+        this.#wake = () => {
+          this.#wake = () => {};
+          wakeOthers();
+          resolve();
+        };
+      });
+    }
+  }
+
+  /** Ends the watch. */
+  async return(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
+    this.#hasEnded = true;
+    this.#forget();
+    if (this.#id !== null) this.#watching.delete(this.#id);
+    this.#id = null;
+    this.#isRefused(new StoreError(codes.cancelled, 'the watch has ended', false));
+    this.#wake();
+    return { done: true, value: undefined };
+  }
+
+  /** For `for await`. */
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}

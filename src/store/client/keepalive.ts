@@ -1,0 +1,47 @@
+/** Notices that a server is gone without a word, or is stopped. */
+
+import type { Socket } from 'node:net';
+import type { GrpcClient } from '../../rpc/grpc/client.ts';
+import { after } from '../../rpc/timers.ts';
+
+/**
+ * Time is counted in ticks of so many milliseconds. If this process was held up, what has come
+ * meanwhile is read before the next tick, so that the server is not blamed.
+ */
+const tickMs = 1000;
+
+/** After this silence, the server is asked whether it is there. */
+const silentTicks = 2;
+
+/** It has this time to answer. */
+const answerTicks = 5;
+
+/** etcd closes the connection of a client that asks more often than each 5 s. */
+const pauseTicks = 6;
+
+/** Closes the connection when its server does not answer. */
+export function keepAlive(socket: Socket, client: GrpcClient): void {
+  let bytes = 0;
+  let silence = 0;
+  let sincePing = pauseTicks;
+  let isAsked = false;
+  const tick = (): void => {
+    cancelTimer = after(tickMs, tick);
+    silence++;
+    sincePing++;
+    // etcd does not want to be asked by clients without calls. They have nothing to lose, too.
+    if (socket.bytesRead !== bytes || client.openCalls === 0) {
+      bytes = socket.bytesRead;
+      silence = 0;
+      isAsked = false;
+    } else if (isAsked && sincePing >= answerTicks) {
+      socket.destroy(new Error('the server does not answer'));
+    } else if (!isAsked && silence >= silentTicks && sincePing >= pauseTicks) {
+      isAsked = true;
+      sincePing = 0;
+      client.ping();
+    }
+  };
+  let cancelTimer = after(tickMs, tick);
+  socket.once('close', () => cancelTimer());
+}

@@ -1,0 +1,58 @@
+/** Logs in with a name and a password, again whenever the server wants it. */
+
+import type { Headers } from '../../rpc/http2/header-table.ts';
+import { authenticateRequest, authenticateResponse } from '../api/auth.ts';
+
+/** A user of the store. */
+export interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** Refusals after which a new token helps. Nothing was done. */
+const outdated = /invalid auth token|user name is empty|revision of auth store is old/;
+
+export class Login {
+  readonly #request: Buffer;
+  readonly #ask: (request: Buffer) => Promise<Buffer>;
+  #answer: Promise<Headers> | null = null;
+  #metadata: Headers | null = null;
+
+  /** @param ask sends a request to log in */
+  constructor(credentials: Credentials, ask: (request: Buffer) => Promise<Buffer>) {
+    this.#request = authenticateRequest.encode(credentials);
+    this.#ask = ask;
+  }
+
+  /**
+   * What each call must have with it.
+   *
+   * @throws StoreError when the name or the password is wrong
+   */
+  async metadata(): Promise<Headers> {
+    if (this.#metadata !== null) return this.#metadata;
+    this.#answer ??= this.#logIn().finally(() => {
+      this.#answer = null;
+    });
+    return this.#answer;
+  }
+
+  async #logIn(): Promise<Headers> {
+    this.#metadata = await this.#ask(this.#request).then(
+      (answer) => ['token', authenticateResponse.decode(answer).token],
+      (error: Error) => {
+        // The same program also runs where everybody may do everything.
+        if (/authentication is not enabled/.test(error.message)) return [];
+        throw error;
+      },
+    );
+    return this.#metadata;
+  }
+
+  /** Returns whether a call was refused because its metadata are old. The next ones are new. */
+  isOutdated(metadata: Headers, refusal: string): boolean {
+    if (!outdated.test(refusal)) return false;
+    if (this.#metadata === metadata) this.#metadata = null;
+    return true;
+  }
+}

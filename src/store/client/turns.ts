@@ -1,0 +1,109 @@
+/**
+ * Locks and elections, as all client libraries for etcd make them: the owner of a name is the one whose
+ * key below it was created first. Each of the others waits until the key before its own is deleted.
+ */
+
+import { onAbort } from '../../common/on-abort.ts';
+import { codes } from '../../rpc/grpc/status.ts';
+import { type RangeRequest, type RangeResponse, rangeRequest, rangeResponse } from '../api/kv.ts';
+import { afterPrefix } from '../api/prefix.ts';
+import { eventTypes } from '../api/watch.ts';
+import type { Channel } from './channel.ts';
+import { bytes, toByteString } from './codecs.ts';
+import { decodeCommit, encodeCommit } from './commit.ts';
+import { StoreError } from './errors.ts';
+import type { Hold } from './lease.ts';
+import type { Watching } from './watching.ts';
+
+export interface TurnOptions {
+  readonly channel: Channel;
+  readonly watching: Watching;
+  readonly name: string;
+  /** The value of the key. */
+  readonly value: Uint8Array;
+  readonly hold: Hold;
+  readonly signal: AbortSignal;
+}
+
+/** The newest keys first. */
+const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
+
+/**
+ * Creates a key below the name, and resolves when it is the first.
+ *
+ * @throws StoreError when the lease has ended, or the reason of the signal
+ */
+export async function waitForTurn(options: TurnOptions): Promise<void> {
+  const { name, hold, signal } = options;
+  const prefix = toByteString(`${name}/`);
+  const key = toByteString(hold.key);
+  const revision = await enter(options);
+  for (;;) {
+    signal.throwIfAborted();
+    const { kvs, header } = await read(options, {
+      ...{ key: prefix, rangeEnd: afterPrefix(prefix) ?? '\0', limit: 1 },
+      ...newestFirst,
+      maxCreateRevision: revision - 1,
+    });
+    const [before] = kvs;
+    if (before === undefined) break;
+    await untilDeleted(options.watching, before.key, (header?.revision ?? 0) + 1, signal);
+  }
+  const { kvs } = await read(options, { key });
+  signal.throwIfAborted();
+  if (kvs[0]?.createRevision === revision) return;
+  throw new StoreError(codes.notFound, 'the lease has ended', false);
+}
+
+/** Returns the revision that has created the key. If it is asked twice, the key stays the same. */
+async function enter({ channel, hold, value }: TurnOptions): Promise<number> {
+  const { key } = hold;
+  const commit = {
+    if: [{ key, createRevision: 0 }],
+    do: [{ put: key, value, lease: hold }],
+    else: [{ get: key }],
+  } as const;
+  const request = encodeCommit(bytes, commit);
+  const answer = await channel.call('/etcdserverpb.KV/Txn', request, { isRepeatable: true });
+  const done = decodeCommit<Uint8Array, typeof commit.do, typeof commit.else>(
+    bytes,
+    commit,
+    answer,
+  );
+  return done.succeeded ? done.revision : (done.results[0]?.createRevision ?? 0);
+}
+
+async function read(
+  { channel }: TurnOptions,
+  request: Partial<RangeRequest>,
+): Promise<RangeResponse> {
+  const encoded = rangeRequest.encode(request);
+  const answer = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true });
+  return rangeResponse.decode(await answer);
+}
+
+function untilDeleted(
+  watching: Watching,
+  key: string,
+  next: number,
+  signal: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const end = (action: () => void): void => {
+      watching.delete(id);
+      forget();
+      action();
+    };
+    const forget = onAbort(signal, () => end(() => reject(signal.reason)));
+    const id = watching.add({
+      ...{ key, rangeEnd: '', next },
+      ready() {},
+      deliver(events) {
+        if (events.some(({ type }) => type === eventTypes.delete)) end(resolve);
+      },
+      // If the events are compacted, the caller looks again.
+      fail: () => end(resolve),
+    });
+    if (signal.aborted) end(() => reject(signal.reason));
+  });
+}

@@ -1,0 +1,230 @@
+/**
+ * The watches of a client, all on one stream. When the stream ends, they go on at another server from
+ * behind the last event that each has seen. If that server belongs to another store, they fail.
+ */
+
+import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import type { Headers } from '../../rpc/http2/header-table.ts';
+import { after } from '../../rpc/timers.ts';
+import { rangeRequest, rangeResponse } from '../api/kv.ts';
+import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';
+import { type Channel, closedError, pause } from './channel.ts';
+import { isLasting, StoreError, storeErrorOf } from './errors.ts';
+import { replacedError } from './same-store.ts';
+
+export interface Subscription {
+  readonly key: string;
+  readonly rangeEnd: string;
+  /** The next revision of interest; 0: from now on. */
+  next: number;
+  /** The `SameStore.signal` of the store that `next` belongs to. `Watching` sets it. */
+  store?: AbortSignal;
+  /** That store has had this revision. `Watching` sets it. */
+  seen?: number;
+  /** The watch is in place: it sees everything from this revision on. */
+  ready(revision: number): void;
+  deliver(events: readonly Event[]): void;
+  fail(error: StoreError): void;
+}
+
+const path = '/etcdserverpb.Watch/Watch';
+const rangePath = '/etcdserverpb.KV/Range';
+
+/** A server that has lost its leader ends the stream. */
+const needsLeader = ['hasleader', 'true'];
+
+/**
+ * How often the client asks what its watches have seen, in milliseconds. Otherwise, a watch of keys that
+ * nobody changes could not go on at another server after a compaction.
+ */
+const progressMs = 30_000;
+
+export class Watching {
+  readonly #channel: Channel;
+  readonly #progressMs: number;
+  readonly #subscriptions = new Map<number, Subscription>();
+  #nextId = 1;
+  #stream: ClientStream | null = null;
+  /** The last stream whose server was behind a watch. */
+  #checked: ClientStream | null = null;
+  #isOpening = false;
+  /** How many streams in a row have ended before they were of use. */
+  #failures = 0;
+  /** The watches whose creation is not answered yet. Answers come in this order. */
+  #asked: number[] = [];
+  #cancelTimer: () => void = () => {};
+
+  constructor(channel: Channel, progressEveryMs: number = progressMs) {
+    this.#channel = channel;
+    this.#progressMs = progressEveryMs;
+  }
+
+  add(subscription: Subscription): number {
+    const id = this.#nextId++;
+    // The revision comes from an earlier answer.
+    if (subscription.next > 0) subscription.store ??= this.#channel.sameStore.signal;
+    this.#subscriptions.set(id, subscription);
+    if (this.#stream !== null) this.#create(this.#stream, id, subscription);
+    else void this.#open();
+    return id;
+  }
+
+  delete(id: number): void {
+    if (!this.#subscriptions.delete(id)) return;
+    this.#stream?.send(watchRequest.encode({ cancelRequest: { watchId: id } }));
+    if (this.#subscriptions.size === 0) this.#leave();
+  }
+
+  /** Ends all watches. */
+  close(error: StoreError = closedError()): void {
+    const subscriptions = [...this.#subscriptions.values()];
+    this.#subscriptions.clear();
+    this.#leave();
+    for (const subscription of subscriptions) subscription.fail(error);
+  }
+
+  #leave(): void {
+    const stream = this.#stream;
+    this.#stream = null;
+    this.#cancelTimer();
+    stream?.cancel();
+  }
+
+  #create(stream: ClientStream, watchId: number, subscription: Subscription): void {
+    const { key, rangeEnd, next: startRevision } = subscription;
+    const request = { key, rangeEnd, startRevision, watchId, prevKv: true };
+    this.#asked.push(watchId);
+    stream.send(watchRequest.encode({ createRequest: watchCreateRequest.create(request) }));
+  }
+
+  async #open(): Promise<void> {
+    if (this.#isOpening) return;
+    this.#isOpening = true;
+    while (this.#subscriptions.size > 0 && this.#stream === null) {
+      if (this.#failures > 0) await pause(Math.min(10 * 2 ** this.#failures, 1000));
+      try {
+        const client = await this.#channel.connected();
+        const metadata = await this.#channel.metadata();
+        if (this.#subscriptions.size > 0) this.#openAt(client, metadata);
+      } catch (error) {
+        this.#failed(storeErrorOf(error, false));
+      }
+    }
+    this.#isOpening = false;
+  }
+
+  #openAt(client: GrpcClient, metadata: Headers): void {
+    const stream = client.stream(
+      path,
+      { metadata: [...needsLeader, ...metadata] },
+      {
+        onMessage: (bytes) => this.#stream === stream && this.#take(bytes, metadata),
+        onEnd: (error) => {
+          if (this.#stream !== stream) return;
+          client.retire();
+          this.#leave();
+          this.#failed(storeErrorOf(error ?? new GrpcError(codes.unavailable, 'ended'), false));
+          void this.#open();
+        },
+      },
+    );
+    this.#stream = stream;
+    this.#asked = [];
+    for (const [id, subscription] of this.#subscriptions) this.#create(stream, id, subscription);
+    this.#askLater();
+  }
+
+  #failed(error: StoreError): void {
+    this.#failures++;
+    if (this.#channel.closed.aborted || isLasting(error)) this.close(error);
+  }
+
+  #askLater(): void {
+    this.#cancelTimer = after(this.#progressMs, () => {
+      this.#stream?.send(watchRequest.encode({ progressRequest: {} }));
+      this.#askLater();
+    });
+  }
+
+  #take(bytes: Buffer, metadata: Headers): void {
+    const response = watchResponse.decode(bytes);
+    this.#channel.sameStore.note(bytes);
+    const { created, canceled, compactRevision, cancelReason, events } = response;
+    const revision = response.header?.revision ?? 0;
+    if (!created && response.watchId === -1) return this.#sawAllUntil(revision);
+    // A refusal does not name the watch.
+    const watchId = created ? (this.#asked.shift() ?? -1) : response.watchId;
+    const subscription = this.#subscriptions.get(watchId);
+    if (subscription === undefined) return;
+    if (subscription.store?.aborted) {
+      this.delete(watchId);
+      return subscription.fail(replacedError());
+    }
+    if (created && !canceled) {
+      this.#failures = 0;
+      subscription.store ??= this.#channel.sameStore.signal;
+      if (revision < (subscription.seen ?? 0)) void this.#checkRevision(subscription);
+      if (subscription.next === 0) subscription.next = revision + 1;
+      subscription.ready(subscription.next);
+    }
+    subscription.seen = Math.max(subscription.seen ?? 0, revision);
+    const last = events.at(-1)?.kv?.modRevision;
+    if (last !== undefined) {
+      subscription.next = last + 1;
+      subscription.deliver(events);
+    }
+    if (!canceled) return;
+    if (this.#channel.isOutdated(metadata, cancelReason)) {
+      // A stream keeps the metadata that it began with.
+      this.#leave();
+      this.#failures++;
+      return void this.#open();
+    }
+    this.#subscriptions.delete(watchId);
+    subscription.fail(refusalOf(cancelReason, compactRevision));
+  }
+
+  /**
+   * A server is behind a watch. It may only be slow. But if a linearizable read is behind, too, the store
+   * was restored and has kept its ID, as etcd does.
+   */
+  async #checkRevision({ key, seen = 0, store }: Subscription): Promise<void> {
+    if (this.#checked === this.#stream) return;
+    const stream = this.#stream;
+    this.#checked = stream;
+    const request = rangeRequest.encode({ key, countOnly: true });
+    try {
+      const answer = await this.#channel.call(rangePath, request, { isRepeatable: true });
+      if ((rangeResponse.decode(answer).header?.revision ?? 0) >= seen) return;
+      if (!store?.aborted) this.#channel.sameStore.noteReplaced();
+    } catch {
+      // The next stream asks again.
+    }
+    if (this.#stream !== stream) return;
+    this.#leave();
+    this.#failures++;
+    void this.#open();
+  }
+
+  /** All watches that are in place have seen everything up to this revision. */
+  #sawAllUntil(revision: number): void {
+    const asked = new Set(this.#asked);
+    for (const [id, subscription] of this.#subscriptions) {
+      if (asked.has(id)) continue;
+      subscription.next = Math.max(subscription.next, revision + 1);
+      subscription.seen = Math.max(subscription.seen ?? 0, revision);
+    }
+  }
+}
+
+/** Why a server has ended a watch. It gives no code. */
+function refusalOf(reason: string, compactRevision: number): StoreError {
+  if (compactRevision > 0 || /compacted/.test(reason)) {
+    const text = reason || `the store has compacted what was before revision ${compactRevision}`;
+    return new StoreError(codes.outOfRange, text, false);
+  }
+  const isForbidden = /permission denied/.test(reason);
+  const code = isForbidden ? codes.permissionDenied : codes.invalidArgument;
+  return storeErrorOf(new GrpcError(code, reason), false);
+}

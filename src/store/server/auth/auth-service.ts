@@ -1,0 +1,145 @@
+/** etcd's authentication service: users, their passwords and roles. */
+
+import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import {
+  authStatusResponse,
+  grantPermissionRequest,
+  nameRequest,
+  passwordRequest,
+  roleGetResponse,
+  roleRequest,
+  rolesResponse,
+  userAddRequest,
+  userListResponse,
+} from '../../api/auth.ts';
+import { apiError } from '../../api/errors.ts';
+import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
+import { commandKinds } from '../store-machine.ts';
+import { attempt, grpcErrorOf, unary } from '../unary.ts';
+import { accessChanges, toMessage } from './access-changes.ts';
+import { isBcrypt } from './bcrypt.ts';
+import { type LoginOptions, logIn } from './login.ts';
+import { hashPassword } from './passwords.ts';
+import { newSecret } from './tokens.ts';
+
+type Entry = [path: string, method: Method];
+
+const service = '/etcdserverpb.Auth/';
+
+export function authService(options: LoginOptions): Entry[] {
+  const { member } = options;
+  const { machine } = member;
+  const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
+    const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
+    member.answer(commandKinds.access, command, call);
+  };
+  const changes = Object.keys(accessChanges)
+    .filter((name) => name !== 'UserAdd' && name !== 'UserChangePassword')
+    .map(
+      (name): Entry => [
+        service + name,
+        unary((bytes, call) => {
+          if (name === 'RoleGrantPermission') checkPermission(bytes);
+          change(name, bytes, call);
+        }),
+      ],
+    );
+  /** A question that any member answers, from a state with all changes before it. */
+  const read = (name: string, answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Entry => [
+    service + name,
+    unary((bytes, call) => {
+      const request = Buffer.from(bytes);
+      member.query(() => call.reply(member.header(), answer(request, call)), call);
+    }),
+  ];
+  return [
+    ...changes,
+    [
+      `${service}UserAdd`,
+      unary((bytes, call) => {
+        const { name, password, options, hashedPassword } = userAddRequest.decode(bytes);
+        if (name === '') throw apiError('userEmpty');
+        const add = (hash: string): void =>
+          change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
+        if (options?.noPassword) add('');
+        else withHash({ password, hashedPassword }, call, add);
+      }),
+    ],
+    [
+      `${service}UserChangePassword`,
+      unary((bytes, call) => {
+        const { name, password, hashedPassword } = passwordRequest.decode(bytes);
+        const set = (hash: string): void => {
+          // A user that was added without a password never gets one.
+          const hasNone = machine.access.find(name)?.password === '';
+          const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
+          change('UserChangePassword', request, call);
+        };
+        // An empty one is often a mistake. With a secret that nobody knows, it lets nobody in.
+        const chosen = password || newSecret().secret;
+        withHash({ password: chosen, hashedPassword }, call, (hash) =>
+          member.query(() => set(hash), call),
+        );
+      }),
+    ],
+    [`${service}Authenticate`, unary((bytes, call) => logIn(options, bytes, call))],
+    read('AuthStatus', (_, call) => {
+      member.rightsOf(call)?.demandRoot();
+      const { isEnabled: enabled, revision } = machine.access;
+      return authStatusResponse.encode({ enabled, authRevision: BigInt(revision) });
+    }),
+    read('UserList', (_, call) => {
+      member.rightsOf(call)?.demandRoot();
+      return userListResponse.encode({ users: machine.access.users.map(({ name }) => name) });
+    }),
+    read('RoleList', (_, call) => {
+      member.rightsOf(call)?.demandRoot();
+      return rolesResponse.encode({ roles: machine.access.roles.map(({ name }) => name) });
+    }),
+    read('UserGet', (bytes, call) => {
+      const { name } = nameRequest.decode(bytes);
+      if (name !== call.identity?.user) member.rightsOf(call)?.demandRoot();
+      return rolesResponse.encode({ roles: machine.access.user(name).roles });
+    }),
+    read('RoleGet', (bytes, call) => {
+      const { role } = roleRequest.decode(bytes);
+      const { access } = machine;
+      const hasRole = access.find(call.identity?.user ?? '')?.roles.includes(role) === true;
+      if (!hasRole) member.rightsOf(call)?.demandRoot();
+      const { permissions } = access.role(role);
+      return roleGetResponse.encode({
+        perm: (role === root ? [everything] : permissions).map(toMessage),
+      });
+    }),
+  ];
+}
+
+const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
+
+/**
+ * An empty key would begin a range of all keys. Logs may have such a permission, so it is refused here.
+ *
+ * @throws GrpcError
+ */
+function checkPermission(request: Buffer): void {
+  const { perm } = grantPermissionRequest.decode(request);
+  if (perm?.key === '') throw apiError('invalidAuthManagement');
+}
+
+/** Hashes a password, or takes the hash by bcrypt that the client has sent instead, in base64. */
+function withHash(
+  { password, hashedPassword }: { readonly password: string; readonly hashedPassword: string },
+  call: UnaryCall,
+  use: (hash: string) => void,
+): void {
+  if (hashedPassword !== '') {
+    const hash = Buffer.from(hashedPassword, 'base64').toString('latin1');
+    if (isBcrypt(hash)) return use(hash);
+    throw new GrpcError(codes.invalidArgument, 'hashedPassword is no hash by bcrypt in base64');
+  }
+  hashPassword(password).then(
+    (hash) => attempt(call, () => use(hash)),
+    (error) => call.fail(grpcErrorOf(error)),
+  );
+}

@@ -1,0 +1,91 @@
+/** `Auth/Authenticate`: checks a password, and answers with a new token. */
+
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { authenticateRequest, authenticateResponse } from '../../api/auth.ts';
+import { apiError } from '../../api/errors.ts';
+import { root } from '../../mvcc/access.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
+import { hasOwnCopy, noOwnCopy } from '../backup/snapshot-service.ts';
+import type { Isolation } from '../isolation.ts';
+import type { Member } from '../member.ts';
+import { commandKinds } from '../store-machine.ts';
+import { grpcErrorOf } from '../unary.ts';
+import { isPassword } from './passwords.ts';
+import type { SignedTokens } from './signed-tokens.ts';
+import { newSecret, type Tokens, tokenNote } from './tokens.ts';
+
+export interface LoginOptions {
+  readonly member: Member;
+  readonly isolation: Isolation;
+  readonly tokens: Tokens;
+  /** Null: all tokens are in `tokens`. */
+  readonly signedTokens: SignedTokens | null;
+}
+
+interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): void {
+  const credentials = authenticateRequest.decode(bytes);
+  const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
+  // The first answer counts.
+  const withMajority = (): void => void logInWithMajority(options, credentials, call).catch(fail);
+  queryAfterRestore(options.member, withMajority, call);
+  options.isolation.during(call, () => void logInAlone(options, credentials, call).catch(fail));
+}
+
+/** All members are told of the token, unless it is signed. */
+async function logInWithMajority(
+  { member, signedTokens }: LoginOptions,
+  { name: user, password }: Credentials,
+  call: UnaryCall,
+): Promise<void> {
+  if (call.isOver) return;
+  const { access } = member.machine;
+  if (!access.isEnabled) throw apiError('authNotEnabled');
+  // Users may change while the password is checked.
+  const { revision } = access;
+  const known = access.find(user);
+  if (known?.password === '') {
+    const text = 'auth: authentication failed, password was given for no password user';
+    throw new GrpcError(codes.unknown, text);
+  }
+  if (!(await isPassword(password, known?.password ?? ''))) throw apiError('authenticationFailed');
+  if (signedTokens !== null) {
+    const token = signedTokens.create({ username: user, revision });
+    return call.reply(member.header(), authenticateResponse.encode({ token }));
+  }
+  const { secret, digest } = newSecret();
+  const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
+  member.command(commandKinds.token, note, call, (_, revision, index) =>
+    call.reply(
+      member.header(revision),
+      authenticateResponse.encode({ token: `${secret}.${index}` }),
+    ),
+  );
+}
+
+/**
+ * Lets root in by this member's own copy, so that it can take a backup. The majority may have a newer
+ * password. So a wrong one is not refused here, and the token ends wherever the newer one is known.
+ */
+async function logInAlone(
+  { member, tokens, signedTokens }: LoginOptions,
+  { name: user, password }: Credentials,
+  call: UnaryCall,
+): Promise<void> {
+  const { access } = member.machine;
+  if (user !== root && !access.isRoot(user)) return;
+  // With this code, other clients go on to try, because the majority may come back.
+  if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
+  const { isEnabled, revision } = access;
+  const known = access.find(user);
+  if (!isEnabled || known === undefined || !(await isPassword(password, known.password))) return;
+  const token =
+    signedTokens?.create({ username: user, revision }) ??
+    tokens.addLocal({ user, since: known.since }, revision);
+  call.reply(member.header(), authenticateResponse.encode({ token }));
+}

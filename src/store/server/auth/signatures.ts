@@ -1,0 +1,131 @@
+/** Signatures of tokens, by those methods of RFC 7518 and RFC 8037 that etcd has. */
+
+import {
+  constants,
+  createHmac,
+  createPrivateKey,
+  createPublicKey,
+  createSecretKey,
+  type KeyObject,
+  sign,
+  timingSafeEqual,
+  verify,
+} from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { messageOf } from '../../../common/message-of.ts';
+
+interface Method {
+  readonly hash: string | null;
+  /** A type of key, or the name of its curve, as Node.js calls them. */
+  readonly key: string;
+  /** RFC 7518 demands it of secrets and RSA keys. */
+  readonly leastBits?: number;
+  readonly options?: { readonly padding: number; readonly saltLength?: number };
+}
+
+const secret = { key: 'secret' };
+const rsa = { key: 'rsa', leastBits: 2048, options: { padding: constants.RSA_PKCS1_PADDING } };
+const pss = {
+  ...rsa,
+  options: {
+    padding: constants.RSA_PKCS1_PSS_PADDING,
+    saltLength: constants.RSA_PSS_SALTLEN_DIGEST,
+  },
+};
+
+const methods: ReadonlyMap<string, Method> = new Map(
+  Object.entries({
+    HS256: { hash: 'sha256', leastBits: 256, ...secret },
+    HS384: { hash: 'sha384', leastBits: 384, ...secret },
+    HS512: { hash: 'sha512', leastBits: 512, ...secret },
+    RS256: { hash: 'sha256', ...rsa },
+    RS384: { hash: 'sha384', ...rsa },
+    RS512: { hash: 'sha512', ...rsa },
+    PS256: { hash: 'sha256', ...pss },
+    PS384: { hash: 'sha384', ...pss },
+    PS512: { hash: 'sha512', ...pss },
+    ES256: { hash: 'sha256', key: 'prime256v1' },
+    ES384: { hash: 'sha384', key: 'secp384r1' },
+    ES512: { hash: 'sha512', key: 'secp521r1' },
+    EdDSA: { hash: null, key: 'ed25519' },
+  }),
+);
+
+export interface SigningKeys {
+  /** Its name in RFC 7518, such as RS256. */
+  readonly method: string;
+  /** Null: the private key has it in it. */
+  readonly publicKeyFile: string | null;
+  /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
+  readonly privateKeyFile: string | null;
+}
+
+export interface Signer {
+  readonly sign: ((data: string) => Buffer) | null;
+  readonly verify: (data: string, signature: Buffer) => boolean;
+}
+
+/** @throws Error naming what cannot be used */
+export function readSigner({ method: name, publicKeyFile, privateKeyFile }: SigningKeys): Signer {
+  const method = methods.get(name);
+  if (method === undefined) {
+    const names = [...methods.keys()].join(', ');
+    throw new Error(`--auth-token needs a sign-method, which is one of ${names}`);
+  }
+  const read = (option: string, file: string, parse: (bytes: Buffer) => KeyObject): KeyObject => {
+    try {
+      const key = parse(readFileSync(file));
+      check(name, method, key);
+      return key;
+    } catch (error) {
+      throw new Error(`--auth-token cannot use ${option}=${file}: ${messageOf(error)}`);
+    }
+  };
+  const isSecret = method.key === 'secret';
+  if (isSecret && (privateKeyFile === null || publicKeyFile !== null)) {
+    throw new Error(`--auth-token needs priv-key and no pub-key for ${name}, which has one secret`);
+  }
+  const parseOwn = isSecret ? createSecretKey : createPrivateKey;
+  const own = privateKeyFile === null ? null : read('priv-key', privateKeyFile, parseOwn);
+  if (own !== null && isSecret) return withSecret(method, own);
+  const given = publicKeyFile === null ? null : read('pub-key', publicKeyFile, createPublicKey);
+  const shared = own === null ? given : createPublicKey(own);
+  if (shared === null) throw new Error(`--auth-token needs pub-key or priv-key for ${name}`);
+  if (given?.equals(shared) === false) {
+    throw new Error('--auth-token has a pub-key and a priv-key that do not belong together');
+  }
+  return withKeys(method, own, shared);
+}
+
+/** @throws Error when the key is not right for the method */
+function check(name: string, { key: needed, leastBits = 0 }: Method, key: KeyObject): void {
+  const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
+  const found = namedCurve ?? key.asymmetricKeyType ?? 'secret';
+  if (found !== needed) throw new Error(`${name} needs a key of the type ${needed}, not ${found}`);
+  const bits = modulusLength ?? 8 * (key.symmetricKeySize ?? 0);
+  if (bits < leastBits) throw new Error(`${name} needs ${leastBits} bits, and it has ${bits}`);
+}
+
+function withSecret({ hash }: Method, secret: KeyObject): Signer {
+  const sign = (data: string): Buffer =>
+    createHmac(hash ?? '', secret)
+      .update(data)
+      .digest();
+  return {
+    sign,
+    verify(data, signature) {
+      const expected = sign(data);
+      return signature.length === expected.length && timingSafeEqual(signature, expected);
+    },
+  };
+}
+
+function withKeys(method: Method, own: KeyObject | null, shared: KeyObject): Signer {
+  const { hash } = method;
+  const options = { ...method.options, dsaEncoding: 'ieee-p1363' } as const;
+  return {
+    sign: own && ((data) => sign(hash, Buffer.from(data), { key: own, ...options })),
+    verify: (data, signature) =>
+      verify(hash, Buffer.from(data), { key: shared, ...options }, signature),
+  };
+}

@@ -1,0 +1,86 @@
+/**
+ * Tokens that a member signs, in the format of RFC 7519 and with etcd's claims. All members with the
+ * key know them at once, also after a restart.
+ */
+
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { timeOfDayMs } from '../time-of-day.ts';
+import { readSigner, type Signer, type SigningKeys } from './signatures.ts';
+
+export interface SigningFlags extends SigningKeys {
+  /** How long a token is valid, in milliseconds. */
+  readonly ttlMs: number;
+}
+
+/** What a token says of its user. */
+export interface Claims {
+  readonly username: string;
+  /** The revision of users and roles at the login. */
+  readonly revision: number;
+  /** When the token ends, in seconds since 1970. */
+  readonly exp: number;
+}
+
+/** The most tokens to remember. */
+const maxVerified = 1000;
+
+const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
+
+export class SignedTokens {
+  readonly #signer: Signer;
+  readonly #header: string;
+  readonly #ttlMs: number;
+  readonly #nowMs: () => number;
+  /** Tokens with a right signature, because some methods take milliseconds to verify one. */
+  readonly #verified = new Map<string, Claims>();
+
+  /** @throws Error naming the key that cannot be used */
+  constructor(flags: SigningFlags, nowMs: () => number = timeOfDayMs) {
+    this.#signer = readSigner(flags);
+    this.#header = encode({ alg: flags.method, typ: 'JWT' });
+    this.#ttlMs = flags.ttlMs;
+    this.#nowMs = nowMs;
+  }
+
+  /** @throws GrpcError when this member only has the public key */
+  create({ username, revision }: Omit<Claims, 'exp'>): string {
+    const { sign } = this.#signer;
+    if (sign === null) {
+      const text = 'auth: token signing attempted with verify-only key';
+      throw new GrpcError(codes.unknown, text);
+    }
+    const exp = Math.ceil((this.#nowMs() + this.#ttlMs) / 1000);
+    const signed = `${this.#header}.${encode({ username, revision, exp })}`;
+    return `${signed}.${sign(signed).toString('base64url')}`;
+  }
+
+  /** Null if the token is not valid, or not any more. */
+  read(token: string): Claims | null {
+    const claims = this.#verified.get(token) ?? this.#verify(token);
+    return claims !== null && this.#nowMs() < 1000 * claims.exp ? claims : null;
+  }
+
+  /** The header is not read, because the token must not choose how it is verified. */
+  #verify(token: string): Claims | null {
+    const [, signed, body, signature] = /^([\w-]+\.([\w-]+))\.([\w-]+)$/.exec(token) ?? [];
+    if (signed === undefined || body === undefined || signature === undefined) return null;
+    if (!this.#signer.verify(signed, Buffer.from(signature, 'base64url'))) return null;
+    const claims = parseClaims(Buffer.from(body, 'base64url').toString());
+    if (claims === null) return null;
+    if (this.#verified.size === maxVerified) this.#verified.clear();
+    this.#verified.set(token, claims);
+    return claims;
+  }
+}
+
+/** Others that have the key may sign tokens, too. */
+function parseClaims(text: string): Claims | null {
+  try {
+    const { username, revision, exp } = JSON.parse(text) as { readonly [name: string]: unknown };
+    const isWhole =
+      typeof username === 'string' && typeof revision === 'number' && typeof exp === 'number';
+    return isWhole ? { username, revision, exp } : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The tokens of users who have given their password. A token is a secret, a dot, and the log index of
+ * the command that has told its hash to all members. So a member knows whether it has yet to hear of
+ * it. A member forgets a token that it has not seen for some minutes, and all when it stops.
+ * With `--auth-token jwt`, there are signed tokens instead: see signed-tokens.ts.
+ */
+
+import { createHash, randomBytes } from 'node:crypto';
+import type { Clock } from '../../../replica/index.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { int, text } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import type { Identity } from '../../mvcc/access.ts';
+
+/** What the members learn of a token. */
+export interface TokenNote {
+  readonly user: string;
+  /** See `Identity`. The token ends when the user gets another password. */
+  readonly since: number;
+  readonly digest: string;
+}
+
+export const tokenNote: MessageType<TokenNote> = new MessageType({
+  user: text(1),
+  since: int(2),
+  digest: text(3),
+});
+
+const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
+
+export function newSecret(): { readonly secret: string; readonly digest: string } {
+  const secret = randomBytes(18).toString('base64url');
+  return { secret, digest: digestOf(secret) };
+}
+
+/** The token that came with a call. */
+export const tokenOf = (call: Pick<UnaryCall, 'metadata'>): string | undefined =>
+  (call.metadata('token') ?? call.metadata('authorization'))?.replace(/^Bearer /i, '');
+
+export class Tokens {
+  readonly #clock: Clock;
+  readonly #ttlMs: number;
+  /** By the digest, in the order of their last use. */
+  readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
+
+  constructor(clock: Clock, ttlMs: number) {
+    this.#clock = clock;
+    this.#ttlMs = ttlMs;
+  }
+
+  /** @param revision of users and roles at the login */
+  add({ user, since, digest }: TokenNote, revision: number): void {
+    this.#deleteOld();
+    const identity = { user, since, revision };
+    this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
+  }
+
+  /** Returns a token that no other member hears of. */
+  addLocal({ user, since }: Omit<TokenNote, 'digest'>, revision: number): string {
+    const { secret, digest } = newSecret();
+    this.add({ user, since, digest }, revision);
+    return `${secret}.0`;
+  }
+
+  static isLocal(token: string): boolean {
+    return token.endsWith('.0');
+  }
+
+  #deleteOld(): void {
+    const sinceMs = this.#clock.now() - this.#ttlMs;
+    for (const [digest, { usedAtMs }] of this.#known) {
+      if (usedAtMs > sinceMs) return;
+      this.#known.delete(digest);
+    }
+  }
+
+  /** The log index in a token; 0 if there is none. */
+  static indexOf(token: string): number {
+    return Number(/\.(\d{1,15})$/.exec(token)?.[1] ?? 0);
+  }
+
+  find(token: string): Identity | undefined {
+    this.#deleteOld();
+    const digest = digestOf(token.replace(/\.\d*$/, ''));
+    const found = this.#known.get(digest);
+    if (found === undefined) return undefined;
+    found.usedAtMs = this.#clock.now();
+    this.#known.delete(digest);
+    this.#known.set(digest, found);
+    return found.identity;
+  }
+}

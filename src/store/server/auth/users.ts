@@ -1,0 +1,201 @@
+/** Admits each call: finds out its user, and holds it back until the member has a state to show. */
+
+import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { apiError } from '../../api/errors.ts';
+import { drainMethod } from '../../api/maintenance.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
+import { snapshotPath } from '../backup/snapshot-service.ts';
+import type { Member } from '../member.ts';
+import { attempt, grpcErrorOf } from '../unary.ts';
+import { accessChanges } from './access-changes.ts';
+import type { SignedTokens } from './signed-tokens.ts';
+import { Tokens, tokenOf } from './tokens.ts';
+
+/** What clients may call without a user. */
+const withoutUser: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Auth/Authenticate',
+  '/grpc.health.v1.Health/Check',
+  '/grpc.health.v1.Health/Watch',
+]);
+
+/** What only root may do. Others do not even learn whether a request is valid. */
+const onlyRoot: ReadonlySet<string> = new Set([
+  drainMethod,
+  ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader'].map(
+    (name) => `/etcdserverpb.Maintenance/${name}`,
+  ),
+  ...['Add', 'Remove', 'Update', 'Promote'].map((name) => `/etcdserverpb.Cluster/Member${name}`),
+  ...Object.keys(accessChanges).map((name) => `/etcdserverpb.Auth/${name}`),
+]);
+
+/** What also a member with wrong keys answers. */
+const forOperators: ReadonlySet<string> = new Set(
+  ['Maintenance/Status', 'Maintenance/Alarm', 'Cluster/MemberList'].map(
+    (name) => `/etcdserverpb.${name}`,
+  ),
+);
+
+/** Each watch of the stream is refused by itself. */
+const watchPath = '/etcdserverpb.Watch/Watch';
+
+export interface UsersOptions {
+  readonly member: Member;
+  readonly tokens: Tokens;
+  /** Null: all tokens are in `tokens`. */
+  readonly signedTokens: SignedTokens | null;
+}
+
+/** The same methods, for calls that come with a token. */
+export function withUsers(
+  methods: readonly (readonly [path: string, method: Method])[],
+  options: UsersOptions,
+): ReadonlyMap<string, Method> {
+  return new Map(methods.map(([path, method]) => [path, withUser(path, method, options)]));
+}
+
+function withUser(path: string, method: Method, options: UsersOptions): Method {
+  if (withoutUser.has(path)) return method;
+  const { member } = options;
+  const { machine } = member;
+  /** A member that differs from the others only says that. */
+  const checkKeys = (): void => {
+    if (!forOperators.has(path) && machine.roster.corrupt.has(member.node))
+      throw apiError('corrupt');
+  };
+  /** Without a leader, operators still learn what is wrong. */
+  const isOfOperator = forOperators.has(path) || path === snapshotPath;
+  const mustWait = (): boolean =>
+    (machine.isRestorePending || !member.takesPart) &&
+    !(isOfOperator && member.replica.leader === null);
+  const check = (call: UnaryCall): void => {
+    if (path === watchPath) return checkLocalToken(call);
+    const rights = member.rightsOf(call);
+    if (onlyRoot.has(path)) rights?.demandRoot();
+  };
+  /** Whether users are not checked. A stream may go on when they are. */
+  const isFree = (call: UnaryCall): boolean => {
+    if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
+    return !machine.access.isEnabled;
+  };
+  /** Whether this member knows the user, and has not missed that the user has become root. */
+  const isKnown = (call: UnaryCall): boolean =>
+    identify(call, options) &&
+    (!onlyRoot.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
+  if (method.kind === 'stream') {
+    const begin = (call: StreamCall): MessageReceiver => {
+      try {
+        check(call);
+      } catch (error) {
+        throw grpcErrorOf(error);
+      }
+      return method.handle(call);
+    };
+    return {
+      kind: 'stream',
+      handle(call) {
+        checkKeys();
+        if (!mustWait()) {
+          if (isFree(call)) return method.handle(call);
+          if (isKnown(call)) return begin(call);
+        }
+        return later(call, options, () => begin(call));
+      },
+    };
+  }
+  return {
+    kind: 'unary',
+    handle(request, call) {
+      checkKeys();
+      const waits = mustWait();
+      if (!waits && isFree(call)) return method.handle(request, call);
+      const begin = (bytes: Buffer): void => {
+        check(call);
+        method.handle(bytes, call);
+      };
+      if (!waits && isKnown(call)) return attempt(call, () => begin(request));
+      const copy = Buffer.from(request);
+      catchUp(call, options, () => begin(copy));
+    },
+  };
+}
+
+/**
+ * Sets the identity of a call, if it has a valid token, or a certificate instead. False if this member
+ * may not have heard of the token yet, or of the call's right to come without one.
+ */
+function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOptions): boolean {
+  const token = tokenOf(call);
+  if (token === undefined) {
+    const { certificateName: user } = call;
+    if (user !== undefined) call.identity = { user, since: null };
+    // Otherwise, it may have acknowledged that users are no longer checked.
+    return user !== undefined || member.hasAcknowledged;
+  }
+  if (signedTokens !== null) {
+    const { access } = member.machine;
+    const claims = signedTokens.read(token);
+    if (claims === null) return true;
+    const { username: user, revision } = claims;
+    const since = access.find(user)?.since;
+    // Otherwise, the user has got another password after the login.
+    if (since !== undefined && since <= revision) call.identity = { user, since, revision };
+    return revision <= access.revision;
+  }
+  call.identity = tokens.find(token);
+  return (
+    call.identity !== undefined || Tokens.indexOf(token) <= member.replica.status().appliedIndex
+  );
+}
+
+/**
+ * etcd's Go client logs in before each stream, perhaps at another member that has no leader. It gives up a
+ * watch that is refused, but logs in again when the stream fails.
+ *
+ * @throws GrpcError when that client comes with a token that only another member knows
+ */
+function checkLocalToken(call: UnaryCall): void {
+  if (call.identity !== undefined || call.metadata('client-api-version') === undefined) return;
+  if (!Tokens.isLocal(tokenOf(call) ?? '')) return;
+  throw new GrpcError(codes.unavailable, 'this token is only valid at the member that has made it');
+}
+
+/** Goes on when this member has heard of all that was acknowledged before. */
+function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void {
+  const go = (): void => {
+    // Nobody would tell the method that its client has gone meanwhile.
+    if (call.isOver) return;
+    identify(call, options);
+    next();
+  };
+  queryAfterRestore(options.member, go, call);
+}
+
+/** The most messages that wait for the user of their stream. */
+const maxWaiting = 1000;
+
+/** Keeps the messages of a stream until it can begin. */
+function later(
+  call: StreamCall,
+  options: UsersOptions,
+  begin: () => MessageReceiver,
+): MessageReceiver {
+  let receiver: MessageReceiver | null = null;
+  const waiting: ((receiver: MessageReceiver) => void)[] = [];
+  const take = (action: (receiver: MessageReceiver) => void): void => {
+    if (receiver !== null) action(receiver);
+    else if (waiting.length < maxWaiting) waiting.push(action);
+    else call.abort(apiError('tooManyRequests'));
+  };
+  catchUp(call, options, () => {
+    receiver = begin();
+    for (const action of waiting.splice(0)) action(receiver);
+  });
+  return {
+    onMessage(bytes) {
+      const message = receiver === null ? Buffer.from(bytes) : bytes;
+      take((ready) => ready.onMessage(message));
+    },
+    onEnd: () => take((ready) => ready.onEnd()),
+  };
+}

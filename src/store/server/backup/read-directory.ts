@@ -1,0 +1,51 @@
+/** Reads the state of a member that has ended, from its data directory. */
+
+import { join } from 'node:path';
+import { load, withFiles } from '../../../replica/restoring.ts';
+import { crc32c } from '../../../storage/crc32c.ts';
+import { identityFile, readIdentity } from '../../../storage/identity.ts';
+import { FileStore, nodeDisk } from '../../../storage/index.ts';
+import { stateDirectory } from '../disk/state-directory.ts';
+import { StateOnDisk } from '../disk/state-on-disk.ts';
+import { storedFormat, withSessions } from '../stored-state.ts';
+import { type Restored, RestoreFault } from './read-backup.ts';
+
+/**
+ * Applies the whole log, also the last entries, which may not have been committed: what clients
+ * were told is among them.
+ *
+ * @throws RestoreFault, or StoreRefusal when the directory is damaged or in use
+ */
+export async function readDirectory(path: string): Promise<Restored> {
+  const disk = nodeDisk(path);
+  if (!(await disk.list()).includes(identityFile)) {
+    throw new RestoreFault(
+      `${path} is not the data directory of a member: it has no ${identityFile}`,
+    );
+  }
+  const { node, cluster } = await readIdentity(disk);
+  const files = new FileStore({ disk, node, cluster, format: storedFormat.command });
+  const state = new StateOnDisk(nodeDisk(join(path, stateDirectory)), {
+    memoryBytes: Number.POSITIVE_INFINITY,
+  });
+  const machine = state.createMachine();
+  const replicated = withSessions(machine);
+  try {
+    const loading = withFiles({ store: files, machine: replicated });
+    const { snapshot, entries } = await load(loading);
+    const covered = snapshot?.index ?? 0;
+    for (const entry of entries) {
+      if (entry.index > covered && entry.kind === 'command') replicated.apply(entry.command);
+    }
+    const { index, term } = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
+    const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
+    const { store, access } = machine;
+    const { live, old, changes } = store.versions;
+    // From now on, it is a store of its own.
+    store.moveTo({ live, old, changes });
+    return { store, access: access.save(), source: `${name}-${term}-${index}` };
+  } finally {
+    await state.close();
+    await files.close();
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * The revision with which a restored cluster begins. It must be above every revision that a client
+ * has seen, also in an earlier restore of the same backup. The backup does not know these, so the
+ * revision comes from the time of day. The members agree on it through the log: see first-start.ts.
+ */
+
+import { int } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import type { AccessControl } from '../../mvcc/access.ts';
+import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+
+/** What the first start of a restored cluster must do. Snapshots have it. */
+export interface PendingRestore {
+  /** False if the operator has chosen the revision. Earlier logins end in both cases. */
+  readonly raisesRevision: boolean;
+}
+
+/** The request of the command that finishes a restore. */
+export interface RestoreEnd {
+  /** See `revisionAt`. */
+  readonly revision: number;
+}
+
+export const restoreEnd: MessageType<RestoreEnd> = new MessageType({ revision: int(1) });
+
+const epochMs = Date.UTC(2025, 0, 1);
+
+/**
+ * More than a cluster writes on average. Revisions then stay below 1e14 until 2056: Lua clients print
+ * larger numbers with an exponent.
+ */
+const revisionsPerMs = 100;
+
+/** Leaves room below 2^53, whatever a clock says. */
+const highest = 2 ** 52;
+
+/** The revision for a time of day, in milliseconds since 1970. */
+export const revisionAt = (timeMs: number): number =>
+  Math.min(highest, Math.max(0, Math.floor(timeMs - epochMs) * revisionsPerMs));
+
+/**
+ * How much a revision is raised if the clock is behind it: more than a cluster is likely to have written
+ * since its backup. The effect of logs depends on it, so it must not change.
+ */
+export const fallbackBump = 1_000_000_000;
+
+/** Ends all logins. If the revision is raised, all states before it count as compacted. */
+export function finishRestore(
+  { store, access }: { readonly store: KeyValueStore; readonly access: AccessControl },
+  { raisesRevision }: PendingRestore,
+  { revision }: RestoreEnd,
+): void {
+  const above = (present: number): number =>
+    revision > present ? revision : present + fallbackBump;
+  access.endLogins(above(access.revision));
+  if (raisesRevision) store.restore(above(store.revision), above(store.revision));
+}

@@ -1,0 +1,96 @@
+/**
+ * What stands in etcd's database: its buckets, and the keys and values in them. (etcd,
+ * server/storage/schema and server/storage/mvcc)
+ */
+
+import { int, long } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import type { KeyValue } from '../../api/kv.ts';
+import { revisionOf, sortable } from '../../mvcc/versions.ts';
+
+/** All buckets that etcd expects, in their order in a file. */
+export const bucketNames = [
+  'alarm',
+  'auth',
+  'authRoles',
+  'authUsers',
+  'cluster',
+  'key',
+  'lease',
+  'members',
+  'members_removed',
+  'meta',
+] as const;
+
+export type BucketName = (typeof bucketNames)[number];
+
+/** Keys of the bucket `meta`. */
+export const metaKeys = {
+  consistentIndex: 'consistent_index',
+  finishedCompaction: 'finishedCompactRev',
+  scheduledCompaction: 'scheduledCompactRev',
+  storageVersion: 'storageVersion',
+  term: 'term',
+} as const;
+
+export const storageVersion = '3.6.0';
+
+/** A change of a key, as the bucket `key` names it. */
+export interface Revision {
+  readonly main: number;
+  /** The position of the change among those of its revision. */
+  readonly sub: number;
+  readonly isDeletion: boolean;
+}
+
+export function revisionKey({ main, sub, isDeletion }: Revision): string {
+  const text = `${sortable(main)}_${sortable(sub)}`;
+  return isDeletion ? `${text}t` : text;
+}
+
+/** @returns null when this is no such key */
+export function parseRevisionKey(key: string): Revision | null {
+  const isDeletion = key.length === 18 && key.endsWith('t');
+  if ((key.length !== 17 && !isDeletion) || key[8] !== '_') return null;
+  const [main, sub] = [revisionOf(key), revisionOf(key.slice(9))];
+  return Number.isSafeInteger(main) && Number.isSafeInteger(sub) ? { main, sub, isDeletion } : null;
+}
+
+/** A number as eight bytes, the highest first. */
+export function number64(value: number | bigint): string {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigInt64BE(BigInt(value));
+  return bytes.toString('latin1');
+}
+
+export function parse64(text: string, at: number): bigint {
+  return Buffer.from(text.slice(at, at + 8), 'latin1').readBigInt64BE();
+}
+
+/** A value of the bucket `lease`, whose keys are the ids. */
+export interface StoredLease {
+  readonly ID: bigint;
+  /** In seconds. */
+  readonly TTL: number;
+}
+
+export const storedLease: MessageType<StoredLease> = new MessageType({ ID: long(1), TTL: int(2) });
+
+/** The size of a pair in etcd's format, without writing it. */
+export function sizeOf(kv: KeyValue): { readonly length: number } {
+  const { key, value, createRevision, modRevision, version, lease } = kv;
+  const numbers = number(createRevision) + number(modRevision) + number(version);
+  const bits = lease === 0n ? 0 : BigInt.asUintN(64, lease).toString(2).length;
+  const ofLease = bits === 0 ? 0 : 1 + Math.ceil(bits / 7);
+  return { length: text(key) + text(value) + numbers + ofLease };
+}
+
+/** With the tag of the field. Empty texts and zeros are left out. */
+const text = ({ length }: string): number => (length === 0 ? 0 : number(length) + length);
+
+function number(value: number): number {
+  if (value === 0) return 0;
+  let bytes = 2;
+  for (let rest = value; rest >= 128; rest /= 128) bytes++;
+  return bytes;
+}

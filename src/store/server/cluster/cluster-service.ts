@@ -1,0 +1,220 @@
+/** etcd's cluster service: lists and changes the members. */
+
+import { randomBytes } from 'node:crypto';
+import type { Guard } from '../../../identity/index.ts';
+import { type Membership, membersOf as raftMembersOf } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { apiError } from '../../api/errors.ts';
+import {
+  type Member as MemberMessage,
+  memberAddRequest,
+  memberAddResponse,
+  memberListRequest,
+  memberListResponse,
+  memberUpdateRequest,
+} from '../../api/maintenance.ts';
+import type { Answering, Member } from '../member.ts';
+import { commandKinds } from '../store-machine.ts';
+import { unary } from '../unary.ts';
+import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
+import type { MemberChange } from './roster.ts';
+import { isPeerUrl } from './urls.ts';
+
+/** How often to look whether a change is complete, in milliseconds. */
+const lookMs = 20;
+
+/** How long a call waits for that, in milliseconds. */
+const patienceMs = 7000;
+
+/**
+ * The members, also those that were added and have not started yet, and those that are removed but
+ * still needed: without them, the others may be too few.
+ */
+export function membersOf(member: Member): MemberMessage[] {
+  const { committedMembership: committed } = member.replica.status();
+  const { roster } = member.machine;
+  return nodesOf(member).map((node) => {
+    // One of the first members that has not started yet.
+    const unstarted = {
+      name: node,
+      peerURLs: member.firstPeerURLs.get(node) ?? [],
+      clientURLs: [],
+    };
+    const { name, peerURLs, clientURLs } = roster.get(node) ?? unstarted;
+    // A new member has no vote until it has the data.
+    const isLearner = !isVoter(committed, node) && !isIn(committed.outgoing, node);
+    return { ID: member.idOfMember(node), name, peerURLs, clientURLs, isLearner };
+  });
+}
+
+/** The members, each with the change that is decided for it and not complete yet. */
+function listedMembers(member: Member): MemberMessage[] {
+  const { roster } = member.machine;
+  const nodes = nodesOf(member);
+  return membersOf(member).map((listed, at) => {
+    const node = nodes[at] ?? '';
+    const isPromoted = listed.isLearner && roster.get(node)?.isLearner === false;
+    const pending = roster.removed.has(node) ? 'removal' : isPromoted ? 'promotion' : '';
+    return { ...listed, pending };
+  });
+}
+
+function nodesOf({ replica, machine: { roster } }: Member): string[] {
+  const { membership, committedMembership } = replica.status();
+  // A new leader may undo a removal that is not committed, and then needs that member again.
+  const needed = new Set([membership, committedMembership].flatMap(raftMembersOf));
+  return [
+    ...roster.nodesWith(membership),
+    ...[...needed].filter((node) => roster.removed.has(node)),
+  ];
+}
+
+/** Whether a vote counts already, and will go on to count. */
+const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
+  isIn(voters, node) && (outgoing.length === 0 || isIn(outgoing, node));
+
+const isIn = (group: readonly string[], node: string): boolean => group.includes(node);
+
+export interface ClusterServiceOptions {
+  readonly clock: Clock;
+  readonly guard: Pick<Guard, 'connectedMs'>;
+  /** Whether to refuse changes that would leave no working majority. */
+  readonly isChecked: boolean;
+}
+
+export function clusterService(
+  member: Member,
+  { clock, guard, isChecked }: ClusterServiceOptions,
+): [path: string, method: Method][] {
+  const { replica } = member;
+  /** The voters that stay, as this member sees them. */
+  const voters = (): Voter[] => {
+    const { roster } = member.machine;
+    const staying = replica.status().membership.voters.filter((node) => !roster.removed.has(node));
+    return staying.map((node) => ({
+      node,
+      hasStarted: (roster.get(node)?.clientURLs.length ?? 0) > 0,
+      connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
+    }));
+  };
+  /** Carries out a change, and goes on when this member's copy has it. */
+  const change = (
+    call: UnaryCall,
+    wanted: MemberChange,
+    done: (revision: number) => void,
+  ): void => {
+    const command = Buffer.from(JSON.stringify(wanted));
+    // The change is decided by then, so no error may say that it was refused.
+    const later: Answering = {
+      timeoutMs: call.timeoutMs,
+      fail: () => call.fail(apiError('timedOut')),
+    };
+    member.command(commandKinds.memberChange, command, call, (_, revision) =>
+      member.query(() => done(revision), later),
+    );
+  };
+  const replyList = (call: UnaryCall): void =>
+    call.reply(member.header(0), memberListResponse.encode({ members: listedMembers(member) }));
+  /** @throws GrpcError when there is no such member */
+  const nodeOf = (id: bigint): string => {
+    const found = nodesOf(member).find((node) => member.idOfMember(node) === id);
+    if (found === undefined) throw apiError('memberNotFound');
+    return found;
+  };
+  /**
+   * Answers when Raft's members are as wanted, and that is committed. Until then, the change is pending,
+   * and members that leave are still needed.
+   */
+  const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
+    const untilMs = clock.now() + Math.min(call.timeoutMs, patienceMs);
+    const isThere = (membership: Membership): boolean =>
+      membership.outgoing.length === 0 && isWanted(membership);
+    const look = (): void => {
+      const { membership, committedMembership } = replica.status();
+      if (isThere(membership) && isThere(committedMembership)) replyList(call);
+      else if (clock.now() > untilMs) call.fail(apiError('timedOut'));
+      else clock.after(lookMs, look);
+    };
+    look();
+  };
+  return [
+    [
+      '/etcdserverpb.Cluster/MemberList',
+      unary((bytes, call) => {
+        if (memberListRequest.decode(bytes).linearizable) member.query(() => replyList(call), call);
+        else replyList(call);
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberAdd',
+      unary((bytes, call) => {
+        const { peerURLs, isLearner } = memberAddRequest.decode(bytes);
+        checkURLs(peerURLs);
+        if (isChecked) checkAddition(voters(), isLearner);
+        const node = randomBytes(8).toString('hex');
+        change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
+          const members = membersOf(member);
+          const added = members.find(({ ID }) => ID === member.idOfMember(node));
+          // It is a learner until it has the data. But etcdctl would say that it was added as one.
+          const wanted = added && { ...added, isLearner };
+          call.reply(
+            member.header(revision),
+            memberAddResponse.encode({ member: wanted, members }),
+          );
+        });
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberRemove',
+      unary((bytes, call) => {
+        const { ID } = memberUpdateRequest.decode(bytes);
+        const remove = (): void => {
+          const node = nodeOf(ID);
+          const reply = (): void =>
+            replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
+          // An earlier call may have gone no further.
+          if (member.machine.roster.removed.has(node)) return reply();
+          // It would have to stay, and would leave when another member comes.
+          if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
+          if (isChecked) checkRemoval(voters(), node);
+          change(call, { kind: 'remove', node }, reply);
+        };
+        // The check needs all earlier changes.
+        member.query(remove, call);
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberUpdate',
+      unary((bytes, call) => {
+        const { ID, peerURLs } = memberUpdateRequest.decode(bytes);
+        checkURLs(peerURLs);
+        change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
+      }),
+    ],
+    [
+      '/etcdserverpb.Cluster/MemberPromote',
+      unary((bytes, call) => {
+        const { ID } = memberUpdateRequest.decode(bytes);
+        const promote = (): void => {
+          const node = nodeOf(ID);
+          if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
+          // A member tells its addresses when it starts. Raft waits until it has the data.
+          const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
+          const isThere = node === member.node || guard.connectedMs(node) !== null;
+          if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
+          change(call, { kind: 'promote', node }, () =>
+            replyWhen(call, (membership) => isIn(membership.voters, node)),
+          );
+        };
+        // It may have told them just now.
+        member.query(promote, call);
+      }),
+    ],
+  ];
+}
+
+/** @throws GrpcError when these are no addresses, such as http://10.0.0.1:2380 */
+function checkURLs(urls: readonly string[]): void {
+  if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
+}

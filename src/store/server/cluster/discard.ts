@@ -1,0 +1,20 @@
+/** Deletes the store of a member that holds nothing of value, so that it can begin in another place. */
+
+import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { stateFile } from '../../../identity/index.ts';
+import { identityDraft, identityFile } from '../../../storage/identity.ts';
+import { stateDirectory } from '../disk/state-directory.ts';
+import { placeFile } from './place.ts';
+
+/** Other files, such as certificates, stay. */
+export function discardStore(directory: string): void {
+  const remove = (name: string): void =>
+    rmSync(join(directory, name), { recursive: true, force: true });
+  remove(stateFile);
+  remove(placeFile);
+  // From now on, a start takes it for a store whose creation was interrupted.
+  renameSync(join(directory, identityFile), join(directory, identityDraft));
+  remove(stateDirectory);
+  for (const name of readdirSync(directory)) if (/^\d+\.(wal|snapshot)$/.test(name)) remove(name);
+}

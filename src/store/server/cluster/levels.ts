@@ -1,0 +1,100 @@
+/**
+ * Lets members of two versions form one cluster, while one after the other is upgraded.
+ *
+ * Each version understands commands up to a level. Members tell it when they connect; the first
+ * versions tell nothing, and have level 0. The cluster has the lowest level of all members:
+ *
+ * - The leader raises it by a command in the log, when all members have a higher one. It never sinks.
+ * - `Member.command` refuses commands that need a higher one. So in the log, they always stand
+ *   behind the command that has raised it, and what they leave in snapshots stands behind its level.
+ * - An older member stops at that command, and at such snapshots. So it never applies what it does
+ *   not understand, even if it joins, or replaces a newer member, just when the level rises.
+ * - From then on, the others accept no connection from it, so that it cannot become a voter.
+ */
+
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Member } from '../member.ts';
+import { commandKinds } from '../store-machine.ts';
+import { ownLevel } from '../version.ts';
+import type { LevelRise } from './roster.ts';
+
+/** What members tell each other. */
+interface About {
+  readonly level: number;
+  /** Of the package, for people. */
+  readonly version: string;
+  /** Where the member listens to the others: see scout.ts. Earlier versions do not tell it. */
+  readonly url?: string | undefined;
+}
+
+/** How often the leader looks whether all members have a higher level, in milliseconds. */
+const lookMs = 100;
+
+const parseAbout = (about: string | null): About =>
+  about === null ? { level: 0, version: 'unknown' } : JSON.parse(about);
+
+export class Levels {
+  readonly #own: About;
+  readonly #clusterLevel: () => number;
+  /** The levels of the other members, as they have told them last. */
+  readonly #told = new Map<string, number>();
+
+  /**
+   * @param version of the package
+   * @param clusterLevel the cluster's level, as far as this member knows
+   */
+  constructor(version: string, clusterLevel: () => number, url?: string) {
+    this.#own = { level: ownLevel, version, url };
+    this.#clusterLevel = clusterLevel;
+  }
+
+  /** What this member tells the others. */
+  get about(): string {
+    return JSON.stringify(this.#own);
+  }
+
+  /**
+   * Another member connects.
+   *
+   * @throws Error when it is too old. The message is for the log of that member
+   */
+  check(about: string | null): void {
+    const { level, version } = parseAbout(about);
+    if (level >= this.#clusterLevel()) return;
+    throw new Error(
+      `this member's version (${version}) is too old for the cluster: ` +
+        `start it with ${this.#own.version} or newer`,
+    );
+  }
+
+  /** Another member has connected, and is no stranger. */
+  admit(node: string, about: string | null): void {
+    this.#told.set(node, parseAbout(about).level);
+  }
+
+  /** Raises the cluster's level when this member leads, and all members have a higher one. */
+  keep(member: Member, clock: Clock): Cancel {
+    const { node, replica, machine } = member;
+    const levelOf = (other: string): number =>
+      other === node ? this.#own.level : (this.#told.get(other) ?? 0);
+    let isBusy = false;
+    const done = (): void => {
+      isBusy = false;
+    };
+    const cancel = clock.every(lookMs, () => {
+      const { roster } = machine;
+      if (roster.level >= this.#own.level) return cancel();
+      if (isBusy || replica.leader !== node) return;
+      const { voters, outgoing, learners } = replica.status().membership;
+      const added = [...roster.members].map((record) => record.node);
+      const members = [...new Set<string>([...voters, ...outgoing, ...learners, ...added])];
+      const level = Math.min(...members.map(levelOf));
+      if (level <= roster.level) return;
+      isBusy = true;
+      const rise: LevelRise = { level, members };
+      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: done };
+      member.command(commandKinds.level, Buffer.from(JSON.stringify(rise)), call, done);
+    });
+    return cancel;
+  }
+}

@@ -1,0 +1,238 @@
+/** A member's connections with the others: where they are, who they are, and which version they run. */
+
+import { randomBytes } from 'node:crypto';
+import { Guard, type Standing } from '../../../identity/index.ts';
+import type { RaftStatus } from '../../../raft/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Disk } from '../../../storage/index.ts';
+import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
+import type { Certificates } from '../certificates.ts';
+import type { MemberFlags } from '../flags.ts';
+import type { Log } from '../log.ts';
+import type { Member } from '../member.ts';
+import type { StoreMachine } from '../store-machine.ts';
+import { Directory, peerUrlsOf } from './directory.ts';
+import { ask } from './introduction.ts';
+import { Levels } from './levels.ts';
+import type { Place } from './place.ts';
+import { keepPublished } from './publish.ts';
+import { Refusals } from './refusals.ts';
+import { afterLoss } from './remedies.ts';
+import { Scout } from './scout.ts';
+import { dialled, isPeerUrl, isSecure } from './urls.ts';
+
+export interface PeersOptions {
+  readonly place: Place;
+  readonly flags: MemberFlags;
+  readonly peerTls: Certificates | null;
+  /** Of the package. */
+  readonly version: string;
+  /** The data directory. */
+  readonly disk: Disk;
+  readonly machine: StoreMachine;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Ends this member, which was removed from the cluster. */
+  readonly leave: () => void;
+  /** Ends this member, which must not take part. */
+  readonly fail: (reason: string) => void;
+  /** Ends this member, deletes its directory, and looks for its place again, also at this address. */
+  readonly startOver: (url: string | null) => void;
+}
+
+/** How often to look for members that are missing or not needed any more, in milliseconds. */
+const lookMs = 250;
+
+/**
+ * How long to ask the others before telling what this member knows by itself, in milliseconds. A new
+ * member must get that answer before it gives up: see `answerMs` in introduction.ts.
+ */
+const introductionMs = 1000;
+
+/** How long a member waits for its cluster before it says so, in milliseconds. */
+const patienceMs = 5000;
+
+const waits = {
+  founding: 'a majority of the members in --initial-cluster must run to found the cluster',
+  waiting:
+    'a majority of the members must run without this one, and admit it. If they are lost, see ' +
+    '"When a majority is lost" in docs/backup.md',
+} as const;
+
+export class Peers {
+  readonly guard: Guard;
+  readonly network: TcpNetwork;
+  readonly #options: PeersOptions;
+  readonly #directory: Directory;
+  readonly #levels: Levels;
+  readonly #scout: Scout;
+  readonly #refusals: Refusals;
+  #member: Member | null = null;
+  #standing: Standing['kind'] | null = null;
+  #cancelWarning: Cancel = () => {};
+  #timers: Cancel[] = [];
+  #isStopped = false;
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    const { place, flags, peerTls, version, disk, machine, clock, log } = options;
+    const [url] = flags.advertisePeerUrls;
+    this.#refusals = new Refusals(clock, log);
+    this.#levels = new Levels(version, () => this.#directory.level, url);
+    this.guard = new Guard({
+      ...{ node: place.node, first: place.first, disk, clock, isRestoreNew: true },
+      createId: () => randomBytes(16).toString('hex'),
+      // The steward gives it its vote back.
+      rejoinsAs: flags.isRejoining ? 'learner' : null,
+      onChange: (standing) => this.#noteStanding(standing),
+      onSaveFailed(reason) {
+        if (reason === null) log('info', 'what is known of the cluster is saved again');
+        else log('warn', 'what is known of the cluster cannot be saved', { reason });
+      },
+    });
+    const urls = peerUrlsOf(place, flags);
+    this.network = new TcpNetwork({
+      addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
+      listen: flags.listenPeerUrls.map((listen) => dialled(String(listen))).join(),
+      introduction: () => this.#introduce(),
+      about: this.#levels.about,
+      admit: (peer, about) => {
+        if (this.#directory.admit(peer)) this.#levels.check(about);
+      },
+      ...(peerTls && { tls: peerTls }),
+      observer: this.#observer(),
+    });
+    this.#directory = new Directory({
+      ...{ place, flags, clock, log, machine, network: this.network, end: options.leave },
+      status: () => this.#status,
+      identity: () => this.guard.cluster?.id ?? null,
+    });
+    this.#scout = new Scout({
+      ...{ place, flags, clock, log, guard: this.guard, directory: this.#directory },
+      ask: async (others) => {
+        const answers = await ask(others, flags, peerTls, clock);
+        return this.#isStopped ? [] : answers;
+      },
+      hasLeader: () => (this.#status?.leader ?? null) !== null,
+      isDispensable: () => this.#isDispensable(),
+      startOver: options.startOver,
+    });
+  }
+
+  get #status(): RaftStatus | null {
+    return this.#member?.replica.status() ?? null;
+  }
+
+  /** The member runs, and its data directory is there. */
+  begin(member: Member): void {
+    const { flags, peerTls, machine, clock, log } = this.#options;
+    this.#member = member;
+    this.guard.attach(member.replica);
+    member.identify(this.guard.cluster, this.guard.standing);
+    this.#directory.begin();
+    machine.onMembers = () => this.#directory.changed();
+    const plain = flags.listenPeerUrls.filter((url) => !isSecure(String(url)));
+    if (peerTls !== null && plain.length > 0) {
+      log('warn', 'members connect without certificates at an http address', { urls: plain });
+    }
+    const look = (): void => {
+      this.#directory.tidy();
+      this.#scout.look();
+    };
+    this.#timers = [
+      clock.every(lookMs, look),
+      this.#levels.keep(member, clock),
+      keepPublished({ member, flags, clock, log, guard: this.guard, directory: this.#directory }),
+    ];
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelWarning();
+    for (const cancel of this.#timers.splice(0)) cancel();
+  }
+
+  #observer(): TcpObserver {
+    return {
+      onConnected: (peer) => this.#refusals.noteConnected(peer),
+      onWelcomed: (peer, about) => {
+        this.#levels.admit(peer, about ?? null);
+        const url = urlIn(about);
+        if (url !== null) this.#scout.noteSighting(peer, url);
+      },
+      onTurnedAway: (peer, reason, about) => {
+        this.#refusals.note('this member refuses another one', peer, reason);
+        this.#scout.noteCaller(urlIn(about));
+      },
+      onRefused: (peer, reason) => {
+        this.#refusals.note('another member refuses this one', peer, reason);
+        if (!this.#directory.isRemoval(reason)) return;
+        // An empty directory has only guessed its name among Raft's nodes.
+        if (this.#isDispensable()) this.#options.startOver(null);
+        else if (this.#member !== null) this.#directory.noteRemoval();
+      },
+    };
+  }
+
+  /** Tells another member who belongs to the cluster. */
+  #introduce(): Promise<string> {
+    return new Promise((resolve) => {
+      const answer = (isNewest: boolean): void =>
+        resolve(JSON.stringify(this.#directory.introduction(isNewest)));
+      const call = { timeoutMs: introductionMs, fail: () => answer(false) };
+      // A member without a cluster has nobody to ask.
+      if (this.#member === null || this.#standing === 'founding') answer(false);
+      else this.#member.query(() => answer(true), call);
+    });
+  }
+
+  /** Whether this member has never taken part, or has always been alone and holds nothing of clients. */
+  #isDispensable(): boolean {
+    const { place, machine } = this.#options;
+    const { store, access, roster } = machine;
+    const status = this.#status;
+    if (status === null || this.#isStopped) return false;
+    if (status.currentTerm === 0) return true;
+    const isAlone = place.first.join() === place.node && roster.removed.size === 0;
+    const hasOthers = [...roster.members].some(({ node }) => node !== place.node);
+    const isEmpty = store.revision === 1 && store.leases.size === 0 && access.revision === 1;
+    return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
+  }
+
+  #noteStanding(standing: Standing): void {
+    const { flags, clock, log, fail } = this.#options;
+    const { cluster } = this.guard;
+    this.#member?.identify(cluster, standing);
+    if (standing.kind === this.#standing || this.#isStopped) return;
+    this.#standing = standing.kind;
+    this.#cancelWarning();
+    switch (standing.kind) {
+      case 'admitted':
+        return log('info', 'this member belongs to its cluster', { identity: cluster?.id });
+      case 'unidentified':
+        return log('info', 'the cluster gets an identity when all members run this version');
+      case 'lost':
+        if (!flags.isRejoining || this.guard.leadsAlone) {
+          return fail(`${standing.reason}. ${afterLoss(flags)}`);
+        }
+        return log('warn', 'this member asks the others to replace its former self', {
+          reason: standing.reason,
+          needs: 'a majority of the members must run, and the former self must be silent',
+        });
+      default:
+        this.#cancelWarning = clock.after(patienceMs, () => {
+          log('warn', 'this member takes no part yet', { needs: waits[standing.kind] });
+        });
+    }
+  }
+}
+
+/** The address that a caller has told. Earlier versions tell none. */
+function urlIn(about: string | undefined): string | null {
+  try {
+    const { url } = JSON.parse(about ?? '');
+    return isPeerUrl(url) ? url : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,84 @@
+/** Tells all members where this one is. When that is known, the cluster works. */
+
+import { bindingOf, type Guard } from '../../../identity/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import { queryAfterRestore } from '../backup/first-start.ts';
+import type { MemberFlags } from '../flags.ts';
+import type { Log } from '../log.ts';
+import type { Member } from '../member.ts';
+import { commandKinds } from '../store-machine.ts';
+import type { Directory } from './directory.ts';
+import type { Renewal } from './roster.ts';
+import { hostOf } from './urls.ts';
+
+export interface PublishOptions {
+  readonly member: Member;
+  readonly flags: MemberFlags;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly hasEnded: () => boolean;
+}
+
+/** Tries until it succeeds, or the member has ended. */
+export function publish({ member, flags, clock, log, hasEnded }: PublishOptions): void {
+  const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
+  const { node } = member;
+  const publication = { node, name, clientURLs, peerURLs: initialCluster.get(name) };
+  const request = Buffer.from(JSON.stringify(publication));
+  const attempt = (): void => {
+    if (hasEnded()) return;
+    const call = { timeoutMs: 5000, fail: () => void clock.after(100, attempt) };
+    if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
+    const ready = (): void => log('info', 'ready to serve client requests', { member: name });
+    member.command(commandKinds.member, request, call, () => member.query(ready, call));
+  };
+  attempt();
+}
+
+export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded'> {
+  readonly guard: Pick<Guard, 'cluster'>;
+  readonly directory: Pick<Directory, 'published' | 'notePublished'>;
+}
+
+/** How often to look whether there is something new to tell, in milliseconds. */
+const lookMs = 250;
+
+/**
+ * Tells the others when this member has replaced its former self, or has another address in its flags than
+ * at its last start. So a start with unchanged flags does not undo `member update`.
+ */
+export function keepPublished(options: KeepPublishedOptions): Cancel {
+  const { member, flags, clock, log, guard, directory } = options;
+  const { name, advertisePeerUrls: peerURLs } = flags;
+  const { node, machine } = member;
+  let isBusy = false;
+  return clock.every(lookMs, () => {
+    const { published } = directory;
+    const generation = bindingOf(guard.cluster, node)?.generation ?? 0;
+    const now = { name, peerURLs, generation };
+    const listed = machine.roster.get(node)?.peerURLs;
+    const mayTell = member.hasCaughtUp && member.supports(commandKinds.renewal);
+    if (isBusy || !mayTell || listed === undefined || isSame(published, now)) return;
+    // Under earlier versions, the list of members need not say whether an address has TLS.
+    const isChanged = published
+      ? !isSame(published.peerURLs, peerURLs)
+      : isSame(listed.map(hostOf), peerURLs.map(hostOf));
+    const isMoved = isChanged && !isSame(listed, peerURLs);
+    const isReplaced = generation > (published?.generation ?? 0);
+    if (!isMoved && !isReplaced) return directory.notePublished(now);
+    isBusy = true;
+    const renewal: Renewal = { node, peerURLs: isMoved ? peerURLs : null, isReplaced };
+    const fail = (): void => {
+      isBusy = false;
+    };
+    const request = Buffer.from(JSON.stringify(renewal));
+    member.command(commandKinds.renewal, request, { timeoutMs: 5000, fail }, () => {
+      isBusy = false;
+      directory.notePublished(now);
+      if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
+      if (isReplaced) log('info', 'this member has replaced its former self');
+    });
+  });
+}
+
+const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);

@@ -1,0 +1,43 @@
+/**
+ * Refuses changes of members that would leave no working majority, before they have any effect. The rules and
+ * errors are those of etcd's --strict-reconfig-check.
+ */
+
+import { majority } from '../../../raft/index.ts';
+import { apiError } from '../../api/errors.ts';
+
+/** A voter, as the member that was asked sees it. */
+export interface Voter {
+  readonly node: string;
+  readonly hasStarted: boolean;
+  /** For how long the two have been connected, in milliseconds; null if they are not. */
+  readonly connectedMs: number | null;
+}
+
+/** A voter is healthy when it has been connected for so long, in milliseconds. */
+const healthyMs = 5000;
+
+const started = (voters: readonly Voter[]): number => voters.filter((it) => it.hasStarted).length;
+
+const healthy = (voters: readonly Voter[]): number =>
+  voters.filter(({ connectedMs }) => (connectedMs ?? 0) >= healthyMs).length;
+
+/** @throws GrpcError when the present voters would be no majority with one more */
+export function checkAddition(voters: readonly Voter[], isLearner: boolean): void {
+  // Otherwise a single member could never get a second one.
+  if (voters.length === 1) return;
+  const needed = majority(voters.length + 1);
+  if (!isLearner && started(voters) < needed) throw apiError('notEnoughStarted');
+  if (healthy(voters) < needed) throw apiError('unhealthy');
+}
+
+/** @throws GrpcError when the other voters would have no majority */
+export function checkRemoval(voters: readonly Voter[], node: string): void {
+  const leaving = voters.find((voter) => voter.node === node);
+  if (leaving === undefined) return;
+  const others = voters.filter((voter) => voter !== leaving);
+  const needed = majority(others.length);
+  if (started(others) < needed) throw apiError('notEnoughStarted');
+  // A voter that is down is no part of the present majority.
+  if (leaving.connectedMs !== null && healthy(others) < needed) throw apiError('unhealthy');
+}

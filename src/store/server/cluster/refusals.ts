@@ -1,0 +1,40 @@
+/** Logs refused connections between members: once for each cause, although they are tried again and again. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Log } from '../log.ts';
+
+/** A cause is logged again after this time, in milliseconds. */
+const repeatMs = 60_000;
+
+/** The most causes that are logged in that time. Anyone who reaches the port can make new ones. */
+const maxCauses = 100;
+
+export class Refusals {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  /** When each cause was logged, oldest first, and the peer if that is known. */
+  readonly #logged = new Map<string, { readonly atMs: number; readonly peer: string | null }>();
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  note(what: string, peer: string | null, reason: string): void {
+    const atMs = this.#clock.now();
+    for (const [cause, logged] of this.#logged) {
+      if (atMs - logged.atMs >= repeatMs) this.#logged.delete(cause);
+    }
+    // A caller has another port each time.
+    const cause = `${what} ${peer} ${reason.replace(/ port \d+\)$/, '')}`;
+    if (this.#logged.has(cause) || this.#logged.size >= maxCauses) return;
+    this.#logged.set(cause, { atMs, peer });
+    this.#log('warn', what, { ...(peer !== null && { peer }), reason });
+  }
+
+  noteConnected(peer: string): void {
+    const causes = [...this.#logged].filter(([, logged]) => logged.peer === peer);
+    for (const [cause] of causes) this.#logged.delete(cause);
+    if (causes.length > 0) this.#log('info', 'a refusal has ended', { peer });
+  }
+}

@@ -1,0 +1,164 @@
+/** A sorted map in a storage engine, which other maps share. */
+
+import type {
+  Loaded,
+  Entries as Stored,
+  Change as StoredChange,
+  KeyRange as StoredRange,
+  View as StoredView,
+} from '../../../lsm/index.ts';
+import {
+  type Change,
+  type Entries,
+  everything,
+  type KeyRange,
+  type OrderedMap,
+  restOf,
+  type View,
+} from '../../mvcc/ordered-map.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
+import { KeyCounts } from './key-counts.ts';
+import { type RecordFormat, writeLatin1 } from './records.ts';
+
+/** How many entries `parts` reads at a time. */
+const partEntries = 1000;
+
+/** What the maps of an engine share. */
+export interface SharedEngine {
+  /** What was loaded. Only this can be read without waiting. */
+  readonly loaded: Loaded;
+  write(changes: readonly StoredChange[]): void;
+  view(): StoredView;
+}
+
+export class EngineMap<Value> implements OrderedMap<Value> {
+  readonly #engine: SharedEngine;
+  readonly #format: RecordFormat<Value>;
+  /** The first byte of all keys of this map. */
+  readonly #prefix: number;
+
+  constructor(engine: SharedEngine, prefix: string, format: RecordFormat<Value>) {
+    this.#engine = engine;
+    this.#prefix = prefix.charCodeAt(0);
+    this.#format = format;
+  }
+
+  /** A key as it stands in the engine: one byte longer. */
+  keyOf(key: string, bytes: Buffer = Buffer.allocUnsafe(1 + key.length)): Uint8Array {
+    bytes[0] = this.#prefix;
+    writeLatin1(bytes, 1, key);
+    return bytes;
+  }
+
+  /** The length of a value in the engine. */
+  bytesOf(value: Value): number {
+    return this.#format.bytesOf(value);
+  }
+
+  /** A value as it stands in the engine. */
+  encode(value: Value, bytes: Buffer = Buffer.allocUnsafe(this.bytesOf(value))): Uint8Array {
+    this.#format.write(bytes, value);
+    return bytes;
+  }
+
+  rangeOf({ from, to }: KeyRange): StoredRange {
+    const end = to === null ? Uint8Array.of(this.#prefix + 1) : this.keyOf(to);
+    return { from: this.keyOf(from), to: end };
+  }
+
+  get(key: string): Value | undefined {
+    const value = this.#engine.loaded.get(this.keyOf(key));
+    return value === undefined ? undefined : this.#format.decode(key, value);
+  }
+
+  read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value> {
+    return this.#entries(this.#engine.loaded.read(this.rangeOf(range), limit, isReverse));
+  }
+
+  count(range: KeyRange): number {
+    return this.#engine.loaded.count(this.rangeOf(range));
+  }
+
+  set(key: string, value: Value): void {
+    this.write([[key, value]]);
+  }
+
+  add(key: string, value: Value): void {
+    this.set(key, value);
+  }
+
+  write(changes: readonly Change<Value>[]): void {
+    this.#engine.write(changes.map((change) => this.#stored(change)));
+  }
+
+  #stored([key, value]: Change<Value>): StoredChange {
+    return [this.keyOf(key), value === undefined ? undefined : this.encode(value)];
+  }
+
+  view(): View<Value> {
+    const view = this.#engine.view();
+    return {
+      read: (range, limit, isReverse) => {
+        if (limit > 0 && isOneKey(range)) return this.#readOne(view, range.from);
+        const entries = view.read(this.rangeOf(range), limit, isReverse);
+        return entries instanceof Promise
+          ? entries.then((read) => this.#entries(read))
+          : this.#entries(entries);
+      },
+      count: (range) => view.count(this.rangeOf(range)),
+    };
+  }
+
+  /** A single key is found faster than a range. */
+  #readOne(view: StoredView, key: string): Entries<Value> | Promise<Entries<Value>> {
+    const found = (value: Uint8Array | undefined): Entries<Value> =>
+      value === undefined ? [] : [[key, this.#format.decode(key, value)]];
+    const value = view.get(this.keyOf(key));
+    return value instanceof Promise ? value.then(found) : found(value);
+  }
+
+  /** All entries, some at a time. */
+  async *parts(): AsyncIterable<Entries<Value>> {
+    const view = this.view();
+    for (let rest: KeyRange | null = everything; rest !== null; ) {
+      const entries: Entries<Value> = await view.read(rest, partEntries);
+      yield entries;
+      rest = restOf(rest, entries, partEntries);
+    }
+  }
+
+  #entries(entries: Stored): Entries<Value> {
+    return entries.map(([bytes, value]) => {
+      const { buffer, byteOffset, length } = bytes;
+      const key = Buffer.from(buffer, byteOffset, length).toString('latin1', 1);
+      return [key, this.#format.decode(key, value)];
+    });
+  }
+}
+
+/** The newest versions of keys. They are here a second time without values, to be counted faster. */
+export class CountedMap extends EngineMap<KeyValue> {
+  readonly #keys: EngineMap<true>;
+  readonly #counts: KeyCounts;
+
+  constructor(keys: EngineMap<true>, ...map: ConstructorParameters<typeof EngineMap<KeyValue>>) {
+    super(...map);
+    this.#keys = keys;
+    this.#counts = new KeyCounts(() => keys.view());
+  }
+
+  override write(changes: readonly Change<KeyValue>[]): void {
+    super.write(changes);
+    const counted = changes.filter(([, kv]) => kv === undefined || kv.version === 1);
+    if (counted.length === 0) return;
+    this.#keys.write(counted.map(([key, kv]) => [key, kv && true]));
+    this.#counts.note(counted.map(([key, kv]) => [key, kv === undefined ? -1 : 1]));
+  }
+
+  override view(): View<KeyValue> {
+    return { ...super.view(), count: this.#counts.view() };
+  }
+}
+
+const isOneKey = ({ from, to }: KeyRange): boolean =>
+  to !== null && to.length === from.length + 1 && to.endsWith('\0') && to.startsWith(from);

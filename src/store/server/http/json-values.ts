@@ -1,0 +1,64 @@
+/** Finds the JSON objects in a stream of bytes, one after the other. */
+
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { KeptBytes } from '../../../rpc/kept-bytes.ts';
+
+const [quote, backslash, open, close] = [...'"\\{}'].map((character) => character.charCodeAt(0));
+
+/** `JSON.parse` rounds integers from this number of digits on, such as the ids of leases. */
+const longNumber = /\d{16}/;
+
+/** Texts, and numbers in any form. */
+const textOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Long integers become texts, which mean the same in messages. */
+function parseExactly(json: string): unknown {
+  // The text is parsed as it came first, because quotes could make JSON of what is none.
+  const rounded = JSON.parse(json);
+  if (!longNumber.test(json)) return rounded;
+  const quoted = (part: string): string => (/^-?\d{16,}$/.test(part) ? `"${part}"` : part);
+  return JSON.parse(json.replace(textOrNumber, quoted));
+}
+
+export class JsonValues {
+  readonly #maxBytes: number;
+  readonly #onValue: (value: unknown) => void;
+  readonly #kept = new KeptBytes();
+  #depth = 0;
+  #isInText = false;
+  #isEscaped = false;
+
+  constructor(maxBytes: number, onValue: (value: unknown) => void) {
+    this.#maxBytes = maxBytes;
+    this.#onValue = onValue;
+  }
+
+  /** @throws SyntaxError for something that is no JSON object; GrpcError for a very long one */
+  push(part: Uint8Array): void {
+    let start = 0;
+    for (let at = 0; at < part.length; at++) {
+      const byte = part[at];
+      if (this.#isEscaped) this.#isEscaped = false;
+      else if (this.#isInText) {
+        if (byte === backslash) this.#isEscaped = true;
+        else if (byte === quote) this.#isInText = false;
+      } else if (byte === quote) this.#isInText = true;
+      else if (byte === open) this.#depth++;
+      else if (byte === close && --this.#depth === 0) {
+        this.#kept.add(part.subarray(start, at + 1));
+        start = at + 1;
+        this.#onValue(parseExactly(this.#kept.take().toString()));
+      }
+    }
+    this.#kept.add(part.subarray(start));
+    if (this.#kept.length > this.#maxBytes) {
+      throw new GrpcError(codes.resourceExhausted, 'the request is too large');
+    }
+  }
+
+  /** @throws SyntaxError when something is left */
+  end(): void {
+    const rest = this.#kept.take().toString().trim();
+    if (rest !== '') throw new SyntaxError(`this is no JSON object: ${rest.slice(0, 100)}`);
+  }
+}

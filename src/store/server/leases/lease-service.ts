@@ -1,0 +1,125 @@
+/** etcd's lease service. */
+
+import type { MessageReceiver, Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import { apiError } from '../../api/errors.ts';
+import {
+  leaseGrantRequest,
+  leaseKeepAliveResponse,
+  leaseLeasesResponse,
+  leaseRequest,
+  leaseTimeToLiveRequest,
+  leaseTimeToLiveResponse,
+} from '../../api/lease.ts';
+import type { Member } from '../member.ts';
+import { commandKinds } from '../store-machine.ts';
+import { attempt, unary } from '../unary.ts';
+import { type LeaseTimes, newLeaseId } from './lease-times.ts';
+
+/** The shortest and the longest time to live, in seconds. etcd has the same. */
+const ttls = { least: 2, most: 9_000_000_000 };
+
+/** The most renewals of a stream that may wait for their answers. */
+const maxOpenRenewals = 100_000;
+
+export function leaseService(
+  member: Member,
+  times: LeaseTimes,
+  { quotaBytes }: { readonly quotaBytes: number },
+): [path: string, method: Method][] {
+  return [
+    [
+      '/etcdserverpb.Lease/LeaseGrant',
+      unary((bytes, call) => {
+        const { TTL, ID } = leaseGrantRequest.decode(bytes);
+        member.checkSpace(quotaBytes);
+        if (TTL > ttls.most) throw apiError('ttlTooLarge');
+        const request = { TTL: Math.max(TTL, ttls.least), ID: ID || newLeaseId() };
+        member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+      }),
+    ],
+    [
+      '/etcdserverpb.Lease/LeaseRevoke',
+      unary((bytes, call) => member.answer(commandKinds.leaseRevoke, bytes, call)),
+    ],
+    [
+      '/etcdserverpb.Lease/LeaseKeepAlive',
+      { kind: 'stream', handle: (call) => new KeepAlives(member, times, call) },
+    ],
+    [
+      '/etcdserverpb.Lease/LeaseTimeToLive',
+      unary((bytes, call) => {
+        const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
+        const reply = (remaining: number): void => {
+          if (keys) member.rightsOf(call)?.readLease(ID);
+          const lease = member.machine.store.leases.get(ID);
+          const isThere = lease !== undefined && remaining >= 0;
+          const known = {
+            grantedTTL: lease?.ttl ?? 0,
+            ...(keys && { keys: [...(lease?.keys ?? [])] }),
+          };
+          const response = { ID, TTL: isThere ? remaining : -1, ...(isThere && known) };
+          call.reply(member.header(), leaseTimeToLiveResponse.encode(response));
+        };
+        // This member's copy must have what the leader's has.
+        const read = (remaining: number): void => member.query(() => reply(remaining), call);
+        times.ask(false, ID, read, (error) => call.fail(error));
+      }),
+    ],
+    [
+      '/etcdserverpb.Lease/LeaseLeases',
+      unary((_, call) =>
+        member.query(() => {
+          const rights = member.rightsOf(call);
+          const leases = [...member.machine.store.leases.all()].map(({ id }) => ({ ID: id }));
+          for (const { ID } of leases) rights?.readLease(ID);
+          call.reply(member.header(), leaseLeasesResponse.encode({ leases }));
+        }, call),
+      ),
+    ],
+  ];
+}
+
+/** Answers renewals in the order in which they came. */
+class KeepAlives implements MessageReceiver {
+  readonly #member: Member;
+  readonly #times: LeaseTimes;
+  readonly #call: StreamCall;
+  readonly #open: { readonly id: bigint; ttl: number | null }[] = [];
+  #hasEnded = false;
+
+  constructor(member: Member, times: LeaseTimes, call: StreamCall) {
+    this.#member = member;
+    this.#times = times;
+    this.#call = call;
+  }
+
+  onMessage(bytes: Buffer): void {
+    const { ID: id } = leaseRequest.decode(bytes);
+    attempt(this.#call, () => this.#member.rightsOf(this.#call)?.writeLease(id));
+    if (this.#call.isOver) return;
+    if (this.#open.length >= maxOpenRenewals) throw apiError('tooManyRequests');
+    const renewal = { id, ttl: null as number | null };
+    this.#open.push(renewal);
+    const answer = (ttl: number): void => {
+      renewal.ttl = ttl;
+      this.#reply();
+    };
+    this.#times.ask(true, id, answer, (error) => this.#call.fail(error));
+  }
+
+  #reply(): void {
+    let answered = 0;
+    for (const { id, ttl } of this.#open) {
+      if (ttl === null) break;
+      answered++;
+      this.#call.send(this.#member.header(), leaseKeepAliveResponse.encode({ ID: id, TTL: ttl }));
+    }
+    this.#open.splice(0, answered);
+    if (this.#hasEnded && this.#open.length === 0) this.#call.end();
+  }
+
+  onEnd(): void {
+    this.#hasEnded = true;
+    this.#reply();
+  }
+}

@@ -1,0 +1,264 @@
+/** This node, as its services see it. */
+
+import { createHash } from 'node:crypto';
+import { bindingOf, type ClusterRecord, type Standing } from '../../identity/index.ts';
+import type { Outcome, Replica } from '../../replica/index.ts';
+import type { UnaryCall } from '../../rpc/grpc/server.ts';
+import type { GrpcError } from '../../rpc/grpc/status.ts';
+import { apiError } from '../api/errors.ts';
+import { responseHeader } from '../api/kv.ts';
+import type { Identity } from '../mvcc/access.ts';
+import { Rights } from '../mvcc/rights.ts';
+import { encodeHeader } from './answers.ts';
+import { encodeUserCommand } from './auth/user-command.ts';
+import { countPuts, leastPutBytes } from './plain-puts.ts';
+import { decodeResult } from './results.ts';
+import {
+  type CommandKind,
+  commandKinds,
+  commandOf,
+  neededLevels,
+  type StoreMachine,
+  type StoreQuery,
+} from './store-machine.ts';
+import { attempt, grpcErrorOf } from './unary.ts';
+
+/** How long a request may take, in milliseconds, unless its client waits less. */
+export const requestTimeoutMs = 7000;
+
+/** A name as a number, as etcd identifies members and clusters. Never 0. */
+export function idOf(...names: readonly string[]): bigint {
+  return createHash('sha256').update(names.join('\0')).digest().readBigUInt64BE() | 1n;
+}
+
+export interface MemberOptions {
+  /** Its name among Raft's nodes. */
+  readonly node: string;
+  readonly cluster: string;
+  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly machine: StoreMachine;
+  /** Where the first members listen, until they tell it themselves. */
+  readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
+  /** Only tests set it. */
+  readonly neededLevels?: ReadonlyMap<CommandKind, number>;
+}
+
+/** Takes the result of an operation, or why there is none. */
+export interface Answering {
+  readonly timeoutMs: number;
+  /** Who the client is, when that is known. */
+  readonly identity?: Identity | undefined;
+  metadata?(name: string): string | undefined;
+  fail(error: { readonly code: number; readonly message: string }): void;
+}
+
+export class Member {
+  readonly #name: string;
+  #cluster: ClusterRecord | null = null;
+  readonly node: string;
+  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly machine: StoreMachine;
+  readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
+  /** The current term. */
+  raftTerm: number;
+  /** Whether this member has had all that was acknowledged before its start. */
+  hasCaughtUp = false;
+  /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
+  takesPart = true;
+  /** The highest index of a command that this member has acknowledged. */
+  #acknowledgedIndex = 0;
+  /** The highest revision that this member has acknowledged. */
+  #acknowledgedRevision = 0;
+  readonly #neededLevels: ReadonlyMap<CommandKind, number>;
+  /** Reads that wait until this member's copy has what it has acknowledged. */
+  readonly #ownReads = new Set<() => void>();
+  /** The beginning of each header. */
+  #ids: Uint8Array = new Uint8Array(0);
+  /** The last header. */
+  #header = { revision: -1, raftTerm: -1, bytes: new Uint8Array(0) as Uint8Array };
+
+  constructor(options: MemberOptions) {
+    const { node, cluster, replica, machine } = options;
+    this.#neededLevels = options.neededLevels ?? neededLevels;
+    this.#name = cluster;
+    this.node = node;
+    this.identify(null, { kind: 'unidentified' });
+    this.replica = replica;
+    this.raftTerm = replica.status().currentTerm;
+    this.machine = machine;
+    this.firstPeerURLs = options.firstPeerURLs ?? new Map();
+  }
+
+  /** Notes who leads. The owner tells each change. */
+  follow(leader: string | null, term: number): void {
+    this.raftTerm = term;
+    if (leader === null) for (const read of this.#ownReads) read();
+  }
+
+  /** Notes the identity of the cluster and its members. The owner tells each change. */
+  identify(cluster: ClusterRecord | null, { kind }: Standing): void {
+    this.#cluster = cluster;
+    this.takesPart = kind === 'admitted' || kind === 'unidentified';
+    // Clients take another id for another store, so a member without a cluster tells none.
+    const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
+    this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
+    this.#header = { ...this.#header, revision: -1 };
+  }
+
+  /** What ids are made from. A cluster that has run without an identity keeps those that clients know. */
+  get #origin(): string {
+    return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
+  }
+
+  get id(): bigint {
+    return this.idOfMember(this.node);
+  }
+
+  /** A member that has replaced its former self has another id. */
+  idOfMember(node: string): bigint {
+    const generation = bindingOf(this.#cluster, node)?.generation ?? 0;
+    return idOf(this.#origin, node, ...(generation === 0 ? [] : [String(generation)]));
+  }
+
+  /** Whether this member's copy has everything that this member has acknowledged. */
+  get hasAcknowledged(): boolean {
+    return this.replica.status().appliedIndex >= this.#acknowledgedIndex;
+  }
+
+  /** The newest revision that this member's clients know. Its copy may not have it yet. */
+  get revision(): number {
+    return Math.max(this.machine.store.revision, this.#acknowledgedRevision);
+  }
+
+  /** An answer's first field. What follows it is added behind. */
+  header(revision: number = this.machine.store.revision): Uint8Array {
+    const { raftTerm } = this;
+    const known = this.#header;
+    // Many answers tell the same revision.
+    if (known.revision === revision && known.raftTerm === raftTerm) return known.bytes;
+    const bytes = encodeHeader(this.#ids, revision, raftTerm);
+    this.#header = { revision, raftTerm, bytes };
+    return bytes;
+  }
+
+  /** Whether all members understand such commands: see cluster/levels.ts. */
+  supports(kind: CommandKind): boolean {
+    return (this.#neededLevels.get(kind) ?? 0) <= this.machine.roster.level;
+  }
+
+  /**
+   * Carries out a command on all members, and hands over its answer without the header, and its log
+   * index. Refuses it while an older member would not understand it.
+   */
+  command(
+    kind: CommandKind,
+    request: Uint8Array,
+    call: Answering,
+    done: (body: Uint8Array, revision: number, index: number) => void,
+  ): void {
+    if (!this.supports(kind)) return call.fail(apiError('notCapable'));
+    const sent = commandOf(kind, request);
+    const { isEnabled } = this.machine.access;
+    const command =
+      isEnabled && call.identity !== undefined
+        ? commandOf(
+            commandKinds.asUser,
+            encodeUserCommand({ identity: call.identity, command: sent }),
+          )
+        : sent;
+    const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
+    const leastBytes = kind === commandKinds.puts ? leastPutBytes * countPuts(sent) : 0;
+    void this.replica
+      .submit({ kind: 'command', command }, timeoutMs, Math.max(command.length, leastBytes))
+      .then((outcome) => {
+        if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
+        this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
+        attempt(call, () => {
+          const { refusal, revision, body } = decodeResult(outcome.result);
+          this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
+          if (refusal !== null) throw apiError(refusal);
+          done(body, revision, outcome.index);
+        });
+      });
+  }
+
+  /** Carries out a client's command, and replies with its answer. */
+  answer(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
+    this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
+  }
+
+  /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
+  checkSpace(quotaBytes: number): void {
+    if (this.machine.store.bytes > quotaBytes) throw apiError('noSpace');
+  }
+
+  /**
+   * What a client may read, or null if users are not checked. Commands are checked when they are
+   * carried out.
+   *
+   * @throws GrpcError when the user is not known
+   */
+  rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
+    const { access, store } = this.machine;
+    if (!access.isEnabled) return null;
+    if (call.identity !== undefined) return new Rights(access, store.leases, call.identity);
+    const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
+    throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
+  }
+
+  /** Whether it has no vote yet. */
+  get isLearner(): boolean {
+    const { learners } = this.replica.status().membership;
+    return (learners as readonly string[]).includes(this.node);
+  }
+
+  /**
+   * Calls `read` when this member's copy has everything that this member has acknowledged, because
+   * clients expect to see at least their own writes. Without a leader they see what is here.
+   */
+  queryOwn(read: () => void, timeoutMs: number): void {
+    if (this.replica.leader === null || this.hasAcknowledged) return read();
+    const once = (): void => {
+      if (this.#ownReads.delete(once)) read();
+    };
+    this.#ownReads.add(once);
+    this.query(once, { timeoutMs, fail: once });
+  }
+
+  /** Calls `read` when this node's copy has all that was answered before. Errors go to `fail`. */
+  query(read: StoreQuery, call: Answering): void {
+    const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
+    let isOver = false;
+    const query: StoreQuery = (machine) => {
+      this.hasCaughtUp = true;
+      // A busy replica may come to it after its time.
+      if (isOver) return;
+      isOver = true;
+      try {
+        read(machine);
+      } catch (error) {
+        call.fail(grpcErrorOf(error));
+      }
+    };
+    void this.replica.submit({ kind: 'query', query }, timeoutMs).then((outcome) => {
+      if (outcome.kind === 'done' || isOver) return;
+      isOver = true;
+      call.fail(errorOf(outcome));
+    });
+  }
+}
+
+/** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */
+function errorOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): GrpcError {
+  switch (outcome.reason) {
+    case 'overloaded':
+      return apiError('tooManyRequests');
+    case 'stopped':
+      return apiError('stopped');
+    case 'noLeader':
+      return apiError('noLeader');
+    default:
+      // Here, etcd answers DEADLINE_EXCEEDED for a write. Its own client library then sends it again.
+      return apiError('timedOut');
+  }
+}

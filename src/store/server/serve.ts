@@ -1,0 +1,392 @@
+/** Runs a member of the store in this process. */
+
+import { randomInt } from 'node:crypto';
+import { join } from 'node:path';
+import { working, writing } from '../../common/end-of-turn.ts';
+import { Ending } from '../../common/ending.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { Registry } from '../../observe/metrics/index.ts';
+import { asNodeId, membershipOf, type RoleChange } from '../../raft/index.ts';
+import {
+  type Cancel,
+  type Clock,
+  joinObservers,
+  Replica,
+  type ReplicaMessage,
+  realClock,
+  type SessionCommand,
+  type SessionResult,
+} from '../../replica/index.ts';
+import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../../storage/index.ts';
+import { withLoading } from '../../storage/with-loading.ts';
+import { type Connection, connect } from '../../transport/index.ts';
+import { caughtUp } from './caught-up.ts';
+import { type Certificates, followCertificates } from './certificates.ts';
+import { discardStore } from './cluster/discard.ts';
+import { Peers } from './cluster/peers.ts';
+import { findPlace, type Place } from './cluster/place.ts';
+import { publish } from './cluster/publish.ts';
+import { portOf } from './cluster/urls.ts';
+import { checkCommand } from './commands.ts';
+import { stateDirectory } from './disk/state-directory.ts';
+import { StateOnDisk } from './disk/state-on-disk.ts';
+import type { MemberFlags } from './flags.ts';
+import { type Front, openFront } from './front.ts';
+import { Gathering } from './gathering.ts';
+import { HeldMessages } from './held-messages.ts';
+import { answerHttp } from './http/http-routes.ts';
+import { type Keys, readKeys } from './keys.ts';
+import type { Log } from './log.ts';
+import { Member } from './member.ts';
+import { registerStoreMetrics, type StoreMetrics } from './metrics.ts';
+import { measureShortage } from './processor-shortage.ts';
+import { raftSettings } from './raft-settings.ts';
+import { Services } from './services.ts';
+import { SnapshotPolicy } from './snapshot-policy.ts';
+import { operationsIn, type StoreMachine, type StoreQuery } from './store-machine.ts';
+import { storedFormat, withSessions } from './stored-state.ts';
+import { withoutSync } from './without-sync.ts';
+
+/** What gRPC messages may have beyond the longest request, in bytes. */
+const grpcOverheadBytes = 512 * 1024;
+
+/** Larger results do not fit into a message between members, so each takes its own. In bytes. */
+const largeResultBytes = 15 * 1024 * 1024;
+
+/** How long open calls have when the member ends, in milliseconds. */
+const graceMs = 3000;
+
+/** A busy member handles what all its clients have sent, and then writes and sends it together. */
+const clock: Clock = { ...realClock, defer: working.add };
+
+export interface RunningMember {
+  /** Resolves when the member has ended, with the reason if it was a failure. */
+  readonly ended: Promise<string | null>;
+  /** Hands over leadership, answers open calls, and ends. */
+  stop(): Promise<void>;
+}
+
+/** @throws Error when an address or the data cannot be used */
+export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
+  const keys = await readKeys(flags);
+  const start = async (callers: readonly string[]): Promise<Running> => {
+    const place = await findPlace(flags, keys.peerTls, clock, log, callers);
+    const running = new Running({ flags, log, version, place, ...keys });
+    await running.begin();
+    return running;
+  };
+  let running = await start([]);
+  const run = async (): Promise<string | null> => {
+    for (;;) {
+      const failure = await running.ended;
+      if (failure !== null || running.wrongPlace === null) return failure;
+      discardStore(flags.dataDir);
+      running = await start(running.wrongPlace.callers);
+    }
+  };
+  const ended = run().catch((error: unknown) => {
+    log('fatal', 'the member cannot start', { error: messageOf(error), 'data-dir': flags.dataDir });
+    return messageOf(error);
+  });
+  return { ended, stop: () => running.stop() };
+}
+
+interface Setup extends Keys {
+  readonly flags: MemberFlags;
+  readonly log: Log;
+  readonly version: string;
+  readonly place: Place;
+}
+
+class Running implements RunningMember {
+  readonly #setup: Setup;
+  readonly #registry = new Registry();
+  readonly #metrics: StoreMetrics;
+  readonly #state: StateOnDisk;
+  readonly #machine: StoreMachine;
+  readonly #store: FileStore<SessionCommand<Uint8Array>>;
+  readonly #peers: Peers;
+  readonly #ending = new Ending();
+  readonly #isShort = measureShortage(clock);
+  readonly #seed = randomInt(2 ** 32);
+  readonly #fronts: Front[] = [];
+  readonly #timers: Cancel[] = [];
+  #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
+  #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
+  #member: Member | null = null;
+  #services: Services | null = null;
+  /** Not null if this member ends to look for its place again, also at these addresses. */
+  wrongPlace: { readonly callers: readonly string[] } | null = null;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    const { flags, log, version, place } = setup;
+    const { dataDir } = flags;
+    this.#metrics = registerStoreMetrics(this.#registry, version, clock);
+    const diskOf = (path: string, observer?: DiskObserver): Disk => {
+      const disk = nodeDisk(path, observer, { neverWaits: true });
+      return flags.isWithoutSync ? withoutSync(disk) : disk;
+    };
+    this.#state = new StateOnDisk(diskOf(join(dataDir, stateDirectory)), {
+      memoryBytes: flags.keysInMemoryBytes,
+      memtableBytes: flags.memtableBytes,
+      tableBytes: flags.memtableBytes / 2,
+      onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
+    });
+    this.#machine = this.#state.createMachine();
+    this.#store = new FileStore({
+      disk: diskOf(dataDir, this.#metrics.wal),
+      node: place.node,
+      cluster: place.cluster,
+      format: storedFormat.command,
+    });
+    this.#metrics.wal.onOpen?.(() => this.#store.logUsage);
+    this.#peers = new Peers({
+      ...{ ...setup, clock, disk: diskOf(dataDir), machine: this.#machine },
+      leave: () => void this.stop(),
+      fail: (reason) => {
+        this.#noteFailure(reason);
+        this.#replica?.stop();
+      },
+      startOver: (url) => {
+        log('warn', 'this member has started in the wrong place, and starts again', { url });
+        this.wrongPlace = { callers: url === null ? [] : [url] };
+        this.#replica?.stop();
+      },
+    });
+  }
+
+  get ended(): Promise<string | null> {
+    return this.#ending.ended;
+  }
+
+  async begin(): Promise<void> {
+    try {
+      const replica = await this.#startReplica();
+      this.#replica = replica;
+      const services = this.#startServices(replica);
+      const member = this.#member as Member;
+      this.#peers.begin(member);
+      const hasEnded = (): boolean => this.#ending.hasBegun;
+      const ready = caughtUp(member, clock, hasEnded);
+      const { flags, log } = this.#setup;
+      const { listenClientUrls, listenMetricsUrls } = flags;
+      for (const url of listenClientUrls) await this.#openFront(url, services.methods, ready);
+      for (const url of listenMetricsUrls) await this.#openFront(url, new Map(), ready);
+      this.#followCertificates();
+      publish({ member, flags, clock, log, hasEnded });
+      // The member may have failed meanwhile.
+      if (this.#ending.reason !== null) replica.stop();
+      if (this.#ending.hasBegun) await this.#endServing();
+    } catch (error) {
+      this.#replica?.stop();
+      await this.#end();
+      throw error;
+    }
+  }
+
+  #startReplica(): Promise<Replica<Uint8Array, StoreQuery, Uint8Array>> {
+    const { flags, place } = this.#setup;
+    const store = this.#store;
+    const { guard } = this.#peers;
+    const gathering = new Gathering(clock, this.#isShort);
+    const held = new HeldMessages<ReplicaMessage<Uint8Array, Uint8Array>>({
+      send: (message) => this.#links?.transport.send(message),
+      clock,
+      isShort: this.#isShort,
+      isGathering: () => gathering.isBusy,
+    });
+    const snapshots = new SnapshotPolicy(this.#machine, flags.keysInMemoryBytes);
+    // Writes that are ready begin first, so that the disk and the others work meanwhile.
+    this.#machine.onApplying = () => {
+      if (this.#isShort()) writing.run();
+    };
+    return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+      id: asNodeId(place.node),
+      membership: membershipOf(place.first.map(asNodeId)),
+      seed: this.#seed,
+      settings: raftSettings(flags.snapshotCount, flags.electionTimes),
+      machine: withSessions(this.#machine),
+      sizeOf: ({ length }) => length,
+      isLargeResult: ({ length }) => length > largeResultBytes,
+      gather: (command, propose) => gathering.add(operationsIn(command), propose),
+      wantsSnapshot: snapshots.wants,
+      isHeld: guard.isHeld,
+      store: withLoading(store, {
+        load: () => store.load(),
+        loadLog: async () => {
+          const stored = await store.loadLog();
+          await guard.load(stored);
+          // Only now is it sure that the data belongs to this member.
+          this.#links = await this.#connect();
+          return stored;
+        },
+      }),
+      transport: {
+        send: (message) => held.send(message),
+        reaches: (peer) => this.#links?.transport.reaches(peer) ?? false,
+        stop: () => void this.#end(),
+      },
+      clock,
+      observer: joinObservers(
+        this.#metrics.observer,
+        held.observer,
+        snapshots.observer,
+        guard.observer,
+        {
+          onRoleChange: (change) => this.#noteRole(change),
+          onHalted: (reason) => this.#noteFailure(reason),
+        },
+      ),
+    });
+  }
+
+  #noteFailure(reason: string): void {
+    const { flags, log } = this.#setup;
+    log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });
+    this.#ending.note(reason);
+  }
+
+  #connect(): Promise<Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>>> {
+    const { log, place } = this.#setup;
+    return connect({
+      id: place.node,
+      cluster: place.cluster,
+      isDurable: true,
+      network: this.#metrics.measured(this.#peers.network),
+      guard: this.#peers.guard,
+      relaying: true,
+      clock,
+      seed: this.#seed,
+      format: storedFormat,
+      receive: (message) => this.#replica?.receive(message),
+      checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
+      lost: (peer) => this.#replica?.notePeerLost(peer),
+      onTold: (from, bytes) => this.#services?.receive(from, bytes),
+      onMalformed: (from, fault) => log('warn', 'a malformed message was dropped', { from, fault }),
+    });
+  }
+
+  #noteRole({ role, term, leader }: Pick<RoleChange, 'role' | 'term' | 'leader'>): void {
+    this.#setup.log('info', 'raft role changed', { role, term, leader });
+    this.#member?.follow(leader, term);
+    this.#services?.leaseClock.lead(role === 'leader' ? term : null);
+  }
+
+  #startServices(replica: Replica<Uint8Array, StoreQuery, Uint8Array>): Services {
+    const { flags, log, place, signedTokens } = this.#setup;
+    const member = new Member({
+      ...place,
+      replica,
+      machine: this.#machine,
+      firstPeerURLs: flags.initialCluster,
+    });
+    // Alerts compare it with the quota, which limits the keys.
+    const storedBytes = (): number =>
+      Math.max(
+        (this.#store.logUsage?.bytes ?? 0) + this.#state.diskBytes,
+        this.#machine.store.bytes,
+      );
+    const services = new Services({
+      ...{ member, flags, clock, storedBytes, log, signedTokens },
+      guard: this.#peers.guard,
+      isShort: this.#isShort,
+      maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
+      tell: (to, bytes) => this.#links?.tell(to, bytes),
+      drain: () => this.#drain(),
+    });
+    this.#member = member;
+    this.#services = services;
+    const { role, currentTerm } = replica.status();
+    if (role === 'leader') services.leaseClock.lead(currentTerm);
+    this.#metrics.attach(member, services, storedBytes, flags.quotaBytes);
+    return services;
+  }
+
+  /** @param methods none for an address that only tells of metrics and health */
+  async #openFront(url: URL, methods: Services['methods'], ready: Promise<void>): Promise<void> {
+    if (this.#ending.reason !== null) return;
+    const { hostname, protocol } = url;
+    const { flags, log, ...setup } = this.#setup;
+    const clientTls = protocol === 'https:' ? setup.clientTls : null;
+    const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
+    const member = this.#member as Member;
+    const http = { member, methods, registry: this.#registry, maxRequestBytes, quotaBytes };
+    const front = await openFront({
+      host: hostname.replace(/^\[|\]$/g, ''),
+      port: portOf(url),
+      methods,
+      maxMessageBytes: maxRequestBytes + grpcOverheadBytes,
+      observer: this.#metrics.calls,
+      ...(clientTls && { tls: clientTls }),
+      hasCertificateUsers,
+      ready,
+      onRequest: (exchange, openStreams) => void answerHttp({ ...http, openStreams }, exchange),
+    });
+    this.#fronts.push(front);
+    const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);
+    const how = clientTls === null ? 'insecurely' : 'securely';
+    const level = clientTls === null && !isLocal ? 'warn' : 'info';
+    const what = methods.size === 0 ? 'metrics' : 'client traffic';
+    log(level, `serving ${what} ${how}`, { address: `${hostname}:${front.port}` });
+  }
+
+  #followCertificates(): void {
+    const { flags, log } = this.#setup;
+    const { peerTls, clientTls } = flags;
+    if (peerTls !== null) {
+      const use = (renewed: Certificates): void => this.#peers.network.renewTls(renewed);
+      this.#timers.push(followCertificates(peerTls, { clock, log, use }));
+    }
+    if (clientTls !== null) {
+      const use = (renewed: Certificates): void => {
+        for (const front of this.#fronts) front.renewTls(renewed);
+      };
+      this.#timers.push(followCertificates(clientTls, { clock, log, use }));
+    }
+  }
+
+  async #endServing(): Promise<void> {
+    this.#services?.stop();
+    this.#peers.stop();
+    for (const cancel of this.#timers.splice(0)) cancel();
+    await this.#closeFronts();
+  }
+
+  async #closeFronts(): Promise<void> {
+    await Promise.all(this.#fronts.splice(0).map((front) => front.close(graceMs)));
+  }
+
+  #end(): Promise<string | null> {
+    return this.#ending.end([
+      () => this.#endServing(),
+      async () => this.#links?.close(),
+      () => this.#peers.guard.close(),
+      () => this.#state.close(),
+      () => this.#store.close(),
+    ]);
+  }
+
+  async #handOver(): Promise<void> {
+    const { node } = this.#setup.place;
+    const voters = this.#replica?.status().membership.voters ?? [];
+    if (this.#replica?.leader === node && voters.some((voter) => voter !== node)) {
+      await this.#replica.transferLeadership();
+    }
+  }
+
+  /** Clients go to other members. This one goes on with its part in Raft. */
+  async #drain(): Promise<void> {
+    this.#setup.log('info', 'leadership and clients are moved away');
+    await this.#handOver();
+    // The call that has asked for this is open, too, and ends first.
+    void this.#closeFronts();
+  }
+
+  async stop(): Promise<void> {
+    await this.#handOver();
+    await this.#closeFronts();
+    this.#replica?.stop();
+    await this.ended;
+  }
+}

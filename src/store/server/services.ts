@@ -1,0 +1,179 @@
+/** All services of a member, and what they share. */
+
+import type { Guard } from '../../identity/index.ts';
+import type { Clock } from '../../replica/index.ts';
+import { TimerScope } from '../../replica/timer-scope.ts';
+import type { Method } from '../../rpc/grpc/server.ts';
+import { compactionRequest } from '../api/kv.ts';
+import { authService } from './auth/auth-service.ts';
+import type { SignedTokens } from './auth/signed-tokens.ts';
+import { Tokens } from './auth/tokens.ts';
+import { withUsers } from './auth/users.ts';
+import { compactRegularly } from './auto-compaction.ts';
+import { snapshotService } from './backup/snapshot-service.ts';
+import { Candidates } from './candidates.ts';
+import { clusterService } from './cluster/cluster-service.ts';
+import { Comparing } from './cluster/comparing.ts';
+import { watchDisk } from './cluster/disk-watch.ts';
+import { keepMembers } from './cluster/steward.ts';
+import { collecting } from './collecting.ts';
+import { concurrencyServices } from './concurrency-service.ts';
+import type { MemberFlags } from './flags.ts';
+import { Gathering } from './gathering.ts';
+import { healthService } from './health-service.ts';
+import { Isolation, withRequiredLeader } from './isolation.ts';
+import { kvService } from './kv-service.ts';
+import { LeaseClock } from './leases/lease-clock.ts';
+import { leaseExpiry } from './leases/lease-expiry.ts';
+import { leaseService } from './leases/lease-service.ts';
+import { LeaseTimes } from './leases/lease-times.ts';
+import type { Log } from './log.ts';
+import { maintenanceServices } from './maintenance-service.ts';
+import type { Member } from './member.ts';
+import { rangeStream } from './range-stream.ts';
+import { commandKinds } from './store-machine.ts';
+import { WatchHub } from './watches/watch-hub.ts';
+import { watchService } from './watches/watch-service.ts';
+
+export interface ServicesOptions {
+  readonly member: Member;
+  readonly flags: MemberFlags;
+  readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
+  /** The longest message of a client, in bytes. */
+  readonly maxMessageBytes: number;
+  readonly clock: Clock;
+  /** Whether the machine is short of processors. */
+  readonly isShort: () => boolean;
+  /** The size of the member's files, in bytes. */
+  readonly storedBytes: () => number;
+  /** Sends bytes to `receive` of another member. They may be lost. */
+  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly log: Log;
+  /** Null: members remember tokens. */
+  readonly signedTokens: SignedTokens | null;
+  /** Resolves when this member serves no clients any more. */
+  readonly drain: () => Promise<void>;
+}
+
+/** What members tell each other besides Raft's messages. The first byte says what it is about. */
+const channels = { leases: 1, hashes: 2 } as const;
+
+export class Services {
+  readonly methods: ReadonlyMap<string, Method>;
+  readonly hub: WatchHub;
+  readonly leaseClock: LeaseClock;
+  readonly leaseTimes: LeaseTimes;
+  /** Ends all work that goes on by itself. */
+  readonly stop: () => void;
+  readonly #comparing: Comparing;
+
+  constructor({
+    member,
+    flags,
+    guard,
+    maxMessageBytes,
+    clock: given,
+    isShort,
+    storedBytes,
+    tell,
+    log,
+    signedTokens,
+    drain,
+  }: ServicesOptions) {
+    const { machine } = member;
+    const clock = new TimerScope(given);
+    // Otherwise what waits and tries again would do so for ever, and the process could not end.
+    this.stop = () => clock.end();
+    // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
+    const soon: Pick<Clock, 'after' | 'defer'> = {
+      after: (ms, action) => clock.after(ms, action),
+      defer: (action) => void Promise.resolve().then(action),
+    };
+    const hub = new WatchHub({ store: () => machine.store, clock: soon, log });
+    const leaseClock = new LeaseClock({
+      clock,
+      leases: () => machine.store.leases,
+      expire: (term, ids) => expireLeases(member, term, ids),
+    });
+    const tellOn =
+      (channel: number) =>
+      (to: string, bytes: Uint8Array): void =>
+        tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
+    const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
+    machine.onChanged = () => hub.changed();
+    machine.onCompacted = () => void collecting(machine);
+    // A compaction before the start may not have come to its end.
+    machine.onCompacted();
+    machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
+    const { retention } = flags;
+    if (retention !== null) {
+      const revision = (): number | null =>
+        member.replica.leader === member.node ? machine.store.revision : null;
+      const compact = (at: number): void => {
+        const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
+        const request = compactionRequest.encode({ revision: at });
+        member.command(commandKinds.ownCompact, request, call, () => {});
+      };
+      compactRegularly({ retention, clock, revision, compact });
+    }
+    this.hub = hub;
+    this.leaseClock = leaseClock;
+    this.leaseTimes = times;
+    keepMembers(member, guard, clock);
+    const intervalMs = flags.corruptCheckMs;
+    this.#comparing = new Comparing({
+      member,
+      clock,
+      intervalMs,
+      isFirst: flags.isComparedFirst,
+      tell: tellOn(channels.hashes),
+      log,
+    });
+    watchDisk({ replica: member.replica, clock, log });
+    const tokens = new Tokens(clock, flags.tokenTtlMs);
+    machine.onToken = (note) => {
+      // Those in the log from before the start may have ended long ago.
+      if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
+    };
+    const isolation = new Isolation(member, clock);
+    const methods = [
+      ...kvService(member, flags, new Gathering(given, isShort)),
+      rangeStream(member, clock),
+      ...watchService(member, {
+        hub,
+        clock,
+        maxFragmentBytes: maxMessageBytes,
+        progressIntervalMs: flags.progressIntervalMs,
+      }),
+      ...leaseService(member, times, flags),
+      ...concurrencyServices(member, new Candidates({ member, hub, times, clock })),
+      snapshotService(member, clock),
+      ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
+      ...healthService,
+      ...maintenanceServices(member, {
+        storedBytes,
+        quotaBytes: flags.quotaBytes,
+        drain,
+      }),
+      ...authService({ member, isolation, tokens, signedTokens }),
+    ];
+    const streamsEnd = withRequiredLeader(methods, member, isolation);
+    this.methods = withUsers(streamsEnd, { member, tokens, signedTokens });
+  }
+
+  /** Takes what another member has sent by `tell`. */
+  receive(from: string, bytes: Uint8Array): void {
+    const body = bytes.subarray(1);
+    if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
+    else if (bytes[0] === channels.hashes) this.#comparing.receive(from, body);
+  }
+}
+
+/** Ends leases by a command. Resolves to whether it was carried out. */
+function expireLeases(member: Member, term: number, ids: readonly bigint[]): Promise<boolean> {
+  return new Promise((resolve) => {
+    const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
+    const request = leaseExpiry.encode({ term, ids });
+    member.command(commandKinds.leaseExpire, request, call, () => resolve(true));
+  });
+}

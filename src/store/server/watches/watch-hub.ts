@@ -1,0 +1,302 @@
+/**
+ * Tells watches what changes. A watch is *live* while it gets each revision as soon as this member
+ * has applied it. One that begins in the past, or whose reader is slow, is *behind*: it reads the
+ * history step by step until it has caught up. So nothing is kept for a slow reader, and nobody
+ * waits for it.
+ *
+ * A watch gets every event of its keys once, in the order of revisions, and those of one revision
+ * together.
+ */
+
+import { messageOf } from '../../../common/message-of.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { type History, type HistoryState, type KeyEvent, readHistory } from '../../mvcc/history.ts';
+import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
+import { sortable } from '../../mvcc/versions.ts';
+import type { Log } from '../log.ts';
+import { pauses, wait } from '../pauses.ts';
+import { WatchIndex } from './watch-index.ts';
+
+export interface Watch extends KeyRange {
+  /** Nothing before this revision is sent. */
+  next: number;
+  isWanted(event: KeyEvent): boolean;
+  /** Whether its reader takes no more now. */
+  isFull(): boolean;
+  /** Does most of the work of `deliver` in steps, if there are many events. */
+  prepare?(events: readonly KeyEvent[]): Steps<void>;
+  /** Sends events of one or more revisions, as of a revision of the store. */
+  deliver(revision: number, events: readonly KeyEvent[]): void;
+  /** The store has compacted what comes next. The watch has ended. */
+  compacted(compactRevision: number): void;
+}
+
+export interface WatchHubOptions {
+  readonly store: () => KeyValueStore;
+  readonly clock: Pick<Clock, 'after' | 'defer'>;
+  readonly log: Log;
+}
+
+/** When to try again to send to slow readers, in milliseconds. */
+const slowReaderMs = 50;
+
+/** Live watches are not told more revisions than this at once. */
+const maxLiveRevisions = 1000;
+
+/** Nor more changes. One revision may have millions. */
+const maxLiveChanges = 10_000;
+
+/** How many events are compared with the watches at once. */
+const stepEvents = 1000;
+
+/**
+ * How many watches that are behind read the history together. When a member ends, others get all its
+ * watches at once, and most of them have missed little.
+ */
+const groupSize = 10_000;
+
+/** After so many events for a group, it reads no further before it gets them. */
+const groupEvents = 100_000;
+
+export class WatchHub {
+  readonly #options: WatchHubOptions;
+  readonly #live = new WatchIndex<Watch>();
+  readonly #behind = new Set<Watch>();
+  #store: KeyValueStore;
+  /** The live watches know everything up to this revision. */
+  #seen: number;
+  #isAdvanceDue = false;
+  #isCatchingUp = false;
+  /** How often the disk could not be read since all watches were live. */
+  #failures = 0;
+  /** The number of events that were sent. */
+  sentEvents = 0;
+
+  constructor(options: WatchHubOptions) {
+    this.#options = options;
+    this.#store = options.store();
+    this.#seen = this.#store.revision;
+  }
+
+  get watchCount(): number {
+    return this.#live.size + this.#behind.size;
+  }
+
+  get behindCount(): number {
+    return this.#behind.size;
+  }
+
+  /** The revision up to which live watches know everything. */
+  get revision(): number {
+    this.advance();
+    return this.#seen;
+  }
+
+  add(watch: Watch): void {
+    this.advance();
+    if (watch.next > this.#seen) this.#live.add(watch);
+    else this.#fallBehind(watch);
+  }
+
+  delete(watch: Watch): void {
+    if (!this.#live.delete(watch)) this.#behind.delete(watch);
+  }
+
+  /** Whether the watch knows everything up to `revision`, and begins before that. */
+  isCurrent(watch: Watch): boolean {
+    return !this.#behind.has(watch) && watch.next <= this.#seen + 1;
+  }
+
+  /** The store has changed. Tells the live watches after the current work. */
+  changed(): void {
+    if (this.#isAdvanceDue) return;
+    this.#isAdvanceDue = true;
+    this.#options.clock.defer(() => {
+      this.#isAdvanceDue = false;
+      this.advance();
+    });
+  }
+
+  /** Tells the live watches everything that they do not know yet. */
+  advance(): void {
+    const store = this.#options.store();
+    const isReplaced = store !== this.#store;
+    this.#store = store;
+    const { revision } = store;
+    if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
+      const state = store.isOnDisk ? store.historyView() : store.history;
+      if (isReplaced || revision - this.#seen > maxLiveRevisions || this.#isMuch(state)) {
+        for (const watch of this.#live.all()) this.#lose(watch, this.#seen + 1);
+      } else this.#tell(state);
+    }
+    this.#seen = revision;
+  }
+
+  /** Whether so much has changed that it must be told in steps. */
+  #isMuch({ changes }: HistoryState): boolean {
+    const count = changes.count({ from: sortable(this.#seen + 1), to: null });
+    return !(count instanceof Promise) && count > maxLiveChanges;
+  }
+
+  #tell(state: HistoryState): void {
+    for (let from: number | null = this.#seen + 1; from !== null; ) {
+      const read: History | null = ifAtOnce(readHistory(state, from));
+      if (read === null) {
+        for (const watch of this.#live.all()) this.#lose(watch, from);
+        return;
+      }
+      const { revisions, next }: History = read;
+      for (const { revision, events } of revisions) {
+        for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
+          if (watch.isFull()) this.#lose(watch, revision);
+          else this.#send(watch, revision, seen);
+        }
+      }
+      from = next;
+    }
+  }
+
+  /** The watches that want some of these events, with the events. */
+  *#concerned(
+    index: WatchIndex<Watch>,
+    revision: number,
+    events: readonly KeyEvent[],
+  ): Steps<ReadonlyMap<Watch, KeyEvent[]>> {
+    const found = new Map<Watch, KeyEvent[]>();
+    for (const [at, event] of events.entries()) {
+      if (at % stepEvents === stepEvents - 1) yield;
+      index.find(event.kv.key, (watch) => {
+        if (revision < watch.next || !watch.isWanted(event)) return;
+        const seen = found.get(watch);
+        if (seen === undefined) found.set(watch, [event]);
+        else seen.push(event);
+      });
+    }
+    return found;
+  }
+
+  #send(watch: Watch, revision: number, events: readonly KeyEvent[]): void {
+    this.sentEvents += events.length;
+    watch.deliver(revision, events);
+  }
+
+  /** A live watch has to read on from `revision` by itself. */
+  #lose(watch: Watch, revision: number): void {
+    this.#live.delete(watch);
+    watch.next = Math.max(watch.next, revision);
+    this.#fallBehind(watch);
+  }
+
+  #fallBehind(watch: Watch): void {
+    this.#behind.add(watch);
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    void this.#catchUp();
+  }
+
+  async #catchUp(): Promise<void> {
+    const { clock, log } = this.#options;
+    const pause = pauses();
+    await new Promise<void>((resolve) => clock.defer(resolve));
+    while (this.#behind.size > 0) {
+      const group = this.#readyGroup();
+      const hasRead = group.length > 0 && (await this.#readOn(group, pause));
+      if (!hasRead) await wait(clock, slowReaderMs);
+    }
+    this.#isCatchingUp = false;
+    if (this.#failures > 1) log('info', 'no watch waits for the disk any more');
+    this.#failures = 0;
+  }
+
+  /** Says it once. A single failure may soon be over, or come from the end of this member. */
+  #noteFailure(error: unknown): null {
+    this.#failures++;
+    if (this.#failures === 2) {
+      const { log } = this.#options;
+      log('error', 'watches wait, because the disk cannot be read', { error: messageOf(error) });
+    }
+    return null;
+  }
+
+  /** Some watches that can read on. The next call returns others, if there are any. */
+  #readyGroup(): Watch[] {
+    const group: Watch[] = [];
+    for (const watch of this.#behind) {
+      if (!watch.isFull()) group.push(watch);
+      if (group.length === groupSize) break;
+    }
+    for (const watch of group) {
+      this.#behind.delete(watch);
+      this.#behind.add(watch);
+    }
+    return group;
+  }
+
+  /**
+   * Sends these watches the next part of the history. Returns false when the disk cannot be read: it may
+   * succeed later.
+   */
+  async #readOn(watches: readonly Watch[], pause: () => Promise<void> | null): Promise<boolean> {
+    const store = this.#options.store();
+    const { compactRevision } = store;
+    const index = new WatchIndex<Watch>();
+    let from = Number.POSITIVE_INFINITY;
+    for (const watch of watches) {
+      if (watch.next < compactRevision) {
+        this.#behind.delete(watch);
+        watch.compacted(compactRevision);
+      } else {
+        index.add(watch);
+        from = Math.min(from, watch.next);
+      }
+    }
+    if (index.size === 0) return true;
+    const { revision } = store;
+    const reading = stepByStep(this.#newsFor(index, store.historyView(), from), pause);
+    const read = await reading.catch((error) => this.#noteFailure(error));
+    if (read === null) return false;
+    const { news, next } = read;
+    const known = next === null ? revision : next - 1;
+    this.advance();
+    for (const watch of watches) {
+      // Meanwhile, it may have been cancelled, or its reader may have become slow.
+      if (!this.#behind.has(watch) || watch.isFull()) continue;
+      const events = news.get(watch);
+      if (events !== undefined) this.#send(watch, revision, events);
+      // One that begins later, or has missed nothing, only goes back to the live ones.
+      watch.next = Math.max(watch.next, known + 1);
+      // It may have ended with these events.
+      if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
+    }
+    return true;
+  }
+
+  /** The next events for these watches, and where to read on. */
+  *#newsFor(
+    index: WatchIndex<Watch>,
+    state: HistoryState,
+    from: number,
+  ): Steps<{ readonly news: ReadonlyMap<Watch, KeyEvent[]>; readonly next: number | null }> {
+    const { revisions, next: rest } = yield* readHistory(state, from);
+    const news = new Map<Watch, KeyEvent[]>();
+    let next = rest;
+    let found = 0;
+    for (const { revision, events } of revisions) {
+      if (found >= groupEvents) {
+        next = revision;
+        break;
+      }
+      yield;
+      for (const [watch, seen] of yield* this.#concerned(index, revision, events)) {
+        found += seen.length;
+        const earlier = news.get(watch);
+        if (earlier === undefined) news.set(watch, seen);
+        else for (const event of seen) earlier.push(event);
+      }
+    }
+    for (const [watch, events] of news) if (watch.prepare) yield* watch.prepare(events);
+    return { news, next };
+  }
+}

@@ -1,0 +1,315 @@
+/** etcd's watch service: any number of watches on one stream. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { MessageReceiver, Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import { codeName } from '../../../rpc/grpc/status.ts';
+import { Writer } from '../../../rpc/protobuf/writer.ts';
+import { apiError } from '../../api/errors.ts';
+import {
+  event,
+  eventTypes,
+  filterTypes,
+  type WatchCreateRequest,
+  type WatchResponse,
+  watchRequest,
+  watchResponse,
+} from '../../api/watch.ts';
+import type { KeyEvent } from '../../mvcc/history.ts';
+import { rangeOf } from '../../mvcc/requests.ts';
+import { atOnce, type Steps } from '../../mvcc/steps.ts';
+import type { Member } from '../member.ts';
+import { grpcErrorOf } from '../unary.ts';
+import type { Watch, WatchHub } from './watch-hub.ts';
+
+export interface WatchServiceOptions {
+  readonly hub: WatchHub;
+  readonly clock: Clock;
+  /** The longest message to a client that asked for fragments, in bytes. */
+  readonly maxFragmentBytes: number;
+  /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
+  readonly progressIntervalMs: number;
+}
+
+/** A reader that leaves so much unread gets nothing more until it has caught up. */
+const maxUnreadBytes = 1024 * 1024;
+
+/** The most watches of a member. */
+const maxWatches = 1_000_000;
+
+export function watchService(
+  member: Member,
+  options: WatchServiceOptions,
+): [path: string, method: Method][] {
+  const streams = new Set<WatchStream>();
+  options.clock.every(options.progressIntervalMs, () => {
+    for (const stream of streams) stream.notifyIdle();
+  });
+  return [
+    [
+      '/etcdserverpb.Watch/Watch',
+      {
+        kind: 'stream',
+        handle(call) {
+          const stream = new WatchStream(member, options, call, () => streams.delete(stream));
+          streams.add(stream);
+          return stream;
+        },
+      },
+    ],
+  ];
+}
+
+class WatchStream implements MessageReceiver {
+  readonly #member: Member;
+  readonly #options: WatchServiceOptions;
+  readonly #call: StreamCall;
+  readonly #onClose: () => void;
+  readonly #watches = new Map<number, StreamWatch>();
+  #nextId = 0;
+  #hasAllRequests = false;
+
+  constructor(member: Member, options: WatchServiceOptions, call: StreamCall, onClose: () => void) {
+    this.#member = member;
+    this.#options = options;
+    this.#call = call;
+    this.#onClose = onClose;
+    call.onCancel = () => this.#close();
+    call.accept();
+  }
+
+  onMessage(bytes: Buffer): void {
+    const { createRequest, cancelRequest, progressRequest } = watchRequest.decode(bytes);
+    if (createRequest !== undefined) this.#create(createRequest);
+    else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
+    else if (progressRequest !== undefined) {
+      // Its client may ask because of a write that this member's copy does not have yet.
+      this.#member.queryOwn(() => this.#tellProgress(), Number.POSITIVE_INFINITY);
+    }
+  }
+
+  onEnd(): void {
+    this.#hasAllRequests = true;
+    this.#endIfDone();
+  }
+
+  /** Many clients send one request, say that it was the last, and then listen. */
+  #endIfDone(): void {
+    if (!this.#hasAllRequests || this.#watches.size > 0) return;
+    this.#close();
+    this.#call.end();
+  }
+
+  #close(): void {
+    for (const watch of this.#watches.values()) this.#options.hub.delete(watch);
+    this.#watches.clear();
+    this.#onClose();
+  }
+
+  #create(request: WatchCreateRequest): void {
+    const { hub } = this.#options;
+    // A watch begins after all writes that its client knows to have happened.
+    const { revision } = this.#member;
+    const fault = this.#faultOf(request);
+    if (fault !== null) {
+      const refused = { watchId: -1, created: true, canceled: true, cancelReason: fault };
+      return this.send(refused, revision);
+    }
+    while (this.#watches.has(this.#nextId)) this.#nextId++;
+    const id = request.watchId || this.#nextId++;
+    const watch = new StreamWatch(this, id, request, revision + 1);
+    this.#watches.set(id, watch);
+    this.send({ watchId: id, created: true }, revision);
+    hub.add(watch);
+  }
+
+  #faultOf({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | null {
+    try {
+      this.#member.rightsOf(this.#call)?.read({ key: key || '\0', rangeEnd });
+    } catch (error) {
+      const { code, message } = grpcErrorOf(error);
+      return `rpc error: code = ${codeName(code)} desc = ${message}`;
+    }
+    const isEmpty = rangeEnd !== '' && rangeEnd !== '\0' && (key || '\0') >= rangeEnd;
+    if (isEmpty) return 'mvcc: watcher range is empty';
+    if (startRevision < 0) return apiError('compacted').message;
+    if (watchId !== 0 && this.#watches.has(watchId)) {
+      return 'mvcc: duplicate watch ID provided on the WatchStream';
+    }
+    if (this.#options.hub.watchCount >= maxWatches) return 'too many watches at this member';
+    return null;
+  }
+
+  #cancel(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    this.#watches.delete(id);
+    this.#options.hub.delete(watch);
+    this.send({ watchId: id, canceled: true }, this.#member.revision);
+  }
+
+  /** Answers only when all watches know everything up to the revision. */
+  #tellProgress(): void {
+    const { hub } = this.#options;
+    const { revision } = hub;
+    if (this.#watches.size === 0) return;
+    for (const watch of this.#watches.values()) if (!hub.isCurrent(watch)) return;
+    this.send({ watchId: -1 }, revision);
+  }
+
+  /** Tells clients that asked for it how far a watch is that had nothing to send. */
+  notifyIdle(): void {
+    const { hub } = this.#options;
+    const { revision } = hub;
+    for (const watch of this.#watches.values()) {
+      if (watch.isProgressWanted && !watch.hasSent && hub.isCurrent(watch)) {
+        this.send({ watchId: watch.id }, revision);
+      }
+      watch.hasSent = false;
+    }
+  }
+
+  ended(watch: StreamWatch, compactRevision: number): void {
+    this.#watches.delete(watch.id);
+    this.send({ watchId: watch.id, canceled: true, compactRevision }, 0);
+    this.#endIfDone();
+  }
+
+  get isFull(): boolean {
+    return this.#call.waitingBytes > maxUnreadBytes;
+  }
+
+  get maxFragmentBytes(): number {
+    return this.#options.maxFragmentBytes;
+  }
+
+  send(response: Partial<WatchResponse>, revision: number): void {
+    this.sendParts(revision, [watchResponse.encode(response)]);
+  }
+
+  /** Sends a response whose fields are encoded, without the header. */
+  sendParts(revision: number, parts: readonly Uint8Array[]): void {
+    this.#call.send(this.#member.header(revision), ...parts);
+  }
+}
+
+/** The encoded events of a message. */
+type Encoded = readonly Uint8Array[];
+
+/** So many events become one part of a message. */
+const joinedEvents = 1000;
+
+class StreamWatch implements Watch {
+  readonly #stream: WatchStream;
+  readonly #request: WatchCreateRequest;
+  readonly id: number;
+  readonly from: string;
+  readonly to: string | null;
+  next: number;
+  hasSent = false;
+  #encodedId: Uint8Array | null = null;
+  /** Events that are encoded already. */
+  #prepared: { readonly events: readonly KeyEvent[]; readonly messages: Encoded[] } | null = null;
+
+  constructor(stream: WatchStream, id: number, request: WatchCreateRequest, next: number) {
+    this.#stream = stream;
+    this.#request = request;
+    this.id = id;
+    const { from, to } = rangeOf({ key: request.key || '\0', rangeEnd: request.rangeEnd });
+    this.from = from;
+    this.to = to;
+    this.next = request.startRevision || next;
+  }
+
+  get isProgressWanted(): boolean {
+    return this.#request.progressNotify;
+  }
+
+  isWanted({ isDeletion }: KeyEvent): boolean {
+    const { filters } = this.#request;
+    if (filters.length === 0) return true;
+    return !filters.includes(isDeletion ? filterTypes.noDelete : filterTypes.noPut);
+  }
+
+  isFull(): boolean {
+    return this.#stream.isFull;
+  }
+
+  *prepare(events: readonly KeyEvent[]): Steps<void> {
+    if (events.length > joinedEvents) {
+      this.#prepared = { events, messages: yield* this.#encode(events) };
+    }
+  }
+
+  deliver(revision: number, events: readonly KeyEvent[]): void {
+    this.hasSent = true;
+    this.#encodedId ??= watchResponse.encode({ watchId: this.id });
+    if (events.length === 1) {
+      const only = encodeEvent(events[0] as KeyEvent, this.#request.prevKv);
+      return this.#stream.sendParts(revision, [this.#encodedId, only]);
+    }
+    const prepared = this.#prepared?.events === events ? this.#prepared.messages : null;
+    this.#prepared = null;
+    const messages = prepared ?? atOnce(this.#encode(events));
+    const last = messages.pop() ?? [];
+    for (const message of messages) {
+      const fields = watchResponse.encode({ watchId: this.id, fragment: true });
+      this.#stream.sendParts(revision, [fields, ...message]);
+    }
+    this.#stream.sendParts(revision, [this.#encodedId, ...last]);
+  }
+
+  /** The events of one message, or of several if the client takes fragments. */
+  *#encode(events: readonly KeyEvent[]): Steps<Encoded[]> {
+    const { prevKv, fragment } = this.#request;
+    const maxBytes = fragment ? this.#stream.maxFragmentBytes : Number.POSITIVE_INFINITY;
+    let message: Buffer[] = [];
+    const messages = [message];
+    let bytes = 0;
+    /** From here on, the parts of the message are single events. */
+    let single = 0;
+    for (const each of events) {
+      const encoded = encodeEvent(each, prevKv);
+      if (bytes > 0 && bytes + encoded.length > maxBytes) {
+        message = [];
+        messages.push(message);
+        [bytes, single] = [0, 0];
+      }
+      bytes += encoded.length;
+      message.push(encoded);
+      if (message.length - single < joinedEvents) continue;
+      message.push(Buffer.concat(message.splice(single)));
+      single = message.length;
+      yield;
+    }
+    return messages;
+  }
+
+  compacted(compactRevision: number): void {
+    this.#stream.ended(this, compactRevision);
+  }
+}
+
+/** The tag of `events` in a response: field 11, with a length. */
+const eventsTag = 11 * 8 + 2;
+
+/** Events as bytes, without and with the pair before. Many watches get the same event. */
+const encodings = [new WeakMap<KeyEvent, Buffer>(), new WeakMap<KeyEvent, Buffer>()] as const;
+
+function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {
+  const encoded = encodings[hasPrevKv ? 1 : 0];
+  const earlier = encoded.get(known);
+  if (earlier !== undefined) return earlier;
+  const { isDeletion, kv, prevKv } = known;
+  const writer = new Writer();
+  writer.varint(eventsTag);
+  writer.sized(() =>
+    event.write(writer, {
+      type: isDeletion ? eventTypes.delete : eventTypes.put,
+      kv,
+      ...(hasPrevKv && { prevKv }),
+    }),
+  );
+  const bytes = writer.finish();
+  encoded.set(known, bytes);
+  return bytes;
+}

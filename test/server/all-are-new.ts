@@ -1,8 +1,0 @@
-import { commandKinds, commandOf } from '../../src/server/store-machine.ts';
-import { ownLevel } from '../../src/server/version.ts';
-
-/** The command after which a store may use all that this version knows: see levels.ts. */
-export const allAreNew: Uint8Array = commandOf(
-  commandKinds.level,
-  Buffer.from(JSON.stringify({ level: ownLevel, members: [] })),
-);

@@ -1,0 +1,104 @@
+/** bbolt files: what was written is read again, by this reader and by bbolt, and damage is found. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { BoltFault, BoltWriter, Planner } from '../../../src/store/bolt/index.ts';
+import { type Buckets, contentsOf, written } from './files.ts';
+
+const numbered = (count: number, bytes: (at: number) => number) =>
+  Array.from({ length: count }, (_, at): [string, string] => [
+    `key ${String(at).padStart(8, '0')}`,
+    'x'.repeat(bytes(at)),
+  ]);
+
+const examples: { readonly [name: string]: Buckets } = {
+  'no bucket': [],
+  'an empty bucket': [['key', []]],
+  'one entry': [['key', [['a', 'b']]]],
+  'empty values': [['key', numbered(1000, () => 0)]],
+  'values longer than a page, and short ones': [
+    ['a', numbered(300, (at) => (at % 7 === 0 ? 20_000 : at))],
+    ['b', []],
+    ['c', numbered(5, () => 4096)],
+  ],
+  'three levels of branches': [['key', numbered(30_000, () => 900)]],
+  'long keys': [
+    ['key', numbered(100, () => 10).map(([key, value]) => [key.padEnd(9000, '~'), value])],
+  ],
+  'a page that is exactly full': [['key', [['a', 'x'.repeat(4096 - 16 - 16 - 1)]]]],
+};
+
+test('what was written is read again', () => {
+  for (const [name, buckets] of Object.entries(examples)) {
+    assert.deepEqual(contentsOf(written(buckets)), buckets, name);
+  }
+});
+
+const hasBbolt = spawnSync('bbolt', ['version']).status === 0;
+
+test('bbolt finds no fault', { skip: hasBbolt ? false : 'bbolt is not installed' }, () => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-bolt-'));
+  const path = join(directory, 'file');
+  for (const [name, buckets] of Object.entries(examples)) {
+    writeFileSync(path, written(buckets));
+    const { status, stdout, stderr } = spawnSync('bbolt', ['check', path], { encoding: 'utf8' });
+    assert.equal(status, 0, `${name}: ${stdout}${stderr}`);
+  }
+  rmSync(directory, { recursive: true });
+});
+
+test('a damaged file is refused, or the damage is in a value or unused', () => {
+  const buckets: Buckets = [
+    ['a', numbered(80, () => 100)],
+    ['b', [['one', 'two']]],
+  ];
+  const file = written(buckets);
+  let found = 0;
+  for (let at = 0; at < file.length; at += 7) {
+    const damaged = Buffer.from(file);
+    damaged[at] = (damaged[at] ?? 0) ^ 0x55;
+    try {
+      contentsOf(damaged);
+    } catch (error) {
+      assert.ok(error instanceof BoltFault, `byte ${at}: ${error}`);
+      found++;
+    }
+  }
+  assert.ok(found > 100);
+});
+
+test('a file that is no bbolt file, or a part of one, is refused with the reason', () => {
+  const file = written([['a', numbered(400, () => 100)]]);
+  assert.throws(() => contentsOf(Buffer.alloc(0)), /it is empty/);
+  assert.throws(() => contentsOf(Buffer.from('hello')), /no bbolt file/);
+  assert.throws(() => contentsOf(Buffer.alloc(100_000, 1)), /no bbolt file/);
+  assert.throws(
+    () => contentsOf(file.subarray(0, 8192)),
+    /cut off: it has 8192 bytes, and \d+ belong/,
+  );
+  assert.throws(() => contentsOf(file.subarray(0, file.length - 1)), /cut off/);
+});
+
+test('one of the two first pages is enough', () => {
+  const buckets: Buckets = [['a', [['b', 'c']]]];
+  for (const at of [20, 4096 + 20]) {
+    const file = written(buckets);
+    file[at] = 77;
+    assert.deepEqual(contentsOf(file), buckets);
+  }
+});
+
+test('contents that differ from the plan are a mistake of the program', () => {
+  const planner = new Planner();
+  planner.bucket('a');
+  planner.entry('b', 1);
+  const writer = new BoltWriter(planner.finish());
+  writer.beginning();
+  writer.bucket('a');
+  writer.entry({ key: 'b', value: Buffer.alloc(5000) });
+  assert.throws(() => writer.finish(), /differ from its plan/);
+});

@@ -1,0 +1,86 @@
+/** What a program relies on when servers allow little, or answer late. */
+
+import assert from 'node:assert/strict';
+import { createServer, type Http2Server } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { keyValue } from '../../../src/store/api/kv.ts';
+import { leaseGrantResponse } from '../../../src/store/api/lease.ts';
+import { connect, type StoreClient, Watch } from '../../../src/store/client/index.ts';
+import type { Subscription } from '../../../src/store/client/watching.ts';
+import { framed } from '../../rpc/framed.ts';
+
+/** A client of a server that answers each call with the next of these. */
+async function connectTo(
+  t: TestContext,
+  server: Http2Server,
+  answer: () => { readonly message?: Buffer; readonly status?: string; readonly text?: string },
+): Promise<StoreClient<string>> {
+  server.on('stream', (stream) => {
+    stream.on('error', () => {});
+    stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+    const { message, status = '0', text = '' } = answer();
+    stream.on('wantTrailers', () =>
+      stream.sendTrailers({ 'grpc-status': status, 'grpc-message': text }),
+    );
+    setImmediate(() => stream.end(message && framed(message)));
+  });
+  server.on('session', (session) => t.after(() => session.destroy()));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  const store = connect({ endpoints: [`127.0.0.1:${port}`], timeoutMs: 60_000 });
+  t.after(() => {
+    store.close();
+    server.close();
+  });
+  return store;
+}
+
+test('a thousand writes at once to a server that takes a hundred', async (t) => {
+  const server = createServer({ settings: { maxConcurrentStreams: 100 } });
+  const store = await connectTo(t, server, () => ({ message: Buffer.alloc(0) }));
+  await Promise.all(Array.from({ length: 1000 }, (_, at) => store.put(`${at}`, 'x')));
+});
+
+test('a lease begins when the server that grants it was asked, and not an earlier one', async (t) => {
+  const startMs = performance.now();
+  const store = await connectTo(t, createServer(), () =>
+    performance.now() - startMs < 2000
+      ? { status: '14', text: 'etcdserver: no leader' }
+      : { message: leaseGrantResponse.encode({ ID: 1n, TTL: 2 }) },
+  );
+  const lease = await store.lease(2);
+  assert.equal(lease.signal.aborted, false);
+});
+
+test('a reader that is a little late keeps no old changes in memory, and a slow one not too many', async () => {
+  const added: Subscription[] = [];
+  let isPaused = false;
+  const pause = (): void => {
+    isPaused = true;
+  };
+  const watching = { add: (one: Subscription) => added.push(one), delete: pause } as never;
+  const keys = { key: 'a', rangeEnd: '' };
+  const watch = new Watch<string>(watching, keys, 0, (event) => event as never, undefined);
+  const change = (): void => {
+    const value = Buffer.alloc(10_000).toString('latin1');
+    added[0]?.deliver([{ type: 0, kv: keyValue.create({ key: 'a', value }), prevKv: undefined }]);
+  };
+  setFlagsFromString('--expose-gc');
+  const bytes = (): number => {
+    runInNewContext('gc')();
+    return getHeapStatistics().used_heap_size;
+  };
+  const before = bytes();
+  change();
+  for (let count = 0; count < 5000; count++) {
+    change();
+    await watch.next();
+  }
+  assert.equal(watch.unread, 1);
+  assert.ok(bytes() - before < 10_000_000, `${bytes() - before} bytes more`);
+  while (!isPaused) change();
+  assert.ok(bytes() - before < 100_000_000, `${bytes() - before} bytes more`);
+});

@@ -1,0 +1,110 @@
+/** What a program notices when another store answers at the same addresses. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { cpSync, rmSync } from 'node:fs';
+import { after, test } from 'node:test';
+import { connect, type StoreClient } from '../../../src/store/client/index.ts';
+import { hangMs } from '../../process.ts';
+import { Restorable } from '../server/restorable.ts';
+
+const keepsRevisions = ['--mark-compacted=false'];
+const replaced = { name: 'StoreError', code: 11 };
+
+async function start(): Promise<readonly [Restorable, StoreClient<string>]> {
+  const servers = await Restorable.start();
+  const store = connect({ endpoints: [servers.members.endpoints], timeoutMs: hangMs });
+  after(() => store.close());
+  return [servers, store];
+}
+
+test('a watch fails, and `follow` reads again, after each kind of restore', async () => {
+  const [servers, store] = await start();
+  await store.put('a', 'backup');
+  const backup = await servers.backup();
+  const states = store.follow('a');
+  const until = async (value: string | undefined): Promise<void> => {
+    while ((await states.next()).value?.get('a') !== value);
+  };
+  const restores = [
+    [backup, keepsRevisions],
+    [backup, []],
+    [backup, []],
+    [backup, ['--bump-revision', '5']],
+    [null, []],
+  ] as const;
+  for (const [source, flags] of restores) {
+    await servers.put('a', 'later');
+    await until('later');
+    const watch = store.watch('a');
+    await watch.ready;
+    await servers.restore(source, flags);
+    await assert.rejects(watch.next(), replaced);
+    await until(source === null ? undefined : 'backup');
+  }
+});
+
+test('a watch fails when the revision has moved back, although the cluster has its ID', async () => {
+  const [servers, store] = await start();
+  const { members } = servers;
+  const [own, copy] = [members.directoryOf(0), `${members.directoryOf(0)}.copy`];
+  await members.kill(0, 'SIGTERM');
+  cpSync(own, copy, { recursive: true });
+  await members.restart(0);
+  await store.put('a', 'later');
+  const watch = store.watch('a');
+  await watch.ready;
+  await members.kill(0);
+  rmSync(own, { recursive: true });
+  cpSync(copy, own, { recursive: true });
+  await members.restart(0);
+  await assert.rejects(watch.next(), replaced);
+});
+
+test('a watch from a revision of the earlier store fails', async () => {
+  const [servers, store] = await start();
+  const backup = await servers.backup();
+  const revision = await store.put('a', 'later');
+  await servers.restore(backup, keepsRevisions);
+  await servers.put('a', 'other');
+  await assert.rejects(store.watch('a', { from: revision + 1 }).ready, replaced);
+});
+
+test('a transaction begins again when the revision that it has read is that of another write', async () => {
+  const [servers, store] = await start();
+  const backup = await servers.backup();
+  const revision = await store.put('a', 'earlier');
+  const read: unknown[] = [];
+  await store.transaction(async (tx) => {
+    read.push(await tx.get('a'));
+    if (read.length === 1) {
+      await servers.restore(backup, keepsRevisions);
+      assert.equal(await servers.put('a', 'restored'), revision);
+    }
+    tx.put('b', String(read.at(-1)));
+  });
+  assert.deepEqual(read, ['earlier', 'restored']);
+  assert.equal(await store.get('b'), 'restored');
+});
+
+test('the pages of a range are of one store', async () => {
+  const [servers, store] = await start();
+  await Promise.all(Array.from({ length: 501 }, (_, at) => store.put(`${at}`, '')));
+  const entries = store.range({ prefix: '' });
+  await entries.next();
+  await servers.restore(await servers.backup(), keepsRevisions);
+  await assert.rejects(async () => {
+    for await (const _ of entries);
+  }, replaced);
+});
+
+test('a lock is lost with a restore, although the backup has its lease', async () => {
+  const [servers, store] = await start();
+  const lock = await store.lock('work', { ttlSeconds: 3600 });
+  const lost = once(lock.signal, 'abort');
+  const waiting = assert.rejects(store.lock('work', { ttlSeconds: 3600 }), /restored or replaced/);
+  while ((await store.count({ prefix: 'work/' })) < 2);
+  await servers.restore(await servers.backup());
+  await Promise.all([lost, waiting]);
+  assert.match(String(lock.signal.reason), /restored or replaced/);
+});

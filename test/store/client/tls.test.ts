@@ -1,0 +1,95 @@
+/** Encrypted connections. */
+
+import assert from 'node:assert/strict';
+import { createServer } from 'node:net';
+import { test } from 'node:test';
+import { connect, StoreError } from '../../../src/store/client/index.ts';
+import { own } from '../../transport/certificates.ts';
+import { Members } from '../server/members.ts';
+import { Authority } from './certificates.ts';
+import { testWithEach } from './stores.ts';
+
+type Tls = NonNullable<Parameters<typeof connect>[0]['tls']>;
+
+async function errorOf(endpoint: string, tls?: Tls, timeoutMs = 60_000): Promise<StoreError> {
+  const store = connect({ endpoints: endpoint.split(','), timeoutMs, ...(tls && { tls }) });
+  const error = await store.put('a', 'x').catch((it: unknown) => it);
+  store.close();
+  assert.ok(error instanceof StoreError, String(error));
+  assert.equal(error.mayHaveHappened, false);
+  return error;
+}
+
+testWithEach('a client with a certificate uses a store that wants one', async (start) => {
+  const root = new Authority();
+  // Both sides trust only this authority, which is not a root.
+  const authority = new Authority(root);
+  const ca = authority.cert;
+  const flags = ['--client-cert-auth', '--trusted-ca-file', authority.certFile];
+  const url = await start({ tls: [authority.issue('server'), authority], flags });
+  const { cert, key } = authority.issue('client');
+  const store = connect({ endpoints: [url], tls: { ca, cert, key } });
+  await store.put('a', 'x'.repeat(1_000_000));
+  assert.equal((await store.get('a'))?.length, 1_000_000);
+  const watch = store.watch('a');
+  await watch.ready;
+  await store.put('a', 'y');
+  assert.equal((await watch.next()).value?.value, 'y');
+  store.close();
+
+  const refusal = /wants? another client certificate/;
+  const strangers = {
+    'without a certificate': {},
+    'from another authority': new Authority().issue('client'),
+    'from the authority above': root.issue('client'),
+    'signed by itself': own,
+    expired: authority.issue('expired', { days: -1 }),
+    'only for servers': authority.issue('server-only', { usage: 'serverAuth' }),
+  };
+  const refused = Object.entries(strangers).map(async ([name, certificate]) => {
+    assert.match((await errorOf(url, { ca, ...certificate }, 5000)).message, refusal, name);
+  });
+  await Promise.all(refused);
+});
+
+testWithEach('an error names what is wrong with the certificate of a server', async (start) => {
+  const authority = new Authority();
+  const ca = authority.cert;
+  const server = authority.issue('server', { names: 'DNS:store.test' });
+  const good = await start({ tls: [server, authority] });
+  const old = await start({ tls: [authority.issue('old', { days: -1 }), authority] });
+  assert.match((await errorOf(good)).message, /not issued by a CA in tls\.ca/);
+  assert.match((await errorOf(good, { ca: new Authority().cert })).message, /not issued by a CA/);
+  assert.match((await errorOf(good, { ca })).message, /127\.0\.0\.1 is not in the cert's list/);
+  assert.match((await errorOf(old, { ca })).message, /has expired/);
+  const { message } = await errorOf(`${old},${good}`, { ca });
+  for (const one of [/has expired/, /in the cert's list/]) assert.match(message, one);
+
+  const store = connect({ endpoints: [good], tls: { ca, servername: 'store.test' } });
+  assert.equal(await store.get('a'), undefined);
+  store.close();
+  const plain = await errorOf(good.replace('https', 'http'), undefined, 5000);
+  assert.match(plain.message, /If it uses TLS, write https:/);
+});
+
+test('an error names a server without encryption, and one of another kind', async () => {
+  const { ports } = await Members.start(1);
+  assert.match((await errorOf(`https://127.0.0.1:${ports[0]}`)).message, /does not use TLS/);
+  const web = createServer((socket) => {
+    socket.on('error', () => {});
+    socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
+  });
+  await new Promise<void>((resolve) => web.listen(0, '127.0.0.1', resolve));
+  const { port } = web.address() as { readonly port: number };
+  assert.match((await errorOf(`127.0.0.1:${port}`)).message, /does not speak gRPC/);
+  web.close();
+});
+
+test('contradicting and unusable options are refused', () => {
+  const endpoints = ['http://127.0.0.1:2379'];
+  assert.throws(() => connect({ endpoints, tls: {} }), /must begin with https/);
+  assert.throws(
+    () => connect({ endpoints: ['a'], tls: { cert: 'no certificate' } }),
+    /^TypeError: tls: /,
+  );
+});

@@ -1,0 +1,211 @@
+/** The store of keys with revisions: compactions, and what is done in steps. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkTxn } from '../../../src/store/mvcc/checks.ts';
+import { Collector } from '../../../src/store/mvcc/collector.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { readRange } from '../../../src/store/mvcc/ranges.ts';
+import { RefusedRequest, type TxnRequest } from '../../../src/store/mvcc/requests.ts';
+import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from './requests.ts';
+
+const refused = (refusal: string) => (error: unknown) =>
+  error instanceof RefusedRequest && error.refusal === refusal;
+
+test('an earlier state is found without reading all versions', () => {
+  const store = new KeyValueStore();
+  const [keys, versions] = [20, 2000];
+  for (let at = 0; at < keys * versions; at++) store.put(putOf(`k${100 + (at % keys)}`, `${at}`));
+  const state = store.view();
+  let entries = 0;
+  const read: typeof state.old.read = (...asked) => {
+    const found = state.old.read(...asked) as ReturnType<typeof store.versions.old.read>;
+    entries += found.length;
+    return found;
+  };
+  const revision = 1 + (keys * versions) / 2;
+  const request = rangeOf('k', 'l', { revision });
+  const { kvs } = atOnce(readRange({ ...state, old: { ...state.old, read } }, request));
+  assert.deepEqual(
+    kvs.map(({ key, modRevision }) => [key, modRevision]),
+    Array.from({ length: keys }, (_, at) => [`k${100 + at}`, revision - keys + 1 + at]),
+  );
+  assert.ok(entries < (keys * versions) / 4, `${entries} entries were read`);
+});
+
+test('a compaction gives back the space of what nobody can read', () => {
+  const store = new KeyValueStore();
+  for (let times = 0; times < 1000; times++) store.put(putOf('a', `${times}`));
+  atOnce(store.deleteInSteps({ key: 'a', rangeEnd: '', prevKv: false }));
+  store.put(putOf('b'));
+  store.compact(store.revision);
+  while (atOnce(store.collectInSteps()));
+  const { old, changes } = store.versions;
+  const everything = { from: '', to: null };
+  // What the compacted revision itself has changed can still be watched.
+  assert.deepEqual([old.count(everything), changes.count(everything)], [0, 1]);
+  const fresh = new KeyValueStore();
+  fresh.put(putOf('b'));
+  assert.equal(store.bytes, fresh.bytes);
+  assert.equal(store.range(rangeOf('a', '\0')).count, 1);
+  assert.throws(() => store.range(rangeOf('a', '', { revision: 5 })), refused('compacted'));
+  assert.throws(() => store.compact(5), refused('compacted'));
+  assert.throws(() => store.compact(store.revision + 1), refused('futureRevision'));
+});
+
+test('a key that is deleted and put again by each transaction takes no more space in the end', () => {
+  const store = new KeyValueStore();
+  store.put(putOf('b'));
+  const { bytes } = store;
+  const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
+  const put = { requestPut: putOf('b') };
+  const within = { requestTxn: txnOf({ success: [operationOf(put)] }) };
+  for (const success of [[remove, put], [remove, within], [remove, put, remove], [put]]) {
+    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
+  }
+  store.compact(store.revision);
+  while (atOnce(store.collectInSteps()));
+  assert.equal(store.bytes, bytes);
+});
+
+test('a compaction keeps a key that one transaction has deleted and put again', () => {
+  for (const isReplacedMeanwhile of [false, true]) {
+    const store = new KeyValueStore();
+    store.put(putOf('b', 'first'));
+    const deleteAll = { key: 'a', rangeEnd: '\0', prevKv: false };
+    const success = [{ requestDeleteRange: deleteAll }, { requestPut: putOf('b', 'second') }];
+    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    store.put(putOf('c'));
+    const { revision } = store;
+    store.compact(revision);
+    const before = store.historyView();
+    store.put(putOf('b', 'third'));
+    const collector = new Collector(
+      () => store.versions,
+      () => {},
+    );
+    const state = isReplacedMeanwhile ? before : store.historyView();
+    atOnce(collector.collect(state, 100));
+    const { kvs } = store.range(rangeOf('b', '', { revision }));
+    assert.deepEqual(
+      kvs.map(({ value }) => value),
+      ['second'],
+    );
+  }
+});
+
+test('a compaction subtracts the size of each version once, also on a disk', () => {
+  const store = new KeyValueStore();
+  store.put(putOf('a'));
+  const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
+  const put = { requestPut: putOf('b') };
+  for (const success of [[put, deleteAll], [put], [deleteAll, put], [deleteAll]]) {
+    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
+  }
+  store.put(putOf('c'));
+  store.compact(store.revision);
+  const dropped: string[] = [];
+  const collector = new Collector(
+    () => store.versions,
+    ({ key, modRevision }) => dropped.push(`${key} at ${modRevision}`),
+  );
+  // A disk shows what was there before the first was dropped.
+  while (atOnce(collector.collect(store.historyView(), 100)));
+  assert.deepEqual(dropped, [...new Set(dropped)]);
+  assert.equal(store.versions.old.count({ from: '', to: null }), 0);
+});
+
+test('a compaction during a long deletion subtracts the size of each version once', async () => {
+  const run = async (collect: (store: KeyValueStore) => void): Promise<number> => {
+    const store = new KeyValueStore();
+    for (let number = 0; number < 5000; number++) store.put(putOf(`k${number % 2500}`));
+    store.compact(store.revision);
+    const deletion = store.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false });
+    await store.inSteps(deletion, () => {
+      collect(store);
+      return null;
+    });
+    while (atOnce(store.collectInSteps()));
+    return store.bytes;
+  };
+  const expected = await run(() => {});
+  const collectMuch = (store: KeyValueStore): void => {
+    for (let times = 0; times < 20; times++) atOnce(store.collectInSteps());
+  };
+  assert.equal(await run(collectMuch), expected);
+});
+
+test('a view is read in steps while the store changes', async () => {
+  const store = new KeyValueStore();
+  for (let number = 0; number < 10_000; number++)
+    store.put(putOf(`k${number % 5000}`, `${number}`));
+  const { revision } = store;
+  let pauses = 0;
+  const pause = (): null => {
+    pauses++;
+    atOnce(store.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false }));
+    return null;
+  };
+  const newest = await stepByStep(readRange(store.view(), rangeOf('k', 'l')), pause);
+  assert.equal(newest.count, 5000);
+  assert.ok(pauses > 2);
+  const older = await stepByStep(
+    readRange(store.view(), rangeOf('k', 'l', { revision })),
+    () => null,
+  );
+  assert.deepEqual(older.kvs, newest.kvs);
+  const hot = new KeyValueStore();
+  for (let number = 0; number < 10_000; number++) hot.put(putOf('hot', `${number}`));
+  hot.put(putOf('later'));
+  for (const revision of [2, 5001, 10_000, 10_001]) {
+    const { kvs } = hot.range(rangeOf('a', '\0', { revision }));
+    assert.deepEqual(
+      kvs.map(({ value }) => value),
+      [`${revision - 2}`],
+    );
+  }
+});
+
+test('a comparison holds for a long range only if it does for every key', () => {
+  const store = new KeyValueStore();
+  for (let at = 1000; at < 3500; at++) store.put(putOf(`k${at}`));
+  const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
+  assert.equal(atOnce(store.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, true);
+  store.put(putOf('k3400'));
+  assert.equal(atOnce(store.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, false);
+});
+
+test('a key is written once in a branch, and operations are limited', () => {
+  const put = (key: string) => operationOf({ requestPut: putOf(key) });
+  const remove = (key: string, rangeEnd: string) =>
+    operationOf({ requestDeleteRange: { key, rangeEnd, prevKv: false } });
+  const within = (requestTxn: TxnRequest) => operationOf({ requestTxn });
+  const either = within(txnOf({ success: [put('a')], failure: [put('a')] }));
+  const removing = [remove('a', 'c')];
+  for (const branch of ['success', 'failure'] as const) {
+    const check = (operations: TxnRequest['success'], most = 10): void =>
+      checkTxn(txnOf({ [branch]: operations }), most);
+    for (const operations of [
+      [put('a'), put('a')],
+      [remove('a', 'c'), put('a')],
+      [remove('a', 'c'), put('b')],
+      [put('a'), remove('a', '')],
+      [either, put('a')],
+      [either, either],
+      [within(txnOf({ failure: [put('a')] })), put('a')],
+      [within(txnOf({ success: removing })), put('b')],
+      [within(txnOf({ failure: removing })), put('b')],
+    ]) {
+      assert.throws(() => check(operations), refused('duplicateKey'));
+    }
+    check([either, put('b'), remove('c', ''), remove('c', 'd')]);
+    check([remove('a', '\0'), put('a')]);
+    check([remove('a', 'c'), put('c'), remove('d', ''), put('d\0')]);
+    assert.throws(() => check([put('a'), put('b')], 1), refused('tooManyOperations'));
+    assert.throws(() => check([put('a'), put('b'), either], 3), refused('tooManyOperations'));
+    check([put('b'), put('c'), either], 4);
+  }
+  const compare = [compareOf('a', {}), compareOf('b', {})];
+  assert.throws(() => checkTxn(txnOf({ compare }), 1), refused('tooManyOperations'));
+});

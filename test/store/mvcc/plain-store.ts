@@ -1,0 +1,54 @@
+/** A store as plain as can be: it keeps every state that there ever was. */
+
+import type { KeyValue, PutRequest } from '../../../src/store/mvcc/requests.ts';
+
+export type PlainState = ReadonlyMap<string, KeyValue>;
+
+/** A put, or a deletion of one key. */
+export type PlainChange = PutRequest | { readonly key: string; readonly value?: never };
+
+export class PlainStore {
+  /** The state at each revision. */
+  readonly states: PlainState[] = [new Map(), new Map()];
+
+  get revision(): number {
+    return this.states.length - 1;
+  }
+
+  /** Makes a revision of these changes together; none without any. */
+  commit(changes: readonly PlainChange[]): void {
+    if (changes.length > 0) this.states.push(this.after(changes));
+  }
+
+  /** The newest state with these changes. */
+  after(changes: readonly PlainChange[]): PlainState {
+    const state = new Map(this.states.at(-1));
+    const modRevision = this.states.length;
+    for (const change of changes) {
+      const before = state.get(change.key);
+      if (change.value === undefined) {
+        state.delete(change.key);
+        continue;
+      }
+      state.set(change.key, {
+        key: change.key,
+        value: change.ignoreValue && before ? before.value : change.value,
+        createRevision: before?.createRevision ?? modRevision,
+        modRevision,
+        version: (before?.version ?? 0) + 1,
+        lease: change.ignoreLease && before ? before.lease : change.lease,
+      });
+    }
+    return state;
+  }
+
+  /** All pairs in a range, in order. Null as its end: to the last key. */
+  range(revision: number, from: string, to: string | null): KeyValue[] {
+    return pairsIn(this.states[revision] ?? new Map(), from, to);
+  }
+}
+
+export function pairsIn(state: PlainState, from: string, to: string | null): KeyValue[] {
+  const found = [...state.values()].filter(({ key }) => key >= from && (to === null || key < to));
+  return found.sort((a, b) => (a.key < b.key ? -1 : 1));
+}

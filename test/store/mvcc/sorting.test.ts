@@ -1,0 +1,40 @@
+/** Sorting in steps. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRandom, nextInteger } from '../../../src/raft/index.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { readRange } from '../../../src/store/mvcc/ranges.ts';
+import { sortTargets } from '../../../src/store/mvcc/requests.ts';
+import { sortSteps } from '../../../src/store/mvcc/sorting.ts';
+import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { putOf, rangeOf } from './requests.ts';
+
+test('items are sorted as by Array.sort, and equal ones keep their order', () => {
+  const random = createRandom(1);
+  for (const length of [0, 1, 2000, 2001, 11_000]) {
+    const items = Array.from({ length }, (_, at) => ({ at, size: nextInteger(random, 0, 100) }));
+    const compare = (one: { size: number }, other: { size: number }) => other.size - one.size;
+    assert.deepEqual(atOnce(sortSteps(items, compare)), items.toSorted(compare));
+    const texts = items.map(({ at, size }) => `${size}/${at}`);
+    assert.deepEqual(atOnce(sortSteps(texts)), texts.toSorted());
+  }
+});
+
+test('a long range is sorted in steps', () => {
+  const store = new KeyValueStore();
+  const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
+  for (const key of keys) store.put(putOf(key, 'v'));
+  const stepsOf = (sortTarget: number): number => {
+    const request = rangeOf('0', ':', { sortOrder: 2, sortTarget });
+    const steps = readRange(store.view(), request);
+    let step = steps.next();
+    let count = 0;
+    for (; !step.done; count++) step = steps.next(step.value);
+    const found = step.value.kvs.map(({ key }) => key);
+    assert.deepEqual(found, sortTarget === sortTargets.version ? keys : keys.toReversed());
+    return count;
+  };
+  assert.ok(stepsOf(sortTargets.mod) > stepsOf(sortTargets.key));
+  assert.ok(stepsOf(sortTargets.version) > stepsOf(sortTargets.key));
+});

@@ -1,0 +1,75 @@
+/** Random requests to the key-value service, about few keys, so that they meet. */
+
+import { nextInteger, type Random } from '../../../src/raft/index.ts';
+import type {
+  Compare,
+  Operation,
+  PutRequest,
+  RangeRequest,
+} from '../../../src/store/mvcc/requests.ts';
+import { compareOf, operationOf, putOf, rangeOf } from '../mvcc/requests.ts';
+import { compareFields, type PlainService } from './plain-service.ts';
+
+const keys = ['a', 'a\0', 'a\0b', 'a\xff', 'b', 'ba', '\0', '\xff\xff'];
+
+/** A revision, which may be compacted already, or in the future. */
+export const drawRevision = (random: Random, { store, compactRevision }: PlainService): number =>
+  nextInteger(random, Math.max(1, compactRevision - 2), store.revision + 2);
+
+export function drawOperation(random: Random, plain: PlainService): Operation {
+  const draw = (end: number): number => nextInteger(random, 0, end);
+  const rarely = (end = 2): number => (draw(4) === 0 ? draw(end) : 0);
+  const oneOf = (texts: readonly string[]): string => texts[draw(texts.length)] ?? '';
+  const pairs = [...plain.store.after([]).values()];
+  /** One that a pair has, so that comparisons can hold. */
+  const revision = (): number => {
+    const pair = pairs[draw(pairs.length)];
+    return (draw(2) > 0 ? pair?.modRevision : pair?.createRevision) ?? 0;
+  };
+  const range = () => ({ key: oneOf(keys), rangeEnd: oneOf(['', '\0', oneOf(keys)]) });
+  const some = <Item>(end: number, item: () => Item): Item[] =>
+    Array.from({ length: draw(end) }, item);
+
+  const read = (): RangeRequest => {
+    const { key, rangeEnd } = range();
+    const [sortOrder, sortTarget] = [draw(3), draw(5)];
+    // Without an order, etcd only sorts what the limit has left. Nobody can rely on that.
+    const limit = sortOrder === 0 && sortTarget > 0 ? 0 : rarely(5);
+    return rangeOf(key, rangeEnd, {
+      ...{ limit, sortOrder, sortTarget, revision: draw(3) ? 0 : drawRevision(random, plain) },
+      ...{ keysOnly: rarely() > 0, countOnly: rarely() > 0 },
+      ...{ minModRevision: rarely() && revision(), maxModRevision: rarely() && revision() },
+      ...{ minCreateRevision: rarely() && revision(), maxCreateRevision: rarely() && revision() },
+    });
+  };
+  const put = (key: string): PutRequest => {
+    const [ignoreValue, ignoreLease, prevKv] = [rarely() > 0, rarely() > 0, draw(2) > 0];
+    const lease = ignoreLease ? 0n : BigInt(rarely(5));
+    const value = ignoreValue ? '' : `${draw(3)}`;
+    return putOf(key, value, { lease, prevKv, ignoreValue, ignoreLease });
+  };
+  const compare = (): Compare => {
+    const [target, result] = [draw(5), draw(4)];
+    const numbers = [draw(4), revision(), revision(), `${draw(3)}`, BigInt(draw(5))];
+    const wanted = { [compareFields[target] ?? '']: numbers[target] };
+    return compareOf('', { ...range(), ...wanted, target, result });
+  };
+
+  /** A transaction may write each key once. */
+  const free = [...keys];
+  const operation = (depth: number): Operation => {
+    const kind = draw(10);
+    if (kind < 5 && free.length > 0) {
+      const [key = ''] = free.splice(draw(free.length), 1);
+      if (kind < 4) return operationOf({ requestPut: put(key) });
+      // Within a transaction, only a range with an open end may have keys that are put.
+      const deleted = depth === 0 ? range() : { key, rangeEnd: oneOf(['', '\0']) };
+      return operationOf({ requestDeleteRange: { ...deleted, prevKv: draw(2) > 0 } });
+    }
+    if (kind > 7 || depth > 2) return operationOf({ requestRange: read() });
+    const branch = (): Operation[] => some(4, () => operation(depth + 1));
+    const requestTxn = { compare: some(3, compare), success: branch(), failure: branch() };
+    return operationOf({ requestTxn });
+  };
+  return operation(0);
+}

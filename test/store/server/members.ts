@@ -1,0 +1,187 @@
+/** Members of a store as processes. */
+
+import assert from 'node:assert/strict';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { Child, repositoryFile, run } from '../../process.ts';
+
+/** The command line of this version. */
+export const program: string = repositoryFile('bin/raftwright');
+
+const ready = /ready to serve client requests/;
+
+/** Calls the JSON gateway of a member. */
+export async function post(
+  port: number | undefined,
+  path: string,
+  body: object,
+  token?: string,
+): Promise<{ readonly status: number; readonly body: { readonly [name: string]: unknown } }> {
+  const headers = token === undefined ? {} : { Authorization: token };
+  const response = await fetch(`http://127.0.0.1:${port}/v3/${path}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+  });
+  return { status: response.status, body: (await response.json()) as { [name: string]: unknown } };
+}
+
+export class Members {
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
+  readonly #flags: string[][];
+  readonly #children: (Child | null)[];
+  readonly #cluster: string[];
+  readonly ports: number[];
+  /** What is started from now on. */
+  program: string = program;
+
+  private constructor(ports: readonly number[], more: readonly string[]) {
+    const scheme = more.some((flag) => /^--(cert-file|auto-tls)$/.test(flag)) ? 'https' : 'http';
+    const count = ports.length / 2;
+    this.ports = ports.slice(0, count);
+    const url = (port = 0): string => `${scheme}://127.0.0.1:${port}`;
+    this.#cluster = this.ports.map((_, at) => `n${at}=${url(ports[count + at])}`);
+    const cluster = this.#cluster.join();
+    this.#flags = this.ports.map((port, at) => [
+      ...['--name', `n${at}`, '--data-dir', join(this.directory, `n${at}`)],
+      ...['--listen-client-urls', url(port), '--listen-peer-urls', url(ports[count + at])],
+      ...['--initial-cluster', cluster, ...more],
+    ]);
+    this.#children = this.ports.map(() => null);
+    after(async () => {
+      await Promise.all(this.ports.map((_, at) => this.kill(at)));
+      rmSync(this.directory, { recursive: true });
+    });
+  }
+
+  /**
+   * Starts members, and resolves when all of them serve clients.
+   *
+   * @param programs of each, if they differ
+   */
+  static async start(
+    count: number,
+    flags: readonly string[] = [],
+    programs: readonly string[] = [],
+  ): Promise<Members> {
+    const members = new Members(await freePorts(2 * count), flags);
+    const start = (at: number): Promise<void> => {
+      members.program = programs[at] ?? program;
+      return members.restart(at);
+    };
+    await Promise.all(members.ports.map((_, at) => start(at)));
+    return members;
+  }
+
+  /** Starts a single member, whose name is n0, on a copy of its data directory. */
+  static async continued(directory: string, flags: readonly string[] = []): Promise<Members> {
+    const members = new Members(await freePorts(2), flags);
+    cpSync(directory, members.directoryOf(0), { recursive: true });
+    await members.restart(0);
+    return members;
+  }
+
+  /** Starts a new cluster from a backup, or from the directory of a member that has ended. */
+  static async restored(
+    count: number,
+    source: string,
+    flags: readonly string[] = [],
+  ): Promise<Members> {
+    const members = new Members(await freePorts(2 * count), []);
+    for (const own of members.#flags) {
+      const { status, stderr } = await run(program, ['restore', source, ...own, ...flags]);
+      assert.equal(status, 0, stderr);
+    }
+    await Promise.all(members.ports.map((_, at) => members.restart(at)));
+    return members;
+  }
+
+  directoryOf(at: number): string {
+    return join(this.directory, `n${at}`);
+  }
+
+  /** Adds a member as an operator does, and resolves as `restart`. */
+  async add(sign?: RegExp): Promise<void> {
+    const [port = 0, peerPort] = await freePorts(2);
+    const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
+    const ask = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
+    let answer = await ask();
+    // Members must have been connected for some seconds.
+    while (/unhealthy cluster/.test(String(answer.body['message']))) {
+      await setTimeout(100);
+      answer = await ask();
+    }
+    if (answer.status !== 200) throw new Error(JSON.stringify(answer.body));
+    this.#cluster.push(`${name}=${peerURL}`);
+    this.ports.push(port);
+    this.#flags.push([
+      ...['--name', name, '--data-dir', this.dataOf(this.ports.length - 1)],
+      ...['--listen-client-urls', `http://127.0.0.1:${port}`, '--listen-peer-urls', peerURL],
+      ...['--initial-cluster', this.#cluster.join(), '--initial-cluster-state', 'existing'],
+    ]);
+    await this.restart(this.ports.length - 1, sign);
+  }
+
+  /** Adds flags for the next starts of a member. They replace earlier ones of the same name. */
+  setFlags(at: number, ...flags: readonly string[]): void {
+    this.#flags[at]?.push(...flags);
+  }
+
+  /** Where a member was first said to listen to the others. */
+  peerUrlOf(at: number): string {
+    return this.#cluster[at]?.split('=')[1] ?? '';
+  }
+
+  /** Whether a member has noted what the others know of it. */
+  hasPublished(at: number): boolean {
+    return 'published' in JSON.parse(readFileSync(join(this.dataOf(at), 'members.json'), 'utf8'));
+  }
+
+  /** Resolves when the log of a running member has something. */
+  async untilLogged(at: number, sign: RegExp): Promise<void> {
+    await this.#children[at]?.until(({ stderr }) => sign.test(stderr));
+  }
+
+  dataOf(at: number): string {
+    return join(this.directory, `n${at}`);
+  }
+
+  /** Starts a member that must refuse, and resolves to what it says. */
+  async refusal(at: number): Promise<string> {
+    const child = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
+    const { stderr } = await child.ended;
+    return stderr;
+  }
+
+  get endpoints(): string {
+    return this.ports.map((port) => `127.0.0.1:${port}`).join();
+  }
+
+  /** Resolves when its log says that the member serves clients, or what else is expected. */
+  async restart(at: number, sign: RegExp = ready): Promise<void> {
+    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
+    await this.untilLogged(at, sign);
+  }
+
+  /** What a member has logged since its start. */
+  logOf(at: number): string {
+    return this.#children[at]?.stderr ?? '';
+  }
+
+  /** Resolves to the log of a member that ends by itself. */
+  async untilEnded(at: number): Promise<string> {
+    return (await this.#children[at]?.ended)?.stderr ?? '';
+  }
+
+  /** Ends a member, and returns how it has ended. */
+  async kill(at: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<NodeJS.Signals | null> {
+    const child = this.#children[at];
+    this.#children[at] = null;
+    child?.process.kill(signal);
+    return (await child?.ended)?.signal ?? null;
+  }
+}

@@ -1,0 +1,140 @@
+/** What etcd's API says that a store answers, from a store that keeps every state. */
+
+import {
+  type HeaderResponse,
+  type RangeResponse,
+  type ResponseOp,
+  responseHeader,
+  responseOp,
+} from '../../../src/store/api/kv.ts';
+import {
+  type Compare,
+  type Keys,
+  type KeyValue,
+  type Operation,
+  type PutRequest,
+  type RangeRequest,
+  type Refusal,
+  RefusedRequest,
+} from '../../../src/store/mvcc/requests.ts';
+import { type PlainChange, type PlainState, PlainStore, pairsIn } from '../mvcc/plain-store.ts';
+
+/** By the numbers of the API. */
+export const compareFields = [
+  'version',
+  'createRevision',
+  'modRevision',
+  'value',
+  'lease',
+] as const;
+const sortFields = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;
+
+function refuseIf(condition: boolean, refusal: Refusal): void {
+  if (condition) throw new RefusedRequest(refusal);
+}
+
+const within = (state: PlainState, { key, rangeEnd }: Keys): readonly KeyValue[] =>
+  pairsIn(state, key, rangeEnd === '' ? `${key}\0` : rangeEnd === '\0' ? null : rangeEnd);
+
+const missing = { version: 0, createRevision: 0, modRevision: 0, value: '', lease: 0n };
+
+function holds(state: PlainState, comparison: Compare): boolean {
+  const field = compareFields[comparison.target] ?? 'version';
+  const found = within(state, comparison);
+  // All numbers of a missing key are 0, but it has no value.
+  if (found.length === 0 && field === 'value') return false;
+  return (found.length === 0 ? [missing] : found).every((kv) => {
+    const [actual, wanted] = [kv[field], comparison[field] ?? 0];
+    const results = [actual === wanted, actual > wanted, actual < wanted, actual !== wanted];
+    return results[comparison.result];
+  });
+}
+
+export class PlainService {
+  readonly store: PlainStore = new PlainStore();
+  readonly leases: Set<bigint> = new Set();
+  compactRevision = 0;
+
+  #header(changes: readonly PlainChange[] = []) {
+    const revision = this.store.revision + (changes.length > 0 ? 1 : 0);
+    return responseHeader.create({ revision });
+  }
+
+  /** @throws RefusedRequest, and then nothing has changed */
+  answer(request: Operation): ResponseOp {
+    // A put that is no part of a transaction looks for its lease first.
+    if (request.requestPut !== undefined) this.#checkLease(request.requestPut);
+    const changes: PlainChange[] = [];
+    const { responseTxn, ...others } = this.#answer(request, changes);
+    this.store.commit(changes);
+    return { ...others, responseTxn: responseTxn && { ...responseTxn, header: this.#header() } };
+  }
+
+  compact(revision: number): HeaderResponse {
+    refuseIf(revision <= this.compactRevision, 'compacted');
+    refuseIf(revision > this.store.revision, 'futureRevision');
+    this.compactRevision = revision;
+    return { header: this.#header() };
+  }
+
+  revoke(id: bigint): void {
+    this.leases.delete(id);
+    const leased = [...this.store.after([]).values()].filter(({ lease }) => lease === id);
+    this.store.commit(leased.map(({ key }) => ({ key })));
+  }
+
+  #checkLease({ lease }: PutRequest): void {
+    refuseIf(lease !== 0n && !this.leases.has(lease), 'leaseNotFound');
+  }
+
+  /** @param changes what its transaction has changed so far. Its own are added */
+  #answer(operation: Operation, changes: PlainChange[]): ResponseOp {
+    const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+    const [before, state] = [this.store.after([]), this.store.after(changes)];
+    if (requestPut !== undefined) {
+      const { key, ignoreValue, ignoreLease } = requestPut;
+      refuseIf((ignoreValue || ignoreLease) && !before.has(key), 'keyNotFound');
+      this.#checkLease(requestPut);
+      changes.push(requestPut);
+      const prevKv = requestPut.prevKv ? state.get(key) : undefined;
+      return responseOp.create({ responsePut: { header: this.#header(changes), prevKv } });
+    }
+    if (requestDeleteRange !== undefined) {
+      const found = within(state, requestDeleteRange);
+      for (const { key } of found) changes.push({ key });
+      const answer = { deleted: found.length, prevKvs: requestDeleteRange.prevKv ? found : [] };
+      const header = this.#header(changes);
+      return responseOp.create({ responseDeleteRange: { header, ...answer } });
+    }
+    if (requestTxn !== undefined) {
+      const { compare, success, failure } = requestTxn;
+      const succeeded = compare.every((comparison) => holds(before, comparison));
+      const responses = (succeeded ? success : failure).map((each) => this.#answer(each, changes));
+      const header = responseHeader.create();
+      return responseOp.create({ responseTxn: { header, succeeded, responses } });
+    }
+    const answer = this.#range(requestRange as RangeRequest, state);
+    return responseOp.create({ responseRange: { header: this.#header(changes), ...answer } });
+  }
+
+  #range(request: RangeRequest, newest: PlainState): Omit<RangeResponse, 'header'> {
+    const { revision, sortOrder, countOnly } = request;
+    refuseIf(revision > this.store.revision, 'futureRevision');
+    refuseIf(revision > 0 && revision < this.compactRevision, 'compacted');
+    const all = within((revision > 0 && this.store.states[revision]) || newest, request);
+    const count = all.length;
+    if (countOnly) return { kvs: [], more: false, count };
+    const field = sortFields[request.sortTarget] ?? 'key';
+    const sign = sortOrder === 2 ? -1 : 1;
+    const sorted = all
+      .filter(({ modRevision }) => modRevision >= request.minModRevision)
+      .filter(({ modRevision }) => modRevision <= (request.maxModRevision || modRevision))
+      .filter(({ createRevision }) => createRevision >= request.minCreateRevision)
+      .filter(({ createRevision: at }) => at <= (request.maxCreateRevision || at))
+      .sort((a, b) => (a[field] === b[field] ? 0 : a[field] < b[field] ? -sign : sign));
+    const kvs = sorted
+      .slice(0, request.limit || count)
+      .map((kv) => (request.keysOnly ? { ...kv, value: '' } : kv));
+    return { kvs, more: sorted.length > kvs.length, count };
+  }
+}

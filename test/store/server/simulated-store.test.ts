@@ -1,0 +1,193 @@
+/**
+ * The store's machine in clusters with faults on virtual time. A plain store beside it judges every
+ * answer. Watching clients move from node to node, and must see each event once and in order.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from '../../../src/lab/simulator.ts';
+import type { StateMachine } from '../../../src/machine/machine.ts';
+import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import {
+  deleteRangeRequest,
+  deleteRangeResponse,
+  putRequest,
+  putResponse,
+  rangeRequest,
+} from '../../../src/store/api/kv.ts';
+import { type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
+import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { joinPuts } from '../../../src/store/server/plain-puts.ts';
+import { decodeResult } from '../../../src/store/server/results.ts';
+import { commandKinds, commandOf, StoreMachine } from '../../../src/store/server/store-machine.ts';
+import { isDeep } from '../../deep.ts';
+import { PlainStore } from '../mvcc/plain-store.ts';
+import { createHub, turn, WatchingClient } from './watching-client.ts';
+
+/** Puts or deletes; `value` is absent for a deletion up to `end`. */
+interface Change {
+  readonly key: string;
+  readonly value?: string;
+  readonly end?: string;
+  /** Another client puts the same value at this key, in the same command. */
+  readonly other?: string;
+}
+
+interface Answer {
+  readonly revision: number;
+  readonly values: readonly string[];
+}
+
+class JudgedStore implements StateMachine<Change, { readonly from: string }, Answer, string> {
+  readonly #machine = new StoreMachine();
+  readonly hub = createHub(this.#machine);
+  readonly #watching: Watching;
+  #plain = new PlainStore();
+  /** The changes so far, from which the plain store is made again after a snapshot. */
+  #history: readonly Change[] = [];
+
+  constructor(watching: Watching) {
+    this.#watching = watching;
+  }
+
+  /** All events until now. Nothing is compacted. */
+  get events(): readonly KeyEvent[] {
+    const { revisions } = atOnce(readHistory(this.#machine.store.history, 2));
+    return revisions.flatMap(({ events }) => events);
+  }
+
+  apply(change: Change): Answer {
+    const { key, value, end = '', other } = change;
+    if (other !== undefined) return this.#putBoth([key, other], value ?? '');
+    const request =
+      value === undefined
+        ? deleteRangeRequest.encode({ key, rangeEnd: end, prevKv: true })
+        : putRequest.encode({ key, value, prevKv: true });
+    const kind = value === undefined ? commandKinds.delete : commandKinds.put;
+    const { revision, body, refusal } = decodeResult(this.#machine.apply(commandOf(kind, request)));
+    assert.equal(refusal, null);
+    const before = this.#changePlain(change);
+    assert.equal(revision, this.#plain.revision);
+    const answered =
+      value === undefined
+        ? deleteRangeResponse.decode(body).prevKvs
+        : [putResponse.decode(body).prevKv].filter((kv) => kv !== undefined);
+    assert.deepEqual(answered, before);
+    this.#watching.applied(this);
+    return { revision, values: before.map((kv) => kv.value) };
+  }
+
+  #putBoth(keys: readonly string[], value: string): Answer {
+    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value }) }));
+    const command = commandOf(commandKinds.puts, joinPuts(puts));
+    const { revision } = decodeResult(this.#machine.apply(command));
+    for (const key of keys) this.#changePlain({ key, value });
+    assert.equal(revision, this.#plain.revision);
+    this.#watching.applied(this);
+    return { revision, values: [] };
+  }
+
+  #changePlain(change: Change) {
+    const { key, value, end = '' } = change;
+    const plain = this.#plain;
+    const to = value === undefined && end !== '' ? end : `${key}\0`;
+    const before = plain.range(plain.revision, key, to);
+    if (value === undefined) plain.commit(before.map((kv) => ({ key: kv.key })));
+    else
+      plain.commit([
+        { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false },
+      ]);
+    this.#history = [...this.#history, change];
+    return before;
+  }
+
+  query({ from }: { readonly from: string }): Answer {
+    const { store } = this.#machine;
+    const { kvs, revision } = store.range(rangeRequest.create({ key: from, rangeEnd: '\0' }));
+    assert.deepEqual(kvs, this.#plain.range(revision, from, null));
+    return { revision, values: kvs.map(({ value }) => value) };
+  }
+
+  snapshot(): string {
+    const machine = Buffer.from(this.#machine.snapshot()).toString('base64');
+    return JSON.stringify({ machine, history: this.#history });
+  }
+
+  restore(snapshot: string): void {
+    const { machine, history } = JSON.parse(snapshot);
+    this.#machine.restore(Buffer.from(machine, 'base64'));
+    this.#plain = new PlainStore();
+    this.#history = [];
+    for (const change of history) this.#changePlain(change);
+  }
+}
+
+/** The watching clients of a run, and the node that has applied the most. */
+class Watching {
+  readonly #random: Random;
+  readonly #clients = [
+    new WatchingClient('a', 'c'),
+    new WatchingClient('b', 'b\0'),
+    new WatchingClient('a', null),
+  ];
+  #newest: JudgedStore | null = null;
+
+  constructor(seed: number) {
+    this.#random = createRandom(seed);
+  }
+
+  applied(store: JudgedStore): void {
+    if (store.hub.revision >= (this.#newest?.hub.revision ?? 0)) this.#newest = store;
+    const client = this.#clients[nextInteger(this.#random, 0, this.#clients.length)];
+    if (nextInteger(this.#random, 0, 5) === 0) client?.moveTo(store.hub);
+  }
+
+  /** Returns how many events were seen. */
+  async judge(): Promise<number> {
+    const newest = this.#newest;
+    if (newest === null) return 0;
+    for (const client of this.#clients) client.moveTo(newest.hub);
+    for (let turns = 0; turns < 10; turns++) await turn();
+    let count = 0;
+    for (const client of this.#clients) {
+      const wanted: KeyEvent[] = newest.events.filter((event) => client.wants(event));
+      assert.deepEqual(client.seen, wanted);
+      count += wanted.length;
+    }
+    return count;
+  }
+}
+
+const keys = ['a', 'b', 'c', 'd'];
+
+test('through crashes, partitions and snapshots, every answer is right', async () => {
+  let ok = 0;
+  let seen = 0;
+  for (let seed = 1; seed <= (isDeep ? 200 : 3); seed++) {
+    const watching = new Watching(seed);
+    const { violation, counts } = await simulate({
+      seed,
+      machine: () => new JudgedStore(watching),
+      workload(random) {
+        const key = keys[Math.floor(random() * keys.length)] ?? 'a';
+        if (random() < 0.3) return { kind: 'query', query: { from: key } };
+        if (random() < 0.2) return { kind: 'command', command: { key, end: 'd' } };
+        const value = String(random());
+        return {
+          kind: 'command',
+          command: random() < 0.3 ? { key, value, other: 'b' } : { key, value },
+        };
+      },
+      plan: {
+        faultyMs: 2500,
+        // Snapshots have the whole history, and must arrive in time.
+        settings: { snapshotEntries: 6, trailingEntries: 2, maxSnapshotChunkBytes: 2000 },
+      },
+    });
+    assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
+    ok += counts.ok;
+    seen += await watching.judge();
+  }
+  assert.ok(seen > 50, `${seen} events were seen`);
+  assert.ok(ok > 50, `${ok} operations were answered`);
+});

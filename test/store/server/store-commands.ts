@@ -1,0 +1,81 @@
+/** Random commands for the store's machine, and what clients can see of its state. */
+
+import { nextInteger, type Random } from '../../../src/raft/index.ts';
+import {
+  compactionRequest,
+  deleteRangeRequest,
+  putRequest,
+  txnRequest,
+} from '../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts';
+import { readHistory } from '../../../src/store/mvcc/history.ts';
+import { readRange } from '../../../src/store/mvcc/ranges.ts';
+import { stepByStep } from '../../../src/store/mvcc/steps.ts';
+import { joinPuts } from '../../../src/store/server/plain-puts.ts';
+import {
+  commandKinds,
+  commandOf,
+  type StoreMachine,
+} from '../../../src/store/server/store-machine.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../mvcc/requests.ts';
+
+/** @param machine has some of the keys and leases that are named */
+export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
+  const draw = (below: number): number => nextInteger(random, 0, below);
+  const key = `k${draw(200)}`;
+  const ids = [...machine.store.leases.all()].map(({ id }) => id);
+  const lease = draw(3) === 0 ? (ids[draw(ids.length + 1)] ?? 0n) : 0n;
+  const put = putOf(key, 'v'.repeat(draw(100)), { prevKv: true, lease });
+  const kind = draw(20);
+  if (kind < 2) {
+    const keys = [key, `k${draw(200)}`, key];
+    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value: put.value }) }));
+    return commandOf(commandKinds.puts, joinPuts(puts));
+  }
+  if (kind < 12) return commandOf(commandKinds.put, putRequest.encode(put));
+  if (kind < 14) {
+    const rangeEnd = draw(2) === 0 ? '' : `${key}\xff`;
+    const request = deleteRangeRequest.encode({ key, rangeEnd, prevKv: true });
+    return commandOf(commandKinds.delete, request);
+  }
+  if (kind < 17) {
+    const revision = draw(2) * Math.max(1, machine.store.revision - draw(20));
+    const request = txnOf({
+      compare: [compareOf(key, { target: 0, version: draw(3), result: 1 })],
+      success: [
+        operationOf({ requestRange: rangeOf('k1', 'k2', { revision, limit: draw(5) }) }),
+        operationOf({ requestPut: put }),
+        operationOf({ requestRange: rangeOf(key, '', { countOnly: true }) }),
+      ],
+      failure: [operationOf({ requestDeleteRange: { key: 'k5', rangeEnd: 'k51', prevKv: true } })],
+    });
+    return commandOf(commandKinds.txn, txnRequest.encode(request as never));
+  }
+  if (kind === 17) {
+    const revision = machine.store.revision - draw(50);
+    return commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
+  }
+  if (kind === 18) {
+    // A member never grants the lease 0, which means none.
+    const request = { ID: 2n * BigInt(draw(1000)) - 999n, TTL: 60 };
+    return commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode(request));
+  }
+  return commandOf(commandKinds.leaseRevoke, leaseRequest.encode({ ID: ids[draw(9)] ?? 7n }));
+}
+
+/** Everything that clients can see. */
+export async function visible(machine: StoreMachine): Promise<unknown> {
+  const { store } = machine;
+  const { revision, compactRevision, bytes } = store;
+  const from = Math.max(compactRevision, 1);
+  const run = <Result>(steps: Parameters<typeof stepByStep<Result>>[0]): Promise<Result> =>
+    stepByStep(steps, () => null);
+  const states = [];
+  for (const at of [from, Math.ceil((from + revision) / 2), revision]) {
+    states.push(await run(readRange(store.view(), rangeOf('\0', '\0', { revision: at }))));
+  }
+  const history = await run(readHistory(store.historyView(), from));
+  const { count } = await run(readRange(store.view(), rangeOf('\0', '\0', { countOnly: true })));
+  const leases = [...store.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
+  return { revision, compactRevision, bytes, states, count, history, leases };
+}

@@ -1,0 +1,92 @@
+/** Members of this version and of the one before it in one cluster, as processes. */
+
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { clusterVersion, ownLevel } from '../../../src/store/server/version.ts';
+import { deep, isDeep } from '../../deep.ts';
+import { earlierLevel, earlierVersion, withHistory } from './earlier-version.ts';
+import { Members, post, program } from './members.ts';
+import { Writers } from './writers.ts';
+
+/** Whether all members say that this is the level of the cluster. */
+async function haveLevel({ ports }: Members, level: number): Promise<boolean> {
+  const versions = ports.map(async (port) => {
+    const response = await fetch(`http://127.0.0.1:${port}/version`);
+    return ((await response.json()) as { etcdcluster: string }).etcdcluster;
+  });
+  return (await Promise.all(versions)).every((version) => version === clusterVersion(level));
+}
+
+/** The IDs of the cluster and of each member, as the members tell them. */
+function idsOf({ ports }: Members): Promise<unknown[]> {
+  const idsAt = async (port: number): Promise<unknown> => {
+    const { header } = (await post(port, 'maintenance/status', {})).body;
+    const { cluster_id, member_id } = header as { readonly [name: string]: string };
+    return [cluster_id, member_id];
+  };
+  return Promise.all(ports.map(idsAt));
+}
+
+/** Replaces one member by another version under load, as an operator does. */
+async function change(
+  members: Members,
+  writers: Writers,
+  at: number,
+  version: string,
+  sign?: RegExp,
+): Promise<void> {
+  await writers.grow();
+  await members.kill(at, 'SIGTERM');
+  await writers.grow();
+  members.program = version;
+  await members.restart(at, sign);
+  await writers.grow();
+}
+
+test('members are upgraded one after the other, and lose no write', withHistory, async () => {
+  const earlier = await earlierVersion();
+  const members = await Members.start(3, ['--snapshot-count', '50'], [earlier, earlier, earlier]);
+  const ids = await idsOf(members);
+  const writers = new Writers(members.ports);
+  await change(members, writers, 0, program);
+  await change(members, writers, 1, program);
+  if (isDeep) {
+    // One step back.
+    await change(members, writers, 1, earlier);
+    await change(members, writers, 1, program);
+  }
+  assert.ok(await haveLevel(members, earlierLevel));
+  await change(members, writers, 2, program);
+  while (!(await haveLevel(members, ownLevel)));
+  for (const at of [0, 1, 2]) await members.untilLogged(at, /belongs to its cluster/);
+  await writers.end();
+  assert.deepEqual(await idsOf(members), ids, 'clients know the same IDs');
+  // From now on, the earlier version is refused.
+  await members.kill(2);
+  members.program = earlier;
+  await members.restart(2, /too old for the cluster|of an earlier version/);
+  // So is a member that has forgotten, even if it starts first.
+  members.program = program;
+  for (const at of [0, 1, 2]) await members.kill(at);
+  rmSync(members.dataOf(2), { recursive: true });
+  await members.restart(2, /serving client traffic/);
+  await members.restart(1, /serving client traffic/);
+  assert.match(await members.untilEnded(2), /n2 has been a member of the cluster/);
+});
+
+test('a new member of an earlier version gets no vote, and is told what it needs', {
+  skip: withHistory.skip || deep.skip,
+}, async () => {
+  const members = await Members.start(1);
+  while (!(await haveLevel(members, ownLevel)));
+  members.program = await earlierVersion();
+  await members.add(/too old for the cluster/);
+  // With a vote, it would stop the store.
+  const writers = new Writers(members.ports.slice(0, 1));
+  await writers.grow();
+  await members.kill(1);
+  members.program = program;
+  await members.restart(1);
+  await writers.end();
+});

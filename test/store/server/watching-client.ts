@@ -1,0 +1,79 @@
+/** A client that watches keys at one member after the other. */
+
+import assert from 'node:assert/strict';
+import type { KeyEvent } from '../../../src/store/mvcc/history.ts';
+import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import type { Log } from '../../../src/store/server/log.ts';
+import type { StoreMachine } from '../../../src/store/server/store-machine.ts';
+import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hub.ts';
+
+export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** The watches of a machine, without real time. */
+export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub {
+  const hub = new WatchHub({
+    store: () => machine.store,
+    clock: {
+      defer: queueMicrotask,
+      after: (_, action) => {
+        setImmediate(action);
+        return () => {};
+      },
+    },
+    log,
+  });
+  machine.onChanged = () => hub.changed();
+  machine.onCompacted = () => {
+    setImmediate(() => {
+      while (atOnce(machine.store.collectInSteps()));
+    });
+  };
+  return hub;
+}
+
+/** A client that wants to see each event of its keys once, in order. */
+export class WatchingClient {
+  readonly from: string;
+  readonly to: string | null;
+  /** The revisions that it could not see, because they were compacted first. */
+  missedUntil = 0;
+  isSlow = false;
+  hub: WatchHub | null = null;
+  watch: Watch | null = null;
+  readonly seen: KeyEvent[] = [];
+
+  constructor(from: string, to: string | null) {
+    this.from = from;
+    this.to = to;
+  }
+
+  /** Watches at another member, from behind the last event that it has seen. */
+  moveTo(hub: WatchHub): void {
+    if (this.watch !== null) this.hub?.delete(this.watch);
+    this.hub = hub;
+    const last = this.seen.at(-1)?.kv.modRevision ?? 1;
+    const watch: Watch = {
+      from: this.from,
+      to: this.to,
+      next: Math.max(last + 1, this.missedUntil),
+      isWanted: () => true,
+      isFull: () => this.isSlow,
+      deliver: (revision, events) => {
+        assert.equal(this.watch, watch, 'a cancelled watch hears nothing');
+        assert.ok(!this.isSlow, 'nothing is sent to a reader that takes nothing');
+        assert.ok(events.every(({ kv }) => kv.modRevision <= revision));
+        this.seen.push(...events);
+      },
+      compacted: (compactRevision) => {
+        this.missedUntil = compactRevision;
+        this.watch = null;
+      },
+    };
+    this.watch = watch;
+    hub.add(watch);
+  }
+
+  wants({ kv }: KeyEvent): boolean {
+    return this.from <= kv.key && (this.to === null || kv.key < this.to);
+  }
+}

@@ -1,0 +1,76 @@
+/** Clients that write to a store while its members come and go, and remember what was acknowledged. */
+
+import assert from 'node:assert/strict';
+import { after } from 'node:test';
+import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
+import {
+  type KeyValue,
+  putRequest,
+  rangeRequest,
+  rangeResponse,
+} from '../../../src/store/api/kv.ts';
+
+const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+export class Writers {
+  readonly #ports: readonly number[];
+  readonly #acknowledged = new Map<string, string>();
+  readonly #clients: readonly Promise<void>[];
+  #isWriting = true;
+
+  /** Begins with two clients for each member. */
+  constructor(ports: readonly number[]) {
+    this.#ports = ports;
+    // Also if the test fails.
+    after(() => {
+      this.#isWriting = false;
+    });
+    this.#clients = [...ports, ...ports].map((port, client) => this.#write(port, client));
+  }
+
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
+  /** Writes keys of its own through one member, and goes on when that is there again. */
+  async #write(port: number, client: number): Promise<void> {
+    for (let number = 0; this.#isWriting; number++) {
+      const connection = await GrpcClient.connect(port).catch(() => null);
+      for (; connection?.isOpen && this.#isWriting; number++) {
+        const [key, value] = [`${client}/${number}`, `${number}`];
+        const request = putRequest.encode({ key, value });
+        const isDone = await connection.unary('/etcdserverpb.KV/Put', request).then(
+          () => true,
+          () => false,
+        );
+        if (isDone) this.#acknowledged.set(key, value);
+      }
+      connection?.close();
+      if (connection === null) await pause(10);
+    }
+  }
+
+  /** Resolves when so many more writes were acknowledged. */
+  async grow(writes = 100): Promise<void> {
+    const { size } = this.#acknowledged;
+    while (this.#acknowledged.size < size + writes) await pause(5);
+  }
+
+  /** Ends all clients. Resolves to the keys of the store, which each member must have. */
+  async end(): Promise<readonly KeyValue[]> {
+    this.#isWriting = false;
+    await Promise.all(this.#clients);
+    let newest: readonly KeyValue[] = [];
+    for (const port of this.#ports) {
+      const client = await GrpcClient.connect(port);
+      const all = rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
+      const { kvs } = rangeResponse.decode(await client.unary('/etcdserverpb.KV/Range', all));
+      client.close();
+      const found = new Map(kvs.map(({ key, value }: KeyValue) => [key, value]));
+      const lost = [...this.#acknowledged].filter(([key, value]) => found.get(key) !== value);
+      assert.deepEqual(lost, []);
+      newest = kvs;
+    }
+    return newest;
+  }
+}

@@ -188,7 +188,7 @@ test('time and chance come in at one place each', () => {
   const timers = ['replica/clock.ts', 'rpc/timers.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
   // Whether a signed token is valid depends on the time of day, and nothing else does.
-  const timeOfDay = ['store/server/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
+  const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
   assert.deepEqual(where(/Date\.now\(/).sort(), timeOfDay.sort());
   assert.deepEqual(where(/Math\.random\(/), []);
 });
@@ -201,7 +201,7 @@ test('a clock that is set while members run changes nothing: its time is only sh
     'cli/node-watch.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
-    'store/server/log.ts',
+    'store/server/config/logger.ts',
   ]);
 });
 

@@ -1,12 +1,12 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
+import { timeOfDayMs } from '../common/time-of-day.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { RestoreFault } from '../store/server/backup/read-backup.ts';
 import { type RestoreReport, restore } from '../store/server/backup/restore.ts';
-import { fallbackBump, revisionAt } from '../store/server/backup/revisions.ts';
-import { FlagFault } from '../store/server/flag-values.ts';
-import { type MemberFlags, parseMemberFlags } from '../store/server/flags.ts';
-import { timeOfDayMs } from '../store/server/time-of-day.ts';
+import { FlagFault } from '../store/server/config/flag-values.ts';
+import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
+import { fallbackBump, revisionAt } from '../store/server/machine/restored-revision.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
 

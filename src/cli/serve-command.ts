@@ -3,12 +3,12 @@
 import { messageOf } from '../common/message-of.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import { compileEarly } from '../store/server/compiler.ts';
-import { FlagFault } from '../store/server/flag-values.ts';
-import { type MemberFlags, parseMemberFlags } from '../store/server/flags.ts';
-import { logAbove } from '../store/server/log.ts';
+import { compileEarly } from '../store/server/config/compiler.ts';
+import { FlagFault } from '../store/server/config/flag-values.ts';
+import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
+import { logAbove } from '../store/server/config/logger.ts';
+import { apiVersion } from '../store/server/config/version.ts';
 import { serve } from '../store/server/serve.ts';
-import { apiVersion } from '../store/server/version.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { letSmallHeapGrow } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';

@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import type { Method, StreamCall, UnaryMethod } from '../../src/rpc/grpc/server.ts';
 import { putRequest, putResponse, rangeResponse } from '../../src/store/api/kv.ts';
 import { eventTypes, watchRequest, watchResponse } from '../../src/store/api/watch.ts';
-import { openFront } from '../../src/store/server/front.ts';
+import { openFront } from '../../src/store/server/net/listener.ts';
 import { BareReplication, type Replication } from './bare-replication.ts';
 
 const text = { type: 'string' } as const;

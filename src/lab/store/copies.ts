@@ -9,7 +9,7 @@ import { bindingOf, isBefore, type Position } from '../../identity/record.ts';
 import { readState } from '../../identity/state-file.ts';
 import { examineStore } from '../../storage/examine.ts';
 import { nodeDisk } from '../../storage/index.ts';
-import { type Place, placeFile } from '../../store/server/cluster/place.ts';
+import { type Place, placeFile } from '../../store/server/cluster/bootstrap.ts';
 
 export interface Copy {
   readonly path: string;

@@ -9,10 +9,9 @@ import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
 import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
-import { encodeHeader } from './answers.ts';
-import { encodeUserCommand } from './auth/user-command.ts';
-import { countPuts, leastPutBytes } from './plain-puts.ts';
-import { decodeResult } from './results.ts';
+import { encodeHeader } from './machine/answers.ts';
+import { countPuts, leastPutBytes } from './machine/plain-puts.ts';
+import { decodeResult } from './machine/results.ts';
 import {
   type CommandKind,
   commandKinds,
@@ -20,8 +19,9 @@ import {
   neededLevels,
   type StoreMachine,
   type StoreQuery,
-} from './store-machine.ts';
-import { attempt, grpcErrorOf } from './unary.ts';
+} from './machine/store-machine.ts';
+import { encodeUserCommand } from './machine/user-command.ts';
+import { attempt, grpcErrorOf } from './net/unary.ts';
 
 /** How long a request may take, in milliseconds, unless its client waits less. */
 export const requestTimeoutMs = 7000;

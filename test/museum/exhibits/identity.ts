@@ -106,7 +106,7 @@ export const identity: readonly Exhibit[] = [
     replace: 'leaving.connectedMs !== null && healthy(voters) < needed',
     caughtBy: {
       'stories of the store':
-        'store/server/reconfiguration.test: a voter is removed only if the others have a majority, or it is down',
+        'store/server/cluster/reconfiguration.test: a voter is removed only if the others have a majority, or it is down',
     },
   },
 ];

@@ -3,11 +3,11 @@
 import type { Exhibit } from '../exhibit.ts';
 
 const restarts =
-  'store/server/store-machine.test: a member that crashes while it applies commands comes back to the same ' +
+  'store/server/machine/store-machine.test: a member that crashes while it applies commands comes back to the same ' +
   'revisions and keys';
 
 const watches =
-  'store/server/watch-hub.test: a watch sees every event of its keys once and in order, wherever it goes on';
+  'store/server/watches/watch-hub.test: a watch sees every event of its keys once and in order, wherever it goes on';
 
 export const store: readonly Exhibit[] = [
   {
@@ -55,7 +55,7 @@ export const store: readonly Exhibit[] = [
     replace: 'const isReplaced = false;',
     caughtBy: {
       'stories of the store':
-        'store/server/watch-hub.test: a member that is restored from a snapshot ends watches that have ' +
+        'store/server/watches/watch-hub.test: a member that is restored from a snapshot ends watches that have ' +
         'missed something',
     },
   },
@@ -69,7 +69,7 @@ export const store: readonly Exhibit[] = [
     replace: 'sinceMs',
     caughtBy: {
       'stories of the store':
-        'store/server/lease-clock.test: a leader that stalls does not count the time in which it could not be ' +
+        'store/server/leases/lease-clock.test: a leader that stalls does not count the time in which it could not be ' +
         'asked',
     },
   },
@@ -78,7 +78,7 @@ export const store: readonly Exhibit[] = [
     title: 'a member that crashes while it applies commands has other revisions afterwards',
     note: 'Its state is stored with a later revision than its own, and the next commands count again.',
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
-    file: 'store/server/store-snapshots.ts',
+    file: 'store/server/machine/snapshot-format.ts',
     find: 'yield beginning;',
     replace: 'yield beginningOf(store, isLevelled);',
     caughtBy: { 'stories of the store': restarts },
@@ -87,7 +87,7 @@ export const store: readonly Exhibit[] = [
     number: 181,
     title: 'a lease does not know its keys after a restart',
     note: 'When it ends, only members that were not restarted delete them.',
-    file: 'store/server/store-snapshots.ts',
+    file: 'store/server/machine/snapshot-format.ts',
     find: '        leases.move(kv.key, 0n, kv.lease);\n',
     replace: '',
     caughtBy: { 'stories of the store': restarts },

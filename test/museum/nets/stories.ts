@@ -62,11 +62,11 @@ export const storeStories: Net = testsOf(
   [
     ...[
       'store/mvcc',
-      'store/server/lease-clock',
+      'store/server/leases/lease-clock',
       'store/server/simulated-store',
-      'store/server/store-machine',
+      'store/server/machine/store-machine',
     ],
-    ...['store/server/reconfiguration', 'store/server/watch-hub'],
+    ...['store/server/cluster/reconfiguration', 'store/server/watches/watch-hub'],
   ],
   isOfServer,
   processorSecondsOfStore,

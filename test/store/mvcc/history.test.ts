@@ -6,7 +6,10 @@ import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { type History, type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
 import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
-import { SnapshotReader, snapshotParts } from '../../../src/store/server/store-snapshots.ts';
+import {
+  SnapshotReader,
+  snapshotParts,
+} from '../../../src/store/server/machine/snapshot-format.ts';
 import { operationOf, putOf, rangeOf, txnOf } from './requests.ts';
 
 function allEvents(store: KeyValueStore, from: number): KeyEvent[] {

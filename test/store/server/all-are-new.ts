@@ -1,5 +1,5 @@
-import { commandKinds, commandOf } from '../../../src/store/server/store-machine.ts';
-import { ownLevel } from '../../../src/store/server/version.ts';
+import { ownLevel } from '../../../src/store/server/config/version.ts';
+import { commandKinds, commandOf } from '../../../src/store/server/machine/store-machine.ts';
 
 /** The command after which a store may use all that this version knows: see levels.ts. */
 export const allAreNew: Uint8Array = commandOf(

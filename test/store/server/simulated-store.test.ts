@@ -17,9 +17,13 @@ import {
 } from '../../../src/store/api/kv.ts';
 import { type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
-import { joinPuts } from '../../../src/store/server/plain-puts.ts';
-import { decodeResult } from '../../../src/store/server/results.ts';
-import { commandKinds, commandOf, StoreMachine } from '../../../src/store/server/store-machine.ts';
+import { joinPuts } from '../../../src/store/server/machine/plain-puts.ts';
+import { decodeResult } from '../../../src/store/server/machine/results.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../src/store/server/machine/store-machine.ts';
 import { isDeep } from '../../deep.ts';
 import { PlainStore } from '../mvcc/plain-store.ts';
 import { createHub, turn, WatchingClient } from './watching-client.ts';

@@ -11,12 +11,12 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { readHistory } from '../../../src/store/mvcc/history.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../src/store/mvcc/steps.ts';
-import { joinPuts } from '../../../src/store/server/plain-puts.ts';
+import { joinPuts } from '../../../src/store/server/machine/plain-puts.ts';
 import {
   commandKinds,
   commandOf,
   type StoreMachine,
-} from '../../../src/store/server/store-machine.ts';
+} from '../../../src/store/server/machine/store-machine.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../mvcc/requests.ts';
 
 /** @param machine has some of the keys and leases that are named */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { clusterVersion, ownLevel } from '../../../src/store/server/version.ts';
+import { clusterVersion, ownLevel } from '../../../src/store/server/config/version.ts';
 import { deep, isDeep } from '../../deep.ts';
 import { earlierLevel, earlierVersion, withHistory } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';

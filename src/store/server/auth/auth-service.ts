@@ -15,9 +15,9 @@ import {
 } from '../../api/auth.ts';
 import { apiError } from '../../api/errors.ts';
 import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
-import { commandKinds } from '../store-machine.ts';
-import { attempt, grpcErrorOf, unary } from '../unary.ts';
-import { accessChanges, toMessage } from './access-changes.ts';
+import { accessChanges, toMessage } from '../machine/access-changes.ts';
+import { commandKinds } from '../machine/store-machine.ts';
+import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { isBcrypt } from './bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';
 import { hashPassword } from './passwords.ts';

@@ -4,7 +4,7 @@
  */
 
 import { timingSafeEqual } from 'node:crypto';
-import { pauses } from '../pauses.ts';
+import { pauses } from '../state/pauses.ts';
 import { Blowfish } from './blowfish.ts';
 
 /** The version, the binary logarithm of the number of rounds, the salt and the hash. */

@@ -3,8 +3,8 @@
  * key know them at once, also after a restart.
  */
 
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { timeOfDayMs } from '../time-of-day.ts';
 import { readSigner, type Signer, type SigningKeys } from './signatures.ts';
 
 export interface SigningFlags extends SigningKeys {

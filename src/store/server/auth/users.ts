@@ -6,9 +6,9 @@ import { apiError } from '../../api/errors.ts';
 import { drainMethod } from '../../api/maintenance.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
 import { snapshotPath } from '../backup/snapshot-service.ts';
+import { accessChanges } from '../machine/access-changes.ts';
 import type { Member } from '../member.ts';
-import { attempt, grpcErrorOf } from '../unary.ts';
-import { accessChanges } from './access-changes.ts';
+import { attempt, grpcErrorOf } from '../net/unary.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
 

@@ -3,10 +3,10 @@
  * time of day. The first one in the log has the effect, and later ones have none.
  */
 
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
+import { commandKinds } from '../machine/store-machine.ts';
 import type { Answering, Member } from '../member.ts';
-import { commandKinds } from '../store-machine.ts';
-import { timeOfDayMs } from '../time-of-day.ts';
-import { restoreEnd, revisionAt } from './revisions.ts';
 
 /** Like `Member.query`, but finishes a pending restore before it calls `read`. */
 export function queryAfterRestore(member: Member, read: () => void, call: Answering): void {

@@ -12,9 +12,9 @@ import { finished } from '../../../common/finished.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
-import { type Place, savePlace } from '../cluster/place.ts';
-import type { StoreMachine } from '../store-machine.ts';
-import { storedFormat, withSessions } from '../stored-state.ts';
+import { type Place, savePlace } from '../cluster/bootstrap.ts';
+import { storedFormat, withSessions } from '../machine/sessions.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
 import { RestoreFault } from './read-backup.ts';
 
 export interface NewDirectory {

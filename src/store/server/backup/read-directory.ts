@@ -5,9 +5,9 @@ import { load, withFiles } from '../../../replica/restoring.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
-import { stateDirectory } from '../disk/state-directory.ts';
-import { StateOnDisk } from '../disk/state-on-disk.ts';
-import { storedFormat, withSessions } from '../stored-state.ts';
+import { storedFormat, withSessions } from '../machine/sessions.ts';
+import { StateOnDisk } from '../state/member-state.ts';
+import { stateDirectory } from '../state/state-directory.ts';
 import { type Restored, RestoreFault } from './read-backup.ts';
 
 /**

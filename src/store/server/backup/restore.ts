@@ -3,9 +3,9 @@
 import { statSync } from 'node:fs';
 import { atOnce } from '../../mvcc/steps.ts';
 import { canCheck } from '../auth/passwords.ts';
-import { statedAddresses } from '../cluster/place.ts';
-import type { MemberFlags } from '../flags.ts';
-import { StoreMachine } from '../store-machine.ts';
+import { statedAddresses } from '../cluster/bootstrap.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { StoreMachine } from '../machine/store-machine.ts';
 import { restoredCluster } from './cluster-name.ts';
 import { checkIsNew, writeNewDirectory } from './new-directory.ts';
 import { readBackup } from './read-backup.ts';

@@ -12,8 +12,8 @@ import { snapshotResponse } from '../../api/maintenance.ts';
 import { BoltWriter, Planner } from '../../bolt/index.ts';
 import { membersOf } from '../cluster/cluster-service.ts';
 import type { Member } from '../member.ts';
-import { pauses, untilRead } from '../pauses.ts';
-import { grpcErrorOf } from '../unary.ts';
+import { grpcErrorOf } from '../net/unary.ts';
+import { pauses, untilRead } from '../state/pauses.ts';
 import { BackupContents, type BucketEntries, type EntryOf } from './contents.ts';
 import { sizeOf, storageVersion } from './schema.ts';
 

@@ -14,11 +14,11 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
+import type { MemberChange } from '../machine/roster.ts';
+import { commandKinds } from '../machine/store-machine.ts';
 import type { Answering, Member } from '../member.ts';
-import { commandKinds } from '../store-machine.ts';
-import { unary } from '../unary.ts';
+import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
-import type { MemberChange } from './roster.ts';
 import { isPeerUrl } from './urls.ts';
 
 /** How often to look whether a change is complete, in milliseconds. */

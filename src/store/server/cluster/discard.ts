@@ -4,8 +4,8 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
 import { identityDraft, identityFile } from '../../../storage/identity.ts';
-import { stateDirectory } from '../disk/state-directory.ts';
-import { placeFile } from './place.ts';
+import { stateDirectory } from '../state/state-directory.ts';
+import { placeFile } from './bootstrap.ts';
 
 /** Other files, such as certificates, stay. */
 export function discardStore(directory: string): void {

@@ -13,10 +13,10 @@
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
+import { ownLevel } from '../config/version.ts';
+import type { LevelRise } from '../machine/roster.ts';
+import { commandKinds } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
-import { commandKinds } from '../store-machine.ts';
-import { ownLevel } from '../version.ts';
-import type { LevelRise } from './roster.ts';
 
 /** What members tell each other. */
 interface About {

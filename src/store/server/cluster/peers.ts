@@ -6,19 +6,19 @@ import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
 import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
-import type { Certificates } from '../certificates.ts';
-import type { MemberFlags } from '../flags.ts';
-import type { Log } from '../log.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../config/logger.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
-import type { StoreMachine } from '../store-machine.ts';
-import { Directory, peerUrlsOf } from './directory.ts';
+import type { Certificates } from '../tls/certificates.ts';
+import { Directory, peerUrlsOf } from './address-book.ts';
+import type { Place } from './bootstrap.ts';
 import { ask } from './introduction.ts';
 import { Levels } from './levels.ts';
-import type { Place } from './place.ts';
+import { Scout } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { Refusals } from './refusals.ts';
 import { afterLoss } from './remedies.ts';
-import { Scout } from './scout.ts';
 import { dialled, isPeerUrl, isSecure } from './urls.ts';
 
 export interface PeersOptions {

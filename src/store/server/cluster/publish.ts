@@ -3,12 +3,12 @@
 import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
-import type { MemberFlags } from '../flags.ts';
-import type { Log } from '../log.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../config/logger.ts';
+import type { Renewal } from '../machine/roster.ts';
+import { commandKinds } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
-import { commandKinds } from '../store-machine.ts';
-import type { Directory } from './directory.ts';
-import type { Renewal } from './roster.ts';
+import type { Directory } from './address-book.ts';
 import { hostOf } from './urls.ts';
 
 export interface PublishOptions {

@@ -1,7 +1,7 @@
 /** Logs refused connections between members: once for each cause, although they are tried again and again. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Log } from '../log.ts';
+import type { Log } from '../config/logger.ts';
 
 /** A cause is logged again after this time, in milliseconds. */
 const repeatMs = 60_000;

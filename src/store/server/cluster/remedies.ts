@@ -1,6 +1,6 @@
 /** What an operator can do for a member that has no place in its cluster. */
 
-import type { MemberFlags } from '../flags.ts';
+import type { MemberFlags } from '../config/flags.ts';
 
 const add = ({ name, advertisePeerUrls }: MemberFlags): string =>
   `etcdctl member add ${name} --peer-urls=${advertisePeerUrls.join()}`;

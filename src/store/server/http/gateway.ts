@@ -8,7 +8,7 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
 import { jsonText } from '../../../rpc/protobuf/json-text.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { pauses } from '../pauses.ts';
+import { pauses } from '../state/pauses.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { JsonValues } from './json-values.ts';

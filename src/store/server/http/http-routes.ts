@@ -5,10 +5,10 @@
 
 import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
 import { renderStorePage } from '../../../observe/pages/store.ts';
-import { alarmsOf } from '../alarms.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
+import { apiVersion, clusterVersion } from '../config/version.ts';
+import { alarmsOf } from '../maintenance/alarms.ts';
 import type { Member } from '../member.ts';
-import { apiVersion, clusterVersion } from '../version.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
 import type { HttpExchange } from './http-exchange.ts';
 

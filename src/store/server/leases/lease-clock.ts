@@ -10,7 +10,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Lease, Leases } from '../../mvcc/leases.ts';
-import { wait } from '../pauses.ts';
+import { wait } from '../state/pauses.ts';
 
 export interface LeaseClockOptions {
   readonly clock: Clock;

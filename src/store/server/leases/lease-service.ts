@@ -10,9 +10,9 @@ import {
   leaseTimeToLiveRequest,
   leaseTimeToLiveResponse,
 } from '../../api/lease.ts';
+import { commandKinds } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
-import { commandKinds } from '../store-machine.ts';
-import { attempt, unary } from '../unary.ts';
+import { attempt, unary } from '../net/unary.ts';
 import { type LeaseTimes, newLeaseId } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */

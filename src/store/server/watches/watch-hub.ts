@@ -15,8 +15,8 @@ import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
-import type { Log } from '../log.ts';
-import { pauses, wait } from '../pauses.ts';
+import type { Log } from '../config/logger.ts';
+import { pauses, wait } from '../state/pauses.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {

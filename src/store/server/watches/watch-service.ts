@@ -18,7 +18,7 @@ import type { KeyEvent } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member.ts';
-import { grpcErrorOf } from '../unary.ts';
+import { grpcErrorOf } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';
 
 export interface WatchServiceOptions {

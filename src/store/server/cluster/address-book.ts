@@ -1,0 +1,298 @@
+/** Keeps the network and members.json up to date with the members of the store. */
+
+import type { RaftStatus } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { TcpNetwork } from '../../../transport/index.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../config/logger.ts';
+import { clusterVersion } from '../config/version.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
+import { type Place, type Published, savePlace } from './bootstrap.ts';
+import type { Introduction } from './introduction.ts';
+import { dialled, hostOf, isSecure } from './urls.ts';
+
+/** How often a removed member looks whether it is not needed any more, in milliseconds. */
+const lookMs = 100;
+
+const isIn = ({ membership }: RaftStatus, node: string): boolean => {
+  const { voters, outgoing, learners } = membership;
+  return ([...voters, ...outgoing, ...learners] as string[]).includes(node);
+};
+
+/** Why a member is refused that was removed. Another cluster may have removed one of the same name. */
+const removed = (node: string, identity: string | null): string =>
+  `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
+
+/** From this level on, members have TLS where their URLs say so. */
+const mixedTlsLevel = 3;
+
+/** Before that level, the flags of a member have decided it for all others. */
+function effectiveUrl(
+  url: string,
+  { listenPeerUrls, initialCluster }: MemberFlags,
+  level: number,
+): string {
+  const stated = [...listenPeerUrls.map(String), ...[...initialCluster.values()].flat()].map(
+    isSecure,
+  );
+  const [first = false] = stated;
+  const isUniform = level < mixedTlsLevel && stated.every((other) => other === first);
+  return urlOf(hostOf(url), isUniform ? first : isSecure(url));
+}
+
+const urlOf = (host: string, hasTls: boolean): string => `${hasTls ? 'https' : 'http'}://${host}`;
+
+/** The URLs of all members at the start. */
+export function peerUrlsOf(place: Place, flags: MemberFlags): Map<string, string> {
+  const stated = [
+    ...[...flags.initialCluster.values()].flat(),
+    ...flags.listenPeerUrls.map(String),
+  ];
+  return new Map(
+    Object.entries(place.addresses).map(([node, host]) => {
+      const model = stated.find((url) => hostOf(url) === host) ?? stated.at(-1) ?? '';
+      const url = urlOf(host, place.isSecure?.[node] ?? isSecure(model));
+      return [node, effectiveUrl(url, flags, place.level ?? 0)];
+    }),
+  );
+}
+
+export interface DirectoryOptions {
+  readonly place: Place;
+  readonly flags: MemberFlags;
+  readonly network: TcpNetwork;
+  readonly machine: StoreMachine;
+  readonly log: Log;
+  readonly status: () => RaftStatus | null;
+  readonly clock: Clock;
+  /** The id of the cluster; null before it has one. */
+  readonly identity: () => string | null;
+  /** Ends this member, which was removed from the cluster. */
+  readonly end: () => void;
+}
+
+export class Directory {
+  readonly #options: DirectoryOptions;
+  /** The URL of each member. */
+  readonly #addresses: Map<string, string>;
+  #level: number;
+  #published: Published | undefined;
+  #isLeaving = false;
+  #isRefused = false;
+  #hasLeft = false;
+  /** The last log entry when this member first saw that it is out; null if it is in. */
+  #outAt: number | null = null;
+  /** Removed members that are out, and the last log entry when that was first seen. */
+  #leaving: ReadonlyMap<string, number> = new Map();
+
+  constructor(options: DirectoryOptions) {
+    this.#options = options;
+    this.#addresses = peerUrlsOf(options.place, options.flags);
+    this.#published = options.place.published;
+    this.#level = options.place.level ?? 0;
+  }
+
+  /** The cluster's level. Known before the log is read, as the addresses. */
+  get level(): number {
+    return this.#level;
+  }
+
+  /** The stored URLs of the other members. */
+  get peers(): ReadonlyMap<string, string> {
+    return new Map([...this.#addresses].filter(([node]) => node !== this.#options.place.node));
+  }
+
+  get published(): Published | undefined {
+    return this.#published;
+  }
+
+  notePublished(published: Published): void {
+    const { place, flags } = this.#options;
+    const [url] = published.peerURLs;
+    if (url !== undefined) this.#addresses.set(place.node, effectiveUrl(url, flags, this.#level));
+    this.#published = published;
+    this.#save();
+  }
+
+  /** Calls a member at this address, without storing it. */
+  dial(node: string, url: string): void {
+    this.#options.network.moveNode(node, dialled(url));
+  }
+
+  /** Saves the place for the first time, when the data directory is there. */
+  begin(): void {
+    this.#save();
+    this.changed();
+  }
+
+  #save(): void {
+    const { place, flags } = this.#options;
+    const each = <Part>(partOf: (url: string) => Part) =>
+      Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
+    savePlace(flags.dataDir, {
+      ...place,
+      isRemoved: this.#hasLeft,
+      addresses: each(hostOf),
+      isSecure: each(isSecure),
+      level: this.#level,
+      published: this.#published,
+    });
+  }
+
+  /** The members may have changed. */
+  changed(): void {
+    const { place, machine, log } = this.#options;
+    const { roster } = machine;
+    let isNew = false;
+    for (const { node, peerURLs } of roster.members) {
+      if (this.#locate(node, peerURLs)) isNew = true;
+    }
+    if (roster.level > this.#level) {
+      const [from, to] = [clusterVersion(this.#level), clusterVersion(roster.level)];
+      log('info', 'updated cluster version', { from, to });
+      this.#level = roster.level;
+      isNew = true;
+    }
+    if (isNew) this.#save();
+    if (roster.removed.has(place.node)) this.#leave();
+  }
+
+  /** Returns whether this is a new address. */
+  #locate(node: string, [stated]: readonly string[]): boolean {
+    const { place, flags, network, log } = this.#options;
+    if (stated === undefined || node === place.node) return false;
+    const url = effectiveUrl(stated, flags, this.#level);
+    if (this.#addresses.get(node) === url) return false;
+    log('info', 'a member has a new address', { node, url });
+    if (isSecure(url) && flags.peerTls === null) {
+      log('warn', 'a member is at an https address: start this one with --peer-cert-file', {
+        node,
+      });
+    }
+    if (this.#addresses.has(node)) network.moveNode(node, dialled(url));
+    else network.addNode(node, dialled(url));
+    this.#addresses.set(node, url);
+    return true;
+  }
+
+  /**
+   * Takes members that were added while this one was away. The log does not tell them when one of them
+   * leads, because it must be known before it can send the log.
+   */
+  learn({ members }: Introduction): void {
+    const { removed } = this.#options.machine.roster;
+    const unknown = members.filter(({ node }) => !this.#addresses.has(node) && !removed.has(node));
+    for (const { node, peerURLs } of unknown) this.#locate(node, peerURLs);
+    if (unknown.length > 0) this.#save();
+  }
+
+  /**
+   * Somebody connects. Returns whether it is a member.
+   *
+   * @throws Error when it was removed, and is not needed any more
+   */
+  admit(node: string): boolean {
+    const { status, identity } = this.#options;
+    const now = status();
+    if (now !== null && this.#isOver(node, now)) throw new Error(removed(node, identity()));
+    return this.#addresses.has(node);
+  }
+
+  /**
+   * Whether another member refuses this one because it was removed. A new member that has yet to hear of
+   * this one refuses it for another reason.
+   */
+  isRemoval(reason: string): boolean {
+    const { place, identity } = this.#options;
+    return `${reason} `.startsWith(`${removed(place.node, identity())} `);
+  }
+
+  /** This member was away when it was removed. */
+  noteRemoval(): void {
+    this.#isRefused = true;
+    this.#leave();
+  }
+
+  /** The others need this member until they have committed that it is out. */
+  #leave(): void {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    const { clock, log, end, status } = this.#options;
+    log('warn', 'this member is removed from the cluster');
+    const cancel = clock.every(lookMs, () => {
+      // It may still be starting.
+      if (status() === null || (!this.#isOut() && !this.#isRefused)) return;
+      cancel();
+      this.#hasLeft = true;
+      this.#save();
+      log('error', 'this member was removed from the cluster, and ends');
+      end();
+    });
+  }
+
+  #isOut(): boolean {
+    const { status, place } = this.#options;
+    const now = status();
+    if (now === null || now.leader === place.node || isIn(now, place.node)) {
+      this.#outAt = null;
+      return false;
+    }
+    this.#outAt ??= now.lastIndex;
+    return now.commitIndex >= this.#outAt;
+  }
+
+  /** Closes the connections with removed members that are not needed any more. */
+  tidy(): void {
+    const { place, network, machine, status } = this.#options;
+    const now = status();
+    if (now === null) return;
+    const out = [...machine.roster.removed].filter(
+      (node) => node !== place.node && !isIn(now, node),
+    );
+    for (const node of out) {
+      if (!this.#addresses.has(node) || !this.#isOver(node, now)) continue;
+      network.removeNode(node);
+      this.#addresses.delete(node);
+      this.#save();
+    }
+    this.#leaving = new Map(out.map((node) => [node, this.#leaving.get(node) ?? now.lastIndex]));
+  }
+
+  /** Whether it is committed that a member is out. */
+  #isOver(node: string, now: RaftStatus): boolean {
+    const seenAt = this.#leaving.get(node);
+    return seenAt !== undefined && !isIn(now, node) && now.commitIndex >= seenAt;
+  }
+
+  /** What this member tells one that wants to join. */
+  introduction(isNewest: boolean): Introduction {
+    const { place, machine, identity } = this.#options;
+    const { roster } = machine;
+    const nodes = new Set([
+      ...this.#addresses.keys(),
+      ...[...roster.members].map(({ node }) => node),
+    ]);
+    return {
+      cluster: place.cluster,
+      identity: identity(),
+      node: place.node,
+      isNewest,
+      first: place.first,
+      level: this.#level,
+      members: [...nodes]
+        .filter((node) => !roster.removed.has(node))
+        .map((node) => {
+          const known = roster.get(node);
+          const peerURLs = known?.peerURLs.length
+            ? known.peerURLs
+            : [this.#addresses.get(node) ?? []].flat();
+          return {
+            node,
+            name: known?.name,
+            peerURLs,
+            hasStarted: (known?.clientURLs.length ?? 0) > 0,
+          };
+        }),
+    };
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * A member's place in its cluster: its name among Raft's nodes, and the addresses of the others. They
+ * stand in members.json, because a member needs them before it has read its log.
+ */
+
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import { identityFile, readIdentity } from '../../../storage/identity.ts';
+import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../config/logger.ts';
+import { checkLevel } from '../config/version.ts';
+import { wait } from '../state/pauses.ts';
+import type { Certificates } from '../tls/certificates.ts';
+import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
+import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from './remedies.ts';
+import { hostOf, isSecure } from './urls.ts';
+
+export interface Place {
+  /** The name that all members of the cluster tell each other. */
+  readonly cluster: string;
+  readonly node: string;
+  /** The first members of the cluster. Raft's log begins with them. */
+  readonly first: readonly string[];
+  /** The other nodes that this one can reach, and where they listen: host:port. */
+  readonly addresses: { readonly [node: string]: string };
+  /** Whether each of these addresses has TLS. Earlier versions have it on all or none. */
+  readonly isSecure?: { readonly [node: string]: boolean };
+  readonly isRemoved?: boolean;
+  /** The cluster's level: see levels.ts. */
+  readonly level?: number;
+  /** What this member has last told the others about itself: see publish.ts. */
+  readonly published?: Published | undefined;
+}
+
+export interface Published {
+  readonly name: string;
+  readonly peerURLs: readonly string[];
+  /** How often the member has replaced its former self. */
+  readonly generation: number;
+}
+
+export const placeFile = 'members.json';
+
+/** How long to look for the cluster before giving up, in milliseconds. */
+const searchMs = 60_000;
+
+/** The time between two attempts, in milliseconds. */
+const pauseMs = 250;
+
+export function savePlace(directory: string, place: Place): void {
+  const draft = openSync(join(directory, `${placeFile}.tmp`), 'w');
+  writeFileSync(draft, `${JSON.stringify(place, null, 2)}\n`);
+  fsyncSync(draft);
+  closeSync(draft);
+  renameSync(join(directory, `${placeFile}.tmp`), join(directory, placeFile));
+  // Without this, a power failure can undo the renaming.
+  const names = openSync(directory, 'r');
+  fsyncSync(names);
+  closeSync(names);
+}
+
+/**
+ * @param callers more addresses to ask, besides those in the flags
+ * @throws Error saying what the operator can do
+ */
+export async function findPlace(
+  flags: MemberFlags,
+  tls: Certificates | null,
+  clock: Clock,
+  log: Log = () => {},
+  callers: readonly string[] = [],
+): Promise<Place> {
+  const stored = await storedPlace(flags);
+  if (stored !== null) return stored;
+  const { name, dataDir, initialCluster, isJoining } = flags;
+  const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
+  const untilMs = clock.now() + searchMs;
+  for (let asked = 1; ; asked++) {
+    const found = ownAmong(await ask([...others, ...callers], flags, tls, clock), flags);
+    checkLevel(found?.level ?? 0);
+    const self = found === null ? undefined : selfIn(found, flags);
+    // What a minority says is enough for a member that has not been replaced.
+    const isSure = found?.isNewest === true || !isJoining;
+    if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
+      throw new Error(lostData(flags));
+    }
+    // A cluster of which nobody knows yet, or one that is being founded.
+    const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
+    if (isSure && isFounding) return statedPlace(flags);
+    // Only a majority knows whether this member was added.
+    if (
+      found !== null &&
+      self !== undefined &&
+      (found.isNewest || (isSure && self.node === name))
+    ) {
+      const place = placeOf(found, self, flags);
+      // The store in the directory will belong to this node, and not to its name.
+      await createDirectory(dataDir);
+      savePlace(dataDir, place);
+      return place;
+    }
+    const reason = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
+    if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) throw new Error(reason);
+    if (asked === 1) log('info', 'waiting for a place in the cluster', { reason });
+    await wait(clock, pauseMs);
+  }
+}
+
+/** Null for a directory without a store. Once there is one, the token in the flags has no effect. */
+async function storedPlace(flags: MemberFlags): Promise<Place | null> {
+  const { name, dataDir, initialCluster } = flags;
+  const stored = asRestored(readPlace(flags), statedAddresses(initialCluster));
+  if (stored?.isRemoved)
+    throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
+  if (stored !== null) {
+    checkLevel(stored.level ?? 0);
+    checkIsOwn(stored, flags);
+    return stored;
+  }
+  if (existsSync(join(dataDir, identityFile))) {
+    const { cluster } = await readIdentity(nodeDisk(dataDir));
+    return { ...statedPlace(flags), cluster };
+  }
+  // With an empty store, clients would believe that everything was deleted.
+  const etcdFiles = join(dataDir, 'member', 'snap');
+  if (!existsSync(etcdFiles)) return null;
+  const command = `raftwright restore ${join(etcdFiles, 'db')} --skip-hash-check --data-dir NEW`;
+  throw new Error(
+    `${dataDir} has the data of etcd. Make a directory from it, for all members from the same ` +
+      `file: ${command}`,
+  );
+}
+
+function statedPlace({ clusterToken: cluster, name: node, initialCluster }: MemberFlags): Place {
+  return {
+    cluster,
+    node,
+    first: [...initialCluster.keys()],
+    addresses: statedAddresses(initialCluster),
+  };
+}
+
+/** Where the flags say that the members are. */
+export const statedAddresses = (
+  initialCluster: MemberFlags['initialCluster'],
+): Place['addresses'] =>
+  Object.fromEntries([...initialCluster].map(([member, [url = '']]) => [member, hostOf(url)]));
+
+/**
+ * `restore` has decided who the members of a new cluster are. Until the first start, which stores a
+ * level, their addresses may still change.
+ */
+function asRestored(stored: Place | null, stated: Place['addresses']): Place | null {
+  if (stored === null || stored.level !== undefined) return stored;
+  const isMember = ([node]: readonly [string, string]): boolean => stored.first.includes(node);
+  const addresses = Object.fromEntries(Object.entries(stated).filter(isMember));
+  return { ...stored, addresses: { ...stored.addresses, ...addresses } };
+}
+
+/**
+ * Refuses a copy of another member's directory: both would vote as that member. The address shows it.
+ * A member that has moved to an unused address is not refused, nor one whose flags have its first one.
+ */
+function checkIsOwn({ node, addresses, published }: Place, flags: MemberFlags): void {
+  const { name, dataDir, listenPeerUrls, initialCluster } = flags;
+  // Members may also have exchanged their addresses.
+  if (name === (published?.name ?? node)) return;
+  const hosts = [...listenPeerUrls.map(String), ...(initialCluster.get(name) ?? [])].map(hostOf);
+  const owner = addresses[node];
+  if (owner === undefined || hosts.includes(owner)) return;
+  const here = Object.values(addresses).find((address) => hosts.includes(address));
+  if (here === undefined) return;
+  throw new Error(
+    `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}: two ` +
+      `processes would vote as one member. Use the directory of ${name}. If that is lost, ` +
+      replacement(flags),
+  );
+}
+
+function readPlace(flags: MemberFlags): Place | null {
+  const path = join(flags.dataDir, placeFile);
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as Place;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw new Error(
+      `cannot read ${path}: ${String(error)}. If it is damaged, ${replacement(flags)}`,
+    );
+  }
+}
+
+function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Place {
+  const { name, advertisePeerUrls } = flags;
+  const { node, peerURLs, hasStarted } = self;
+  const urls = [...found.members, { node, peerURLs: advertisePeerUrls }].flatMap(
+    ({ node: member, peerURLs: [url] }) => (url === undefined ? [] : [[member, url] as const]),
+  );
+  return {
+    cluster: found.cluster,
+    node,
+    first: found.first,
+    level: found.level ?? 0,
+    addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
+    isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
+    // Its former self may have had another address.
+    ...(hasStarted && { published: { name, peerURLs, generation: 0 } }),
+  };
+}

@@ -1,0 +1,68 @@
+/** Changes the voters and learners of Raft until they are the members that clients want. */
+
+import { bindingOf, type ClusterRecord, type Guard } from '../../../identity/index.ts';
+import { asNodeId, type Membership, type RaftStatus } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Roster } from '../machine/roster.ts';
+import type { Member } from '../member.ts';
+
+/** How often the leader compares the two, in milliseconds. */
+const lookMs = 200;
+
+export interface Wanted {
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+}
+
+/**
+ * The next members. A new one is a learner until it answers, so that it does not count before it is
+ * there. Null: nothing to do, or too few of the next voters answer to decide anything.
+ */
+export function nextMembers(
+  status: RaftStatus,
+  roster: Roster,
+  cluster: ClusterRecord | null = null,
+): Wanted | null {
+  const { id, membership, peers, electionTicks } = status;
+  if (membership.outgoing.length > 0) return null;
+  // A new leader has no silent peers yet. Those with a match index have answered it.
+  const isThere = (node: string): boolean =>
+    node === id ||
+    peers.some(
+      ({ peer, ticksSinceContact, matchIndex }) =>
+        peer === node && ticksSinceContact < 2 * electionTicks && matchIndex > 0,
+    );
+  const current: readonly string[] = [...membership.voters, ...membership.learners];
+  // A member that replaces its former self is out until its name is released: see identity/admission.ts.
+  const all = roster
+    .nodesWith(membership)
+    .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
+  const isVoter = (node: string): boolean =>
+    (membership.voters as readonly string[]).includes(node) ||
+    (roster.get(node)?.isLearner === false && current.includes(node) && isThere(node));
+  const voters = all.filter(isVoter);
+  const learners = all.filter((node) => !isVoter(node));
+  if (isSame(membership, { voters, learners })) return null;
+  return voters.filter(isThere).length * 2 > voters.length ? { voters, learners } : null;
+}
+
+const isSame = (membership: Membership, { voters, learners }: Wanted): boolean =>
+  [...membership.voters].sort().join() === [...voters].sort().join() &&
+  [...membership.learners].sort().join() === [...learners].sort().join();
+
+export function keepMembers(member: Member, guard: Pick<Guard, 'cluster'>, clock: Clock): void {
+  const { replica, machine } = member;
+  let isBusy = false;
+  clock.every(lookMs, () => {
+    if (isBusy || replica.leader !== member.node) return;
+    const next = nextMembers(replica.status(), machine.roster, guard.cluster);
+    if (next === null) return;
+    isBusy = true;
+    // If it is refused, for example because another leader was elected, somebody tries again.
+    void replica
+      .changeMembership(next.voters.map(asNodeId), next.learners.map(asNodeId))
+      .finally(() => {
+        isBusy = false;
+      });
+  });
+}

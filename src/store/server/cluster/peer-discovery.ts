@@ -1,0 +1,143 @@
+/**
+ * Finds members that are not at their stored addresses, and the cluster of a member that has lost its data.
+ *
+ * It only suggests where to call. The guard checks who answers there.
+ */
+
+import { bindingOf, type Guard } from '../../../identity/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../config/logger.ts';
+import type { Directory } from './address-book.ts';
+import type { Place } from './bootstrap.ts';
+import { type Answer, ownAmong, selfIn } from './introduction.ts';
+import { dialled } from './urls.ts';
+
+export interface ScoutOptions {
+  readonly place: Place;
+  readonly flags: MemberFlags;
+  readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
+  readonly directory: Pick<Directory, 'peers' | 'dial' | 'learn'>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly ask: (urls: readonly string[]) => Promise<readonly Answer[]>;
+  readonly hasLeader: () => boolean;
+  /** Whether nothing would be lost with this member's directory. */
+  readonly isDispensable: () => boolean;
+  /** This member has started in a wrong place. The member at this address knows the right one. */
+  readonly startOver: (url: string) => void;
+}
+
+/** The least time between two rounds of questions, in milliseconds. */
+const pauseMs = 2000;
+
+/** How long to call one address of a member before its other one is tried, in milliseconds. */
+const attemptMs = 6000;
+
+/** The most unknown callers that are asked in one round. */
+const maxCallers = 8;
+
+export class Scout {
+  readonly #options: ScoutOptions;
+  /** Where each member was said to be last, and since when. */
+  readonly #sightings = new Map<string, { readonly url: string; readonly sinceMs: number }>();
+  /** For each member, the stored address at which it has answered this process. */
+  readonly #answered = new Map<string, string>();
+  readonly #callers = new Set<string>();
+  #nextRoundMs = 0;
+  #isAsking = false;
+  #isNewsWanted = false;
+
+  constructor(options: ScoutOptions) {
+    this.#options = options;
+  }
+
+  /** A member says that it is at this address. */
+  noteSighting(node: string, url: string): void {
+    const { clock, guard, directory, log } = this.#options;
+    // Without an identity, nobody would check who answers there.
+    if (guard.cluster === null || this.#sightings.get(node)?.url === url) return;
+    this.#sightings.set(node, { url, sinceMs: clock.now() });
+    const stored = directory.peers.get(node);
+    if (stored === undefined || dialled(stored) === dialled(url)) return;
+    const remedy = `if it has moved, run "etcdctl member update ID --peer-urls=${url}"`;
+    if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
+    else log('warn', 'a member calls from another address', { node, url, stored, remedy });
+  }
+
+  /** A caller was refused. It may be a member that was added while this one was away. */
+  noteCaller(url: string | null): void {
+    if (url !== null && this.#callers.size < maxCallers) this.#callers.add(url);
+    this.#isNewsWanted = true;
+  }
+
+  look(): void {
+    const { clock, guard, directory, flags } = this.#options;
+    const connected: string[] = [];
+    for (const [node, stored] of directory.peers) {
+      if (guard.connectedMs(node) === null) directory.dial(node, this.#nextUrl(node, stored));
+      else {
+        connected.push(dialled(this.#sightings.get(node)?.url ?? stored));
+        this.#answered.set(node, this.#keyOf(node, stored));
+      }
+    }
+    if (this.#isAsking || clock.now() < this.#nextRoundMs) return;
+    const stated = [...flags.initialCluster].flatMap(([name, urls]) =>
+      name === flags.name ? [] : urls,
+    );
+    const isMissing = connected.length < directory.peers.size;
+    const urls = new Set([
+      ...(isMissing ? stated.filter((url) => !connected.includes(dialled(url))) : []),
+      ...(this.#isNewsWanted ? [...directory.peers.values(), ...this.#callers] : []),
+    ]);
+    if (urls.size > 0) void this.#ask([...urls]);
+  }
+
+  /** A member that has replaced its former self has not answered anywhere yet. */
+  #keyOf(node: string, stored: string): string {
+    return `${stored} ${bindingOf(this.#options.guard.cluster, node)?.generation}`;
+  }
+
+  /** A copy of a member must not take its place in a working cluster just because it is down for a moment. */
+  #mayFollow(node: string, stored: string): boolean {
+    return !this.#options.hasLeader() || this.#answered.get(node) !== this.#keyOf(node, stored);
+  }
+
+  /** The two addresses of a member take turns, because either may be outdated. */
+  #nextUrl(node: string, stored: string): string {
+    const sighting = this.#sightings.get(node);
+    if (sighting === undefined || !this.#mayFollow(node, stored)) return stored;
+    const turn = Math.floor((this.#options.clock.now() - sighting.sinceMs) / attemptMs);
+    return turn % 2 === 0 ? sighting.url : stored;
+  }
+
+  async #ask(urls: readonly string[]): Promise<void> {
+    const { ask, clock, guard, directory } = this.#options;
+    this.#isAsking = true;
+    this.#isNewsWanted = false;
+    this.#callers.clear();
+    const answers = await ask(urls);
+    this.#isAsking = false;
+    this.#nextRoundMs = clock.now() + pauseMs;
+    const own = guard.cluster?.id;
+    const members = answers.filter(({ identity }) => own !== undefined && identity === own);
+    for (const { node, url } of members) if (node !== undefined) this.noteSighting(node, url);
+    const [newest] = members;
+    if (newest !== undefined) directory.learn(newest);
+    else this.#judgePlace(answers);
+  }
+
+  /** No member of this one's cluster has answered, or it has none yet. */
+  #judgePlace(answers: readonly Answer[]): void {
+    const { place, flags, guard, directory, isDispensable, startOver } = this.#options;
+    const isOwn = ({ cluster, members }: Answer): boolean =>
+      cluster === place.cluster && members.some(({ node }) => node === place.node);
+    const known = guard.cluster === null ? answers.find(isOwn) : undefined;
+    if (known !== undefined) return directory.learn(known);
+    const found = ownAmong(answers, flags);
+    const self = found && selfIn(found, flags);
+    if (!found?.identity || !self || !isDispensable()) return;
+    // A member with a cluster has founded it alone, because the others had not called it yet.
+    if (guard.cluster === null ? found.isNewest : self.hasStarted) startOver(found.url);
+  }
+}

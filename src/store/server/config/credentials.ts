@@ -1,0 +1,25 @@
+/** The keys of a member: they prove to others who it is, and who its users are. */
+
+import { SignedTokens } from '../auth/signed-tokens.ts';
+import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
+import type { MemberFlags } from './flags.ts';
+
+export interface Keys {
+  /** Null: members come without TLS. */
+  readonly peerTls: Certificates | null;
+  readonly clientTls: Certificates | null;
+  /** Null: tokens are not signed. */
+  readonly signedTokens: SignedTokens | null;
+}
+
+/** @throws Error naming the file that cannot be used */
+export async function readKeys({ peerTls, clientTls, signing }: MemberFlags): Promise<Keys> {
+  for (const files of [peerTls, clientTls]) {
+    if (files?.own) await makeCertificate(files, files.own);
+  }
+  return {
+    peerTls: peerTls && readCertificates(peerTls),
+    clientTls: clientTls && readCertificates(clientTls),
+    signedTokens: signing && new SignedTokens(signing),
+  };
+}

@@ -1,0 +1,41 @@
+/** How the store uses Raft. */
+
+import { randomInt } from 'node:crypto';
+import { defaultSettings, type Settings } from '../../../raft/index.ts';
+import { defaultTickMs } from '../../../replica/index.ts';
+
+/** How often a leader sends something, and how long others wait for it before an election. */
+export interface ElectionTimes {
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+}
+
+/** Elections begin no earlier, and later if the network needs it. */
+function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<Settings> {
+  const ticks = (ms: number): number => Math.ceil(ms / defaultTickMs);
+  const { electionTimeoutTicks, heartbeatTicks, quietTicks } = defaultSettings;
+  const min = Math.max(electionTimeoutTicks.min, ticks(electionMs));
+  return {
+    electionTimeoutTicks: { min, max: Math.max(electionTimeoutTicks.max, 4 * min) },
+    heartbeatTicks: ticks(heartbeatMs),
+    quietTicks: Math.ceil((quietTicks * ticks(heartbeatMs)) / heartbeatTicks),
+  };
+}
+
+/** @param snapshotCount a snapshot is due after about so many entries */
+export function raftSettings(snapshotCount: number, times: ElectionTimes | null): Settings {
+  const { trailingEntries, snapshotBytes } = defaultSettings;
+  // A member is slower while it takes a snapshot. So they do not take them all at once.
+  const snapshotEntries = Math.ceil(snapshotCount * (1 - randomInt(300) / 1000));
+  return {
+    ...defaultSettings,
+    ...(times === null ? {} : electionSettings(times)),
+    snapshotEntries,
+    // A start applies the log behind the last snapshot. Many small keys in it take seconds.
+    snapshotBytes: snapshotBytes / 2,
+    trailingEntries: Math.min(trailingEntries, snapshotEntries),
+    trailingBytes: snapshotBytes,
+    // Watches wait for changes at every member.
+    promptCommits: true,
+  };
+}

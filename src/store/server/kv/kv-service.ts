@@ -1,0 +1,177 @@
+/** etcd's key-value service. */
+
+import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { apiError } from '../../api/errors.ts';
+import {
+  compactionRequest,
+  deleteRangeRequest,
+  type KeyValue,
+  putRequest,
+  type RangeRequest,
+  rangeRequest,
+  rangeResponse,
+  type TxnRequest,
+  txnRequest,
+} from '../../api/kv.ts';
+import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
+import { readTransaction } from '../../mvcc/paths.ts';
+import { takeAnswer } from '../../mvcc/ranges.ts';
+import { rangeOf } from '../../mvcc/requests.ts';
+import { type Steps, stepByStep } from '../../mvcc/steps.ts';
+import type { Gathering } from '../batching/gathering.ts';
+import { SharedReads } from '../batching/read-batches.ts';
+import { SharedPuts } from '../batching/shared-puts.ts';
+import { encodeKvs, encodeRange, encodeTxn } from '../machine/answers.ts';
+import { isPlainPut } from '../machine/plain-puts.ts';
+import { type CommandKind, commandKinds } from '../machine/store-machine.ts';
+import type { Member } from '../member.ts';
+import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
+import { collecting } from '../state/garbage-collection.ts';
+import { pauses } from '../state/pauses.ts';
+
+export interface KvLimits {
+  readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  readonly quotaBytes: number;
+}
+
+/** The size that a request has in the log besides its own bytes, as etcd counts it. */
+const overheadBytes = 20;
+
+/** Longer ranges are read in steps. */
+const shortRange = 1000;
+
+export function kvService(
+  member: Member,
+  limits: KvLimits,
+  gathering: Gathering,
+): [path: string, method: Method][] {
+  const { machine } = member;
+  const reads = new SharedReads(member);
+  const puts = new SharedPuts(member, gathering);
+  const checkSize = ({ length }: Buffer): void => {
+    if (length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
+  };
+  const write = (kind: CommandKind, request: Buffer, call: UnaryCall): void => {
+    checkSize(request);
+    member.answer(kind, request, call);
+  };
+  return [
+    [
+      '/etcdserverpb.KV/Range',
+      unary((bytes, call) => {
+        const request = rangeRequest.decode(bytes);
+        checkRange(request);
+        const read = (): void => attempt(call, () => range(member, request, call));
+        if (request.serializable) member.queryOwn(read, call.timeoutMs);
+        else reads.add(read, call);
+      }),
+    ],
+    [
+      '/etcdserverpb.KV/Put',
+      unary((bytes, call) => {
+        if (!isPlainPut(bytes)) checkPut(putRequest.decode(bytes));
+        member.checkSpace(limits.quotaBytes);
+        checkSize(bytes);
+        puts.add(bytes, call);
+      }),
+    ],
+    [
+      '/etcdserverpb.KV/DeleteRange',
+      unary((bytes, call) => {
+        checkKey(deleteRangeRequest.decode(bytes));
+        write(commandKinds.delete, bytes, call);
+      }),
+    ],
+    [
+      '/etcdserverpb.KV/Txn',
+      unary((bytes, call) => {
+        const request = txnRequest.decode(bytes);
+        checkTxn(request, limits.maxTxnOps);
+        if (!isReadOnly(request)) {
+          if (hasPut(request)) member.checkSpace(limits.quotaBytes);
+          return write(commandKinds.txn, bytes, call);
+        }
+        const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
+        const read = (): void => void readOnly(member, request, call).catch(fail);
+        if (isSerializable(request)) member.queryOwn(read, call.timeoutMs);
+        else reads.add(read, call);
+      }),
+    ],
+    [
+      '/etcdserverpb.KV/Compact',
+      unary((bytes, call) => {
+        const { physical } = compactionRequest.decode(bytes);
+        member.command(commandKinds.compact, bytes, call, (_, revision) => {
+          const reply = (): void => call.reply(member.header(revision));
+          if (physical) void collecting(machine).then(reply);
+          else reply();
+        });
+      }),
+    ],
+  ];
+}
+
+function hasPut({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(
+    ({ requestPut, requestTxn }) =>
+      requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),
+  );
+}
+
+function isReadOnly({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].every(
+    ({ requestPut, requestDeleteRange, requestTxn }) =>
+      requestPut === undefined &&
+      requestDeleteRange === undefined &&
+      (requestTxn === undefined || isReadOnly(requestTxn)),
+  );
+}
+
+/** Whether all that a transaction asks for may be old. Compares alone cannot say so. */
+function isSerializable({ success, failure }: TxnRequest): boolean {
+  const operations = [...success, ...failure];
+  return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
+}
+
+/** Reads a view of the store in steps. */
+async function readOnly(member: Member, request: TxnRequest, call: UnaryCall): Promise<void> {
+  member.rightsOf(call)?.transact(request);
+  const state = member.machine.store.view();
+  const answer = function* (): Steps<readonly Uint8Array[]> {
+    const result = yield* readTransaction(state, request);
+    member.machine.counts.noteTransaction(result);
+    return yield* encodeTxn(result);
+  };
+  const parts = await stepByStep(answer(), pauses());
+  call.reply(member.header(state.revision), ...parts);
+}
+
+function range(member: Member, request: RangeRequest, call: UnaryCall): void {
+  const { store, counts } = member.machine;
+  member.rightsOf(call)?.read(request);
+  counts.ranges++;
+  const isAtHand = !store.isOnDisk && !store.isChanging;
+  const isNewest = isAtHand && (request.revision <= 0 || request.revision === store.revision);
+  const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const isShort =
+    isNewest &&
+    (request.rangeEnd === '' ||
+      Math.min(most, store.versions.live.count(rangeOf(request))) <= shortRange);
+  if (isShort || (isNewest && request.countOnly)) {
+    const result = store.range(request);
+    return call.reply(member.header(result.revision), ...encodeRange(result));
+  }
+  longRange(member, request, call).catch((error: unknown) => call.fail(grpcErrorOf(error)));
+}
+
+/** Reads a view of the store in steps, and encodes what it has read. */
+async function longRange(member: Member, request: RangeRequest, call: UnaryCall): Promise<void> {
+  const state = member.machine.store.view();
+  const parts: Uint8Array[] = [];
+  const add = (kvs: readonly KeyValue[]): void => {
+    for (const part of encodeKvs(kvs)) parts.push(part);
+  };
+  const { more, count } = await stepByStep(takeAnswer(state, request, add), pauses());
+  call.reply(member.header(state.revision), ...parts, rangeResponse.encode({ more, count }));
+}

@@ -1,0 +1,87 @@
+/** Long ranges as a stream of parts, as etcd 3.7 has them. Together, they are the answer of `Range`. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import {
+  type KeyValue,
+  type RangeRequest,
+  type RangeResponse,
+  type RangeStreamResponse,
+  rangeRequest,
+  rangeStreamResponse,
+  responseHeader,
+} from '../../api/kv.ts';
+import { checkRange } from '../../mvcc/checks.ts';
+import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
+import type { Member } from '../member.ts';
+import { attempt, grpcErrorOf } from '../net/unary.ts';
+import { pauses, untilRead } from '../state/pauses.ts';
+
+/** The number of pairs in the first part. Each part has twice as many as the one before. */
+const firstPairs = 10;
+
+/** Parts do not grow beyond about this size, in bytes. */
+const partBytes = 1024 * 1024;
+
+export function rangeStream(member: Member, clock: Clock): [path: string, method: Method] {
+  const handle = (bytes: Buffer, call: StreamCall): void => {
+    const request = rangeRequest.decode(bytes);
+    checkRange(request);
+    if (!isInOrder(request)) {
+      const text = 'RangeStream only has ranges in ascending order of their keys, without filters';
+      throw new GrpcError(codes.unimplemented, text);
+    }
+    const read = (): void => {
+      send(member, request, call, clock).catch((error: unknown) => call.fail(grpcErrorOf(error)));
+    };
+    if (request.serializable) member.queryOwn(read, call.timeoutMs);
+    else member.query(read, call);
+  };
+  return [
+    '/etcdserverpb.KV/RangeStream',
+    {
+      kind: 'stream',
+      handle: (call) => ({
+        onMessage: (bytes) => attempt(call, () => handle(bytes, call)),
+        onEnd() {},
+      }),
+    },
+  ];
+}
+
+/** Sends pairs while it reads them, and no faster than the client takes them. */
+async function send(
+  member: Member,
+  request: RangeRequest,
+  call: StreamCall,
+  clock: Clock,
+): Promise<void> {
+  member.rightsOf(call)?.read(request);
+  let part: KeyValue[] = [];
+  let bytes = 0;
+  let pairs = firstPairs;
+  const respond = (rangeResponse: Partial<RangeResponse>): void =>
+    call.send(rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse));
+  const take = async (kvs: readonly KeyValue[]): Promise<void> => {
+    for (const kv of kvs) {
+      if (part.length >= pairs || bytes >= partBytes) {
+        respond({ kvs: part });
+        part = [];
+        bytes = 0;
+        pairs *= 2;
+        await untilRead(call, clock);
+        if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
+      }
+      part.push(kv);
+      bytes += kv.key.length + kv.value.length;
+    }
+  };
+  const reading = takeAnswer(member.machine.store.view(), request, take);
+  const { more, count, revision } = await stepByStep(reading, pauses());
+  // The header without its tag and its length.
+  const header = responseHeader.decode(member.header(revision).subarray(2));
+  respond({ header, kvs: part, more, count });
+  call.end();
+}

@@ -1,0 +1,145 @@
+/** etcd's lock and election services. */
+
+import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import {
+  campaignRequest,
+  campaignResponse,
+  type LeaderKey,
+  leaderRequest,
+  leaderResponse,
+  lockRequest,
+  lockResponse,
+  proclaimRequest,
+  unlockRequest,
+} from '../../api/concurrency.ts';
+import type { KeyValue } from '../../api/kv.ts';
+import type { Member } from '../member.ts';
+import { grpcErrorOf, unary } from '../net/unary.ts';
+import { type Candidacy, type Candidates, fault } from './locks.ts';
+
+export function concurrencyServices(
+  member: Member,
+  all: Candidates,
+): [path: string, method: Method][] {
+  return [
+    [
+      '/v3lockpb.Lock/Lock',
+      waiting(all, async (bytes, candidates, signal) => {
+        const { name, lease } = lockRequest.decode(bytes);
+        const { key } = await candidates.win(name, lease, '', signal);
+        return [member.header(), lockResponse.encode({ key })];
+      }),
+    ],
+    [
+      '/v3lockpb.Lock/Unlock',
+      waiting(all, async (bytes, candidates) => {
+        await candidates.delete(unlockRequest.decode(bytes).key);
+        return [member.header()];
+      }),
+    ],
+    [
+      '/v3electionpb.Election/Campaign',
+      waiting(all, async (bytes, candidates, signal) => {
+        const { name, lease, value } = campaignRequest.decode(bytes);
+        const won = await candidates.win(name, lease, value, signal);
+        const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
+        return [member.header(), campaignResponse.encode({ leader })];
+      }),
+    ],
+    [
+      '/v3electionpb.Election/Proclaim',
+      waiting(all, async (bytes, candidates) => {
+        const { leader, value } = proclaimRequest.decode(bytes);
+        await candidates.proclaim(candidacyOf(leader), value);
+        return [member.header()];
+      }),
+    ],
+    [
+      '/v3electionpb.Election/Resign',
+      waiting(all, async (bytes, candidates) => {
+        await candidates.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
+        return [member.header()];
+      }),
+    ],
+    [
+      '/v3electionpb.Election/Leader',
+      waiting(all, async (bytes, candidates) => {
+        const { kv } = await candidates.first(leaderRequest.decode(bytes).name);
+        if (kv === undefined) throw fault('election: no leader');
+        return [member.header(), leaderResponse.encode({ kv })];
+      }),
+    ],
+    [
+      '/v3electionpb.Election/Observe',
+      { kind: 'stream', handle: (call) => observe(member, all.as(call.identity), call) },
+    ],
+  ];
+}
+
+function candidacyOf(leader: LeaderKey | undefined): Candidacy {
+  if (leader === undefined) {
+    throw new GrpcError(codes.invalidArgument, '"leader" field must be provided');
+  }
+  return { key: leader.key, lease: leader.lease, revision: leader.rev };
+}
+
+/** A method that may wait for long. `signal` is aborted when its client waits no longer. */
+function waiting(
+  all: Candidates,
+  handle: (
+    request: Buffer,
+    candidates: Candidates,
+    signal: AbortSignal,
+  ) => Promise<readonly Uint8Array[]>,
+): Method {
+  return unary((bytes, call) => {
+    const signal = signalOf(call);
+    handle(Buffer.from(bytes), all.as(call.identity), signal).then(
+      (parts) => call.reply(...parts),
+      (error) => call.fail(clientErrorOf(error)),
+    );
+  });
+}
+
+function signalOf(call: UnaryCall): AbortSignal {
+  const controller = new AbortController();
+  const late = new GrpcError(codes.deadlineExceeded, 'context deadline exceeded');
+  call.onCancel = () => controller.abort(late);
+  call.limitTime?.();
+  return controller.signal;
+}
+
+/** The code that etcd gives to errors which its own client library has reported. */
+function clientErrorOf(error: unknown): GrpcError {
+  const { code, message } = grpcErrorOf(error);
+  const isOwn = code === codes.notFound || code === codes.invalidArgument;
+  return isOwn ? fault(message) : new GrpcError(code, message);
+}
+
+/** Tells who leads, and each change of that. */
+function observe(member: Member, candidates: Candidates, call: StreamCall): MessageReceiver {
+  const controller = new AbortController();
+  call.onCancel = () => controller.abort(new Error('the client waits no longer'));
+  const follow = async (name: string): Promise<void> => {
+    let told: KeyValue | undefined;
+    while (!call.isOver) {
+      const { kv, revision } = await candidates.first(name);
+      const isNew = kv?.modRevision !== told?.modRevision || kv?.key !== told?.key;
+      if (kv !== undefined && isNew)
+        call.send(member.header(revision), leaderResponse.encode({ kv }));
+      told = kv;
+      await candidates.changed(name, revision + 1, controller.signal);
+    }
+  };
+  let hasRequest = false;
+  return {
+    onMessage(bytes) {
+      if (hasRequest) throw new GrpcError(codes.internal, 'more than one request message');
+      hasRequest = true;
+      const { name } = leaderRequest.decode(bytes);
+      follow(name).catch((error) => call.fail(grpcErrorOf(error)));
+    },
+    onEnd() {},
+  };
+}

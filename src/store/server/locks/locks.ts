@@ -1,0 +1,263 @@
+/**
+ * Locks and elections, as the client libraries for etcd make them. So both can be mixed.
+ *
+ * A client that wants a lock, or to lead, creates the key NAME/LEASE, which ends with the lease. The
+ * client whose key was created first is the owner. Each of the others waits until the key created just
+ * before its own is deleted.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import {
+  compare,
+  deleteRangeRequest,
+  type KeyValue,
+  putRequest,
+  type RangeRequest,
+  type RequestOp,
+  rangeRequest,
+  requestOp,
+  txnRequest,
+  txnResponse,
+} from '../../api/kv.ts';
+import { leaseGrantRequest, leaseGrantResponse } from '../../api/lease.ts';
+import { afterPrefix } from '../../api/prefix.ts';
+import type { Identity } from '../../mvcc/access.ts';
+import type { KeyEvent } from '../../mvcc/history.ts';
+import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { readRange } from '../../mvcc/ranges.ts';
+import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/requests.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
+import { type LeaseTimes, newLeaseId } from '../leases/lease-times.ts';
+import { type CommandKind, commandKinds } from '../machine/store-machine.ts';
+import type { Member } from '../member.ts';
+import { pauses } from '../state/pauses.ts';
+import type { Watch, WatchHub } from '../watches/watch-hub.ts';
+
+export interface CandidatesOptions {
+  readonly member: Member;
+  readonly hub: WatchHub;
+  readonly times: LeaseTimes;
+  readonly clock: Clock;
+  /** For whom the keys are read and written. */
+  readonly identity?: Identity | undefined;
+}
+
+/** The place of a key among those of one name. */
+export interface Candidacy {
+  readonly key: string;
+  readonly lease: bigint;
+  /** The revision that has created the key. */
+  readonly revision: number;
+}
+
+/** The time to live of a lease that the server grants by itself, in seconds. */
+const ownTtl = 60;
+
+export class Candidates {
+  readonly #options: CandidatesOptions;
+
+  constructor(options: CandidatesOptions) {
+    this.#options = options;
+  }
+
+  /** The same for the client of a call. */
+  as(identity: Identity | undefined): Candidates {
+    return identity === undefined ? this : new Candidates({ ...this.#options, identity });
+  }
+
+  /**
+   * Creates a key, or takes the one that the lease already has, and waits until it is the first. If the
+   * signal is aborted, the key is deleted again.
+   */
+  async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Candidacy> {
+    const granted = lease === 0n ? await this.#grant() : lease;
+    const stopRenewing = lease === 0n ? this.#keepAlive(granted) : () => {};
+    try {
+      const candidacy = await this.#enter(name, granted, value);
+      try {
+        await this.#waitForTurn(name, candidacy, signal);
+      } catch (error) {
+        // Another call with the same lease may have created it again.
+        void this.resign(candidacy).catch(() => {});
+        throw error;
+      }
+      return candidacy;
+    } finally {
+      stopRenewing();
+    }
+  }
+
+  async #enter(name: string, lease: bigint, value: string): Promise<Candidacy> {
+    const key = `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
+    const { succeeded, revision, found } = await this.#ifCreatedAt(
+      key,
+      0,
+      { requestPut: putRequest.create({ key, value, lease }) },
+      { requestRange: rangeRequest.create({ key }) },
+    );
+    if (succeeded) return { key, lease, revision };
+    const candidacy = { key, lease, revision: found?.createRevision ?? 0 };
+    if (found !== undefined && found.value !== value) await this.proclaim(candidacy, value);
+    return candidacy;
+  }
+
+  async #waitForTurn(
+    name: string,
+    { key, revision }: Candidacy,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (;;) {
+      const before = await this.#read(name, {
+        sortOrder: sortOrders.descend,
+        sortTarget: sortTargets.create,
+        maxCreateRevision: revision - 1,
+      });
+      const [last] = before.kvs;
+      if (last === undefined) break;
+      await this.#untilDeleted(last.key, before.revision + 1, signal);
+    }
+    const own = await this.#read(key, { rangeEnd: '' });
+    if (own.kvs[0]?.createRevision !== revision) throw fault('mutex: session is expired');
+    signal.throwIfAborted();
+  }
+
+  /** The key of the owner, or undefined. */
+  async first(name: string): Promise<{ readonly kv: KeyValue | undefined; revision: number }> {
+    const { kvs, revision } = await this.#read(name, {
+      sortOrder: sortOrders.ascend,
+      sortTarget: sortTargets.create,
+    });
+    return { kv: kvs[0], revision };
+  }
+
+  /** Changes the value of the leader. */
+  async proclaim({ key, lease, revision }: Candidacy, value: string): Promise<void> {
+    const requestPut = putRequest.create({ key, value, lease });
+    const { succeeded } = await this.#ifCreatedAt(key, revision, { requestPut });
+    if (!succeeded) throw fault('election: not leader');
+  }
+
+  /** Has no effect if the key is gone, or another one has taken its place. */
+  async resign({ key, revision }: Candidacy): Promise<void> {
+    const requestDeleteRange = deleteRangeRequest.create({ key });
+    await this.#ifCreatedAt(key, revision, { requestDeleteRange });
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#command(commandKinds.delete, deleteRangeRequest.encode({ key }));
+  }
+
+  /** Resolves at the first change of the name's keys from a revision on. */
+  changed(name: string, from: number, signal: AbortSignal): Promise<void> {
+    const prefix = `${name}/`;
+    return this.#until({ from: prefix, to: afterPrefix(prefix) }, from, signal, () => true);
+  }
+
+  #untilDeleted(key: string, from: number, signal: AbortSignal): Promise<void> {
+    const range = rangeOf({ key, rangeEnd: '' });
+    return this.#until(range, from, signal, ({ isDeletion }) => isDeletion);
+  }
+
+  #until(
+    range: KeyRange,
+    next: number,
+    signal: AbortSignal,
+    isWanted: (event: KeyEvent) => boolean,
+  ): Promise<void> {
+    const { hub } = this.#options;
+    return new Promise((resolve, reject) => {
+      const end = (action: () => void): void => {
+        hub.delete(watch);
+        signal.removeEventListener('abort', cancel);
+        action();
+      };
+      const watch: Watch = {
+        ...range,
+        next,
+        isWanted,
+        isFull: () => false,
+        deliver: () => end(resolve),
+        // Whatever was compacted: the caller looks again.
+        compacted: () => end(resolve),
+      };
+      const cancel = (): void => end(() => reject(signal.reason));
+      if (signal.aborted) return reject(signal.reason);
+      signal.addEventListener('abort', cancel, { once: true });
+      hub.add(watch);
+    });
+  }
+
+  /** Carries out the first operation if the key was created at a revision, or else the second. */
+  async #ifCreatedAt(
+    key: string,
+    createRevision: number,
+    success: Partial<RequestOp>,
+    failure?: Partial<RequestOp>,
+  ): Promise<{ succeeded: boolean; revision: number; found: KeyValue | undefined }> {
+    const request = txnRequest.encode({
+      compare: [compare.create({ target: compareTargets.create, key, createRevision })],
+      success: [requestOp.create(success)],
+      failure: failure === undefined ? [] : [requestOp.create(failure)],
+    });
+    const { body, revision } = await this.#command(commandKinds.txn, request);
+    const { succeeded, responses } = txnResponse.decode(body);
+    return { succeeded, revision, found: responses[0]?.responseRange?.kvs[0] };
+  }
+
+  #command(
+    kind: CommandKind,
+    request: Uint8Array,
+  ): Promise<{ readonly body: Uint8Array; readonly revision: number }> {
+    return new Promise((resolve, reject) => {
+      const { identity } = this.#options;
+      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject, identity };
+      this.#options.member.command(kind, request, call, (body, revision) =>
+        resolve({ body, revision }),
+      );
+    });
+  }
+
+  /** Reads keys below a name; with an empty `rangeEnd` the key itself. */
+  #read(
+    name: string,
+    request: Partial<RangeRequest>,
+  ): Promise<{ readonly kvs: readonly KeyValue[]; readonly revision: number }> {
+    const { member, identity } = this.#options;
+    const isOne = request.rangeEnd === '';
+    const prefix = isOne ? name : `${name}/`;
+    const keys = { key: prefix, rangeEnd: isOne ? '' : (afterPrefix(prefix) ?? '\0') };
+    return new Promise((resolve, reject) => {
+      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject };
+      const read = (): void => {
+        member.rightsOf({ identity })?.read(keys);
+        const { store } = member.machine;
+        const range = rangeRequest.create({ ...keys, limit: 1, ...request });
+        if (!store.isOnDisk) resolve(store.range(range));
+        else resolve(stepByStep(readRange(store.view(), range), pauses()));
+      };
+      member.query(read, call);
+    });
+  }
+
+  async #grant(): Promise<bigint> {
+    const request = leaseGrantRequest.encode({ TTL: ownTtl, ID: newLeaseId() });
+    const { body } = await this.#command(commandKinds.leaseGrant, request);
+    return leaseGrantResponse.decode(body).ID;
+  }
+
+  #keepAlive(lease: bigint): () => void {
+    const { clock, times } = this.#options;
+    const renew = (): void =>
+      times.ask(
+        true,
+        lease,
+        () => {},
+        () => {},
+      );
+    return clock.every((ownTtl * 1000) / 3, renew);
+  }
+}
+
+/** etcd answers with this code, because its own client library has reported the error. */
+export const fault = (message: string): GrpcError => new GrpcError(codes.unknown, message);

@@ -1,0 +1,193 @@
+/** Makes etcd's messages from what the store answers. */
+
+import { blockBytes, takeBlock } from '../../../rpc/blocks.ts';
+import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { Writer } from '../../../rpc/protobuf/writer.ts';
+import {
+  deleteRangeResponse,
+  type KeyValue,
+  type ResponseHeader,
+  type ResponseOp,
+  rangeResponse,
+  responseOp,
+  type TxnResponse,
+  txnResponse,
+} from '../../api/kv.ts';
+import type { DeleteResult, OperationResult, RangeResult, TxnResult } from '../../mvcc/requests.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+
+/** How many pairs are encoded at once. */
+const stepPairs = 1000;
+
+/** An encoded message in parts. */
+export type Parts = readonly Uint8Array[];
+
+/** The answers within a transaction tell their revision and nothing else about the cluster. */
+const headerWith = (revision: number): ResponseHeader => ({ revision }) as ResponseHeader;
+
+function toTxnResponse({ succeeded, responses }: TxnResult): Partial<TxnResponse> {
+  return { succeeded, responses: responses.map(toResponseOp) };
+}
+
+function toResponseOp(answer: OperationResult): ResponseOp {
+  const header = headerWith(answer.result.revision);
+  const op: Partial<ResponseOp> = (() => {
+    switch (answer.kind) {
+      case 'range':
+        return { responseRange: { header, ...answer.result } };
+      case 'put':
+        return { responsePut: { header, prevKv: answer.result.prevKv } };
+      case 'delete':
+        return { responseDeleteRange: { header, ...answer.result } };
+      case 'txn': {
+        const response = toTxnResponse(answer.result);
+        return { responseTxn: { header: {}, ...response } as TxnResponse };
+      }
+    }
+  })();
+  return op as ResponseOp;
+}
+
+/** The tags of the fields that nearly every answer has. Each put needs a new header, so it uses no field table. */
+const tags = { header: 0x0a, revision: 0x18, raftTerm: 0x20 } as const;
+
+/**
+ * The first field of an answer.
+ *
+ * @param ids the encoded ids of the cluster and the member
+ */
+export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number): Uint8Array {
+  const writer = new Writer(Buffer.allocUnsafe(64));
+  writer.varint(tags.header);
+  // The length, which is below 128.
+  writer.varint(0);
+  writer.encoded(ids);
+  if (revision !== 0) writer.field(tags.revision, revision);
+  if (raftTerm !== 0) writer.field(tags.raftTerm, raftTerm);
+  const bytes = writer.finish();
+  bytes[1] = bytes.length - 2;
+  return bytes;
+}
+
+/** The last short answer with a single pair. Often many clients read the same key. */
+let last: { readonly kv: KeyValue; readonly parts: Parts } | null = null;
+
+/** A range's answer without its header. Its memory may be used again as soon as it is sent. */
+export function encodeRange({ kvs, more, count }: RangeResult): Parts {
+  if (kvs.length > 1) return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
+  const kv = kvs[0];
+  const isAlone = kv !== undefined && count === 1 && !more;
+  if (isAlone && last?.kv === kv) return last.parts;
+  const memory = memoryOf(otherBytes + (kv === undefined ? 0 : mostBytes(kv)));
+  const parts = [rangeResponse.encode({ kvs, more, count }, memory)];
+  if (isAlone && memory.length < blockBytes) last = { kv, parts };
+  return parts;
+}
+
+/** What a pair takes besides its key and value is less: five numbers, and seven tags and lengths. */
+const otherBytes = 64;
+
+const mostBytes = ({ key, value }: KeyValue): number => key.length + value.length + otherBytes;
+
+/** The pairs of a range's answer, in parts that fit into a block each. A longer pair is a part. */
+export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let from = 0;
+  let bytes = 0;
+  const finish = (to: number): void => {
+    if (to > from) parts.push(rangeResponse.encode({ kvs: kvs.slice(from, to) }, memoryOf(bytes)));
+    from = to;
+    bytes = 0;
+  };
+  for (const [at, kv] of kvs.entries()) {
+    const more = mostBytes(kv);
+    if (bytes + more > blockBytes) finish(at);
+    bytes += more;
+  }
+  finish(kvs.length);
+  return parts;
+}
+
+function memoryOf(bytes: number): Buffer {
+  const isBlock = bytes > blockBytes / 4 && bytes <= blockBytes;
+  return isBlock ? takeBlock() : Buffer.allocUnsafe(bytes);
+}
+
+/** A transaction's answer without its header. */
+export function* encodeTxn(result: TxnResult): Steps<Parts> {
+  if (pairsIn(result) <= stepPairs) return [txnResponse.encode(toTxnResponse(result))];
+  const parts: Uint8Array[] = [txnResponse.encode({ succeeded: result.succeeded })];
+  for (const answer of result.responses) {
+    for (const part of fieldOf(txnResponse, 'responses', yield* encodeOp(answer))) parts.push(part);
+  }
+  return parts;
+}
+
+function pairsIn({ responses }: TxnResult): number {
+  let pairs = 0;
+  for (const { kind, result } of responses) {
+    if (kind === 'range') pairs += result.kvs.length;
+    else if (kind === 'delete') pairs += result.prevKvs.length;
+    else if (kind === 'txn') pairs += pairsIn(result);
+  }
+  return pairs;
+}
+
+function* encodeOp(answer: OperationResult): Steps<Parts> {
+  const header = headerWith(answer.result.revision);
+  switch (answer.kind) {
+    case 'put':
+      return [responseOp.encode(toResponseOp(answer))];
+    case 'range': {
+      const { kvs, more, count } = answer.result;
+      const pairs = yield* encodePairs(kvs, (kvs) => rangeResponse.encode({ kvs }));
+      const parts = [rangeResponse.encode({ header }), ...pairs];
+      parts.push(rangeResponse.encode({ more, count }));
+      return fieldOf(responseOp, 'responseRange', parts);
+    }
+    case 'delete': {
+      const { deleted, prevKvs } = answer.result;
+      const pairs = yield* encodePairs(prevKvs, (prevKvs) =>
+        deleteRangeResponse.encode({ prevKvs }),
+      );
+      const parts = [deleteRangeResponse.encode({ header, deleted }), ...pairs];
+      return fieldOf(responseOp, 'responseDeleteRange', parts);
+    }
+    case 'txn': {
+      const parts: Uint8Array[] = [txnResponse.encode({ header: {} as ResponseHeader })];
+      for (const part of yield* encodeTxn(answer.result)) parts.push(part);
+      return fieldOf(responseOp, 'responseTxn', parts);
+    }
+  }
+}
+
+/** Encodes some pairs in each step. */
+function* encodePairs(
+  kvs: readonly KeyValue[],
+  encode: (some: readonly KeyValue[]) => Uint8Array,
+): Steps<Parts> {
+  const parts: Uint8Array[] = [];
+  for (let at = 0; at < kvs.length; at += stepPairs) {
+    parts.push(encode(kvs.slice(at, at + stepPairs)));
+    yield;
+  }
+  return parts;
+}
+
+/** A field with an encoded message. */
+function fieldOf<T extends object>(
+  { fields }: MessageType<T>,
+  name: keyof T & string,
+  message: Parts,
+): Parts {
+  const writer = new Writer();
+  writer.varint(fields.find((field) => field.name === name)?.tag ?? 0);
+  writer.varint(message.reduce((sum, { length }) => sum + length, 0));
+  return [writer.finish(), ...message];
+}
+
+/** The answer to a deletion, without its header. */
+export function* encodeDeletion({ deleted, prevKvs }: DeleteResult): Steps<Parts> {
+  const pairs = yield* encodePairs(prevKvs, (prevKvs) => deleteRangeResponse.encode({ prevKvs }));
+  return [deleteRangeResponse.encode({ deleted }), ...pairs];
+}

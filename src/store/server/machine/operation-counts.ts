@@ -1,0 +1,24 @@
+/** Counts what the store has done since this member started, for metrics. */
+
+import type { TxnResult } from '../../mvcc/requests.ts';
+
+export class OperationCounts {
+  puts = 0;
+  deletions = 0;
+  ranges = 0;
+  transactions = 0;
+
+  noteTransaction(result: TxnResult): void {
+    this.transactions++;
+    this.#noteAll(result);
+  }
+
+  #noteAll({ responses }: TxnResult): void {
+    for (const response of responses) {
+      if (response.kind === 'put') this.puts++;
+      else if (response.kind === 'delete') this.deletions++;
+      else if (response.kind === 'range') this.ranges++;
+      else this.#noteAll(response.result);
+    }
+  }
+}

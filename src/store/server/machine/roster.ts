@@ -1,0 +1,223 @@
+/**
+ * The members of the store, as its clients want them. The leader then changes the voters and learners of
+ * Raft accordingly: see steward.ts.
+ */
+
+import type { Membership } from '../../../raft/index.ts';
+import { RefusedRequest } from '../../mvcc/requests.ts';
+import { isPeerUrl } from '../cluster/urls.ts';
+import { checkLevel } from '../config/version.ts';
+
+export interface MemberRecord {
+  /** Its name among Raft's nodes. It is never used again after the member was removed. */
+  readonly node: string;
+  /** As its operator calls it. Empty until the member has started. */
+  readonly name: string;
+  readonly peerURLs: readonly string[];
+  readonly clientURLs: readonly string[];
+  readonly isLearner: boolean;
+}
+
+export type MemberChange =
+  | ({ readonly kind: 'add' } & Pick<MemberRecord, 'node' | 'peerURLs' | 'isLearner'>)
+  | ({ readonly kind: 'update' } & Pick<MemberRecord, 'node' | 'peerURLs'>)
+  | { readonly kind: 'promote' | 'remove'; readonly node: string };
+
+/** What a member tells of itself when it has started. */
+export type Publication = Pick<MemberRecord, 'name' | 'clientURLs'> &
+  Partial<Pick<MemberRecord, 'node' | 'peerURLs'>>;
+
+/** What a member tells of itself when it has changed: see publish.ts. */
+export interface Renewal {
+  readonly node: string;
+  /** Null if they are the same. */
+  readonly peerURLs: readonly string[] | null;
+  /** Whether it has replaced its former self. */
+  readonly isReplaced: boolean;
+}
+
+/** All these members understand commands and snapshots of this level: see levels.ts. */
+export interface LevelRise {
+  readonly level: number;
+  readonly members: readonly string[];
+}
+
+export interface RosterState {
+  readonly members: readonly MemberRecord[];
+  readonly removed: readonly string[];
+  readonly leaving?: readonly MemberRecord[];
+  readonly corrupt?: readonly string[];
+  readonly level?: number;
+}
+
+/** The records of so many removed members are kept. */
+const maxLeaving = 10;
+
+export class Roster {
+  readonly #members = new Map<string, MemberRecord>();
+  readonly #removed = new Set<string>();
+  /** The members that were removed last, for lists: Raft may still need them. */
+  #leaving: readonly MemberRecord[];
+  readonly #corrupt = new Set<string>();
+  #level: number;
+
+  /** @throws Error when this version is too old for the state */
+  constructor(state?: RosterState) {
+    this.#level = state?.level ?? 0;
+    checkLevel(this.#level);
+    for (const member of state?.members ?? []) this.#members.set(member.node, member);
+    for (const node of state?.removed ?? []) this.#removed.add(node);
+    this.#leaving = state?.leaving ?? [];
+    for (const node of state?.corrupt ?? []) this.#corrupt.add(node);
+  }
+
+  save(): RosterState {
+    return {
+      members: [...this.#members.values()],
+      removed: [...this.#removed],
+      leaving: this.#leaving,
+      corrupt: [...this.#corrupt],
+      level: this.#level,
+    };
+  }
+
+  get members(): Iterable<MemberRecord> {
+    return this.#members.values();
+  }
+
+  /** The nodes of all members: those of Raft, and those that were added and are to join. */
+  nodesWith({ voters, learners }: Membership): string[] {
+    const nodes = new Set<string>([...voters, ...learners, ...this.#members.keys()]);
+    return [...nodes].filter((node) => !this.#removed.has(node));
+  }
+
+  get removed(): ReadonlySet<string> {
+    return this.#removed;
+  }
+
+  /** The members whose keys differ from those of the others: see comparing.ts. */
+  get corrupt(): ReadonlySet<string> {
+    return this.#corrupt;
+  }
+
+  /** The level of commands and snapshots that all members understand. */
+  get level(): number {
+    return this.#level;
+  }
+
+  /** @throws Error when this version is too old */
+  raise({ level, members }: LevelRise): void {
+    // A member that was added meanwhile may be older.
+    if ([...this.#members.keys()].some((node) => !members.includes(node))) return;
+    checkLevel(level);
+    this.#level = Math.max(this.#level, level);
+  }
+
+  noteCorrupt(node: string): void {
+    if (!this.#removed.has(node)) this.#corrupt.add(node);
+  }
+
+  get(node: string): MemberRecord | undefined {
+    return this.#members.get(node) ?? this.#leaving.find((record) => record.node === node);
+  }
+
+  publish({ name, clientURLs, node = name, peerURLs }: Publication): void {
+    if (this.#removed.has(node)) return;
+    const known = this.#members.get(node) ?? { isLearner: false, peerURLs: [] };
+    // If they were changed since, a start with the old flags does not undo that.
+    const isChanged = known.peerURLs.length > 0;
+    const urls = isChanged ? known.peerURLs : (peerURLs ?? []);
+    this.#members.set(node, { ...known, node, name, clientURLs, peerURLs: urls });
+  }
+
+  renew({ node, peerURLs, isReplaced }: Renewal): void {
+    const known = this.#members.get(node);
+    if (known !== undefined && peerURLs !== null) this.#members.set(node, { ...known, peerURLs });
+    // If its keys still differ, the next comparison finds that.
+    if (isReplaced) this.#corrupt.delete(node);
+  }
+
+  /** @throws RefusedRequest */
+  change(change: MemberChange): void {
+    const { kind, node } = change;
+    const known = this.#members.get(node) ?? {
+      node,
+      name: node,
+      peerURLs: [],
+      clientURLs: [],
+      isLearner: false,
+    };
+    if (this.#removed.has(node)) throw new RefusedRequest('memberNotFound');
+    switch (kind) {
+      case 'add':
+        this.#checkNew(change.peerURLs, node);
+        this.#members.set(node, { ...change, name: '', clientURLs: [] });
+        break;
+      case 'update':
+        this.#checkNew(change.peerURLs, node);
+        this.#members.set(node, { ...known, peerURLs: change.peerURLs });
+        break;
+      case 'promote':
+        this.#members.set(node, { ...known, isLearner: false });
+        break;
+      case 'remove':
+        this.#checkNotLast(known);
+        this.#leaving = [...this.#leaving, known].slice(-maxLeaving);
+        this.#members.delete(node);
+        this.#removed.add(node);
+        this.#corrupt.delete(node);
+        break;
+    }
+  }
+
+  /** When two members remove each other, Raft still has both. Without any, it could never change again. */
+  #checkNotLast(leaving: MemberRecord): void {
+    const canVote = ({ isLearner, clientURLs }: MemberRecord): boolean =>
+      !isLearner && clientURLs.length > 0;
+    const others = [...this.#members.values()].filter(({ node }) => node !== leaving.node);
+    if (canVote(leaving) && !others.some(canVote)) throw new RefusedRequest('notEnoughStarted');
+  }
+
+  #checkNew(peerURLs: readonly string[], owner: string): void {
+    for (const member of this.#members.values()) {
+      const isTaken =
+        member.node !== owner && member.peerURLs.some((url) => peerURLs.includes(url));
+      if (isTaken) throw new RefusedRequest('peerURLsExist');
+    }
+  }
+}
+
+/** @throws Error when the bytes are not such a value */
+export function parsePublication(bytes: Uint8Array): Publication {
+  const value: Partial<Publication> = JSON.parse(Buffer.from(bytes).toString());
+  if (typeof value.name === 'string' && Array.isArray(value.clientURLs))
+    return value as Publication;
+  throw new Error('a member has no name or no addresses');
+}
+
+/** @throws Error when the bytes are not such a value */
+export function parseRenewal(bytes: Uint8Array): Renewal {
+  const value: Partial<Renewal> = JSON.parse(Buffer.from(bytes).toString());
+  const { node, peerURLs } = value;
+  const hasURLs = peerURLs === null || (Array.isArray(peerURLs) && peerURLs.every(isPeerUrl));
+  if (typeof node === 'string' && hasURLs) return value as Renewal;
+  throw new Error('this is no renewal of a member');
+}
+
+/** @throws Error when the bytes are not such a value */
+export function parseLevelRise(bytes: Uint8Array): LevelRise {
+  const value: Partial<LevelRise> = JSON.parse(Buffer.from(bytes).toString());
+  if (Number.isSafeInteger(value.level) && Array.isArray(value.members)) return value as LevelRise;
+  throw new Error('this is no level of members');
+}
+
+/** @throws Error when the bytes are not such a value */
+export function parseMemberChange(bytes: Uint8Array): MemberChange {
+  const value: Partial<MemberChange> = JSON.parse(Buffer.from(bytes).toString());
+  const isKnown = ['add', 'update', 'promote', 'remove'].includes(value.kind ?? '');
+  const hasURLs =
+    !['add', 'update'].includes(value.kind ?? '') ||
+    ('peerURLs' in value && Array.isArray(value.peerURLs));
+  if (isKnown && hasURLs && typeof value.node === 'string') return value as MemberChange;
+  throw new Error('this is no change of members');
+}

@@ -1,0 +1,21 @@
+/** How a member stores its commands and its state. */
+
+import { SessionMachine } from '../../../machine/sessions.ts';
+import { sessionFormat } from '../../../transport/index.ts';
+import type { StoreMachine, StoreQuery } from './store-machine.ts';
+
+const asTheyAre = {
+  encode: (bytes: Uint8Array): Uint8Array => bytes,
+  decode: (bytes: Uint8Array): Uint8Array => bytes,
+};
+
+export const storedFormat: ReturnType<typeof sessionFormat<Uint8Array, Uint8Array>> = sessionFormat(
+  { command: asTheyAre, result: asTheyAre },
+);
+
+/** The machine as it is replicated: a repeated command has its effect once. */
+export function withSessions(
+  machine: StoreMachine,
+): SessionMachine<Uint8Array, StoreQuery, Uint8Array> {
+  return new SessionMachine(machine, { sizeOf: ({ length }) => length, results: asTheyAre });
+}

@@ -1,0 +1,32 @@
+/** The first part of a store's snapshot: the length of some JSON in four bytes, and the JSON. */
+
+import type { AccessState } from '../../mvcc/access.ts';
+import type { PendingRestore } from './restored-revision.ts';
+import { type Publication, Roster, type RosterState } from './roster.ts';
+
+export interface Beginning {
+  readonly roster: RosterState;
+  readonly access?: AccessState;
+  /** Only there until the first start of a restored cluster. */
+  readonly pendingRestore?: PendingRestore | undefined;
+}
+
+export function encodeBeginning(beginning: Beginning): Buffer {
+  const json = Buffer.from(JSON.stringify(beginning));
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(json.length);
+  return Buffer.concat([length, json]);
+}
+
+/** Returns the beginning and the bytes behind it, or null if it is not complete yet. */
+export function decodeBeginning(bytes: Buffer): readonly [Beginning, rest: Buffer] | null {
+  if (bytes.length < 4) return null;
+  const end = 4 + bytes.readUInt32BE();
+  if (bytes.length < end) return null;
+  const found: Beginning | Publication[] = JSON.parse(bytes.toString('utf8', 4, end));
+  if (!Array.isArray(found)) return [found, bytes.subarray(end)];
+  // Earlier versions only had what members published.
+  const roster = new Roster();
+  for (const member of found) roster.publish(member);
+  return [{ roster: roster.save() }, bytes.subarray(end)];
+}

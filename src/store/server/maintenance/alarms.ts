@@ -1,0 +1,19 @@
+/** What needs the operator's attention. An alarm ends by itself when its cause is gone. */
+
+import type { Member } from '../member.ts';
+
+export interface Alarm {
+  readonly memberID: bigint;
+  readonly name: 'NOSPACE' | 'CORRUPT';
+}
+
+/** @param quotaBytes how large the state may become */
+export function alarmsOf(member: Member, quotaBytes: number): readonly Alarm[] {
+  const { store, roster } = member.machine;
+  return [
+    ...(store.bytes > quotaBytes ? [{ memberID: member.id, name: 'NOSPACE' } as const] : []),
+    ...Array.from(roster.corrupt, (node): Alarm => {
+      return { memberID: member.idOfMember(node), name: 'CORRUPT' };
+    }),
+  ];
+}

@@ -1,0 +1,124 @@
+/**
+ * Compares the keys of all members from time to time. The leader asks each for a hash at one revision.
+ * A member whose hash differs from that of a majority no longer serves clients.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import { bool, int } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import type { Log } from '../config/logger.ts';
+import { commandKinds } from '../machine/store-machine.ts';
+import type { Member } from '../member.ts';
+import { wait } from '../state/pauses.ts';
+import { hashOf } from './hash.ts';
+
+interface HashNote {
+  readonly revision: number;
+  readonly isAnswer: boolean;
+  readonly hash: number;
+}
+
+const hashNote: MessageType<HashNote> = new MessageType({
+  revision: int(1),
+  isAnswer: bool(2),
+  hash: int(3),
+});
+
+export interface ComparingOptions {
+  readonly member: Member;
+  readonly clock: Clock;
+  readonly intervalMs: number;
+  /** Whether to compare also when this member has started. */
+  readonly isFirst: boolean;
+  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly log: Log;
+}
+
+/** How often a member looks whether it has the revision, or a leader, in milliseconds. */
+const lookMs = 200;
+
+/** How long a member may be behind if it is only compared at its start, in milliseconds. */
+const behindMs = 600_000;
+
+export class Comparing {
+  readonly #options: ComparingOptions;
+  /** The hashes at the revision that the leader has asked for last, by member. */
+  #revision = 0;
+  #hashes = new Map<string, number>();
+
+  constructor(options: ComparingOptions) {
+    this.#options = options;
+    const { clock, intervalMs, isFirst } = options;
+    if (intervalMs > 0) clock.every(intervalMs, () => this.compare());
+    if (isFirst) void this.#compareFirst();
+  }
+
+  /** Asks the leader to compare, as soon as there is one. No store has a revision 0. */
+  async #compareFirst(): Promise<void> {
+    const { member, clock, tell } = this.#options;
+    do await wait(clock, lookMs);
+    while (member.replica.leader === null);
+    if (member.replica.leader === member.node) this.compare();
+    else tell(member.replica.leader, hashNote.encode({ revision: 0 }));
+  }
+
+  compare(): void {
+    const { member, tell } = this.#options;
+    if (member.replica.leader !== member.node) return;
+    const { voters, learners } = member.replica.status().membership;
+    this.#revision = member.machine.store.revision;
+    this.#hashes = new Map();
+    const question = hashNote.encode({ revision: this.#revision });
+    for (const node of [...voters, ...learners]) if (node !== member.node) tell(node, question);
+    void this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
+  }
+
+  /** Takes what another member has sent by `tell`. */
+  receive(from: string, bytes: Uint8Array): void {
+    const { revision, isAnswer, hash } = hashNote.decode(bytes);
+    if (isAnswer) return this.#add(from, revision, hash);
+    if (revision === 0) return this.compare();
+    void this.#answer(revision, (own) =>
+      this.#options.tell(from, hashNote.encode({ revision, isAnswer: true, hash: own })),
+    );
+  }
+
+  async #answer(revision: number, answer: (hash: number) => void): Promise<void> {
+    const { member, clock, intervalMs } = this.#options;
+    const untilMs = clock.now() + (intervalMs || behindMs);
+    while (member.machine.store.revision < revision) {
+      if (clock.now() > untilMs) return;
+      await wait(clock, lookMs);
+    }
+    // The revision may have been compacted meanwhile.
+    const hash = await hashOf(member.machine.store.view(), revision).catch(() => null);
+    if (hash !== null) answer(hash);
+  }
+
+  #add(node: string, revision: number, hash: number): void {
+    if (revision !== this.#revision) return;
+    this.#hashes.set(node, hash);
+    const { member, log } = this.#options;
+    const { voters } = member.replica.status().membership;
+    const differing = differingFrom(this.#hashes, voters.length);
+    if (differing.length === 0) return;
+    log('error', 'members have different keys', { revision, hashes: [...this.#hashes] });
+    const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
+    if (differing.includes(member.node)) void member.replica.transferLeadership();
+    for (const other of differing) {
+      if (member.machine.roster.corrupt.has(other)) continue;
+      member.command(commandKinds.corrupt, Buffer.from(other), call, () => {});
+    }
+  }
+}
+
+/** The members whose hash is not that of a majority. None if there is no majority. */
+export function differingFrom(hashes: ReadonlyMap<string, number>, voters: number): string[] {
+  const all = [...hashes];
+  const agreed = all.find(
+    ([, hash]) => all.filter(([, other]) => other === hash).length * 2 > voters,
+  );
+  return agreed === undefined
+    ? []
+    : all.filter(([, hash]) => hash !== agreed[1]).map(([node]) => node);
+}

@@ -1,0 +1,39 @@
+/**
+ * gRPC's health protocol. A member says that it serves even when there is no leader, because a restart
+ * would not help.
+ */
+
+import type { Method } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { healthCheckRequest, healthCheckResponse } from '../../api/maintenance.ts';
+import { unary } from '../net/unary.ts';
+
+const serving = 1;
+const unknownService = 3;
+
+/** The whole server is the only service that has a name here: the empty one. */
+const isKnown = (request: Buffer): boolean => healthCheckRequest.decode(request).service === '';
+
+export const healthService: readonly (readonly [path: string, method: Method])[] = [
+  [
+    '/grpc.health.v1.Health/Check',
+    unary((request, call) => {
+      if (!isKnown(request)) throw new GrpcError(codes.notFound, 'unknown service');
+      call.reply(healthCheckResponse.encode({ status: serving }));
+    }),
+  ],
+  [
+    '/grpc.health.v1.Health/Watch',
+    {
+      kind: 'stream',
+      handle: (call) => ({
+        // The status never changes. The stream ends with the server.
+        onMessage: (request) =>
+          call.send(
+            healthCheckResponse.encode({ status: isKnown(request) ? serving : unknownService }),
+          ),
+        onEnd: () => {},
+      }),
+    },
+  ],
+];

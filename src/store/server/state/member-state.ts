@@ -1,0 +1,285 @@
+/**
+ * The state of a member in the storage engine. Its snapshots are those of Raft: the tables of the
+ * engine, and a small rest (revisions, leases, users, members) that the machine writes. So what a
+ * start finds is always as of one entry of the log, and never ahead of it.
+ *
+ * A small store works in memory, and only writes what has changed to the engine for each snapshot. When
+ * it has become too large for that, it moves to the engine while it runs.
+ */
+
+import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
+import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
+import { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeysOnDisk } from '../machine/key-storage.ts';
+import { StoreMachine } from '../machine/store-machine.ts';
+import { EngineVersions } from './engine-versions.ts';
+import { entryBytes, MemoryVersions } from './memory-versions.ts';
+import { type Pace, pauses } from './pauses.ts';
+import { Loading } from './prefetch.ts';
+import { storedChanges } from './stored-changes.ts';
+
+/** So many bytes of changes can be written to the engine without a pause. */
+const fewBytes = 128 * 1024;
+
+/** When the store moves, commands wait while the last changes are written: at most so many bytes. */
+const lastBytes = 4 * 1024 * 1024;
+
+/** Changes on their way from memory to the engine. */
+interface Writing {
+  readonly done: Promise<unknown>;
+  readonly bytes: number;
+  /** `changedBytes` of the versions in memory when it began. */
+  readonly sinceBytes: number;
+}
+
+/**
+ * A write passes the event loop several times. If there was always some of this work between, it would
+ * take several times as long.
+ */
+const inBackground: Pace = { workMs: 1, restMs: 3 };
+
+/** When writes wait for this work, or soon would. */
+const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
+
+export interface StateOptions extends EngineOptions {
+  /** A store up to this size is in memory, in bytes. */
+  readonly memoryBytes: number;
+  /** Called when the store has moved from memory to the disk. */
+  readonly onMoved?: () => void;
+  /** A command that deletes more keys is carried out in steps. */
+  readonly shortKeys?: number;
+}
+
+export class StateOnDisk implements KeysOnDisk, MachineFiles {
+  readonly #files: MachineEngine;
+  readonly #maxBytes: number;
+  readonly #onMoved: (() => void) | undefined;
+  readonly #loading: Loading;
+  readonly files: this = this;
+  #machine: StoreMachine | null = null;
+  /** What the engine has; null before it is open. */
+  #versions: EngineVersions | null = null;
+  /** Null when the store has moved to the engine. */
+  #memory: MemoryVersions | null = new MemoryVersions();
+  #memoryBytes: number;
+  /** The last changes that are being written to the engine from memory. */
+  #writing: Writing | null = null;
+  #hasFailed = false;
+  /** Whether commands wait for the engine. */
+  #isLate = false;
+  /** How many bytes the engine has taken since `#writing` began. */
+  #copiedBytes = 0;
+  /** Commands that wait until it has taken so many. */
+  #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
+
+  constructor(disk: Disk, { memoryBytes, onMoved, shortKeys, ...options }: StateOptions) {
+    const pause = pauses(() => this.#pace);
+    this.#files = new MachineEngine(disk, { pause: async () => void (await pause()), ...options });
+    this.#onMoved = onMoved;
+    this.#loading = new Loading(shortKeys);
+    this.#maxBytes = memoryBytes;
+    this.#memoryBytes = memoryBytes;
+  }
+
+  createMachine(): StoreMachine {
+    const createStore = (): KeyValueStore => new KeyValueStore(this.#memory ?? this.#opened);
+    this.#machine = new StoreMachine(createStore, this);
+    return this.#machine;
+  }
+
+  /** Whether all members can read files. Until then, snapshots have everything: see levels.ts. */
+  get #isShared(): boolean {
+    return (this.#machine?.roster.level ?? 0) > 0;
+  }
+
+  get #opened(): EngineVersions {
+    if (this.#versions === null) throw new Error('the state is not open yet');
+    return this.#versions;
+  }
+
+  /**
+   * Whether changes come faster than a snapshot writes earlier ones. A start would have to apply them all
+   * again, and the next snapshot would take even longer.
+   */
+  get #isOvertaken(): boolean {
+    if (this.#writing === null || this.#memory === null) return false;
+    return this.#memory.changedBytes - this.#writing.sinceBytes > this.#writing.bytes / 2;
+  }
+
+  get #pace(): Pace {
+    const isUrgent =
+      this.#isLate ||
+      this.#isOvertaken ||
+      this.#held !== null ||
+      (this.#versions !== null && this.#files.engine.isLagging);
+    return isUrgent ? whileOthersWait : inBackground;
+  }
+
+  /** The size of the engine's files. */
+  get diskBytes(): number {
+    return this.#versions === null ? 0 : this.#files.engine.diskBytes;
+  }
+
+  async open(manifest: Uint8Array | null): Promise<StateFiles> {
+    const isFirst = this.#versions === null;
+    // Until the rest is restored, others read the state from before.
+    this.#versions?.end();
+    const snapshot = await this.#files.open(manifest);
+    const { engine } = this.#files;
+    const versions = new EngineVersions(engine);
+    this.#versions = versions;
+    this.#writing = null;
+    // The machine has begun with the first versions, and they are empty.
+    const memory = isFirst && this.#memory !== null ? this.#memory : new MemoryVersions();
+    const expectedBytes = engine.diskBytes + entryBytes * snapshot.entries;
+    const isSmall =
+      expectedBytes <= this.#maxBytes && (await memory.fill(versions, this.#maxBytes));
+    this.#memory = isSmall ? memory : null;
+    if (!isSmall) await versions.begin();
+    return snapshot;
+  }
+
+  save(): Promise<StateFiles | null> {
+    if (!this.#isShared) return Promise.resolve(null);
+    if (this.#memory === null) return this.#files.save();
+    return this.#write(this.#memory, () => this.#files.save());
+  }
+
+  /** Writes what the engine does not have, as it is now. The next changes wait until `then` has ended. */
+  async #write<Result>(memory: MemoryVersions, then: () => Promise<Result>): Promise<Result> {
+    const { engine } = this.#files;
+    const versions = this.#opened;
+    const before = this.#writing?.done;
+    const checkpoint = memory.checkpoint();
+    const done = (async () => {
+      await before;
+      // After a failure, the engine accepts changes again when it could write the last ones.
+      if (this.#hasFailed) await engine.flush();
+      this.#hasFailed = false;
+      const changes = memory.changesFor(versions, checkpoint);
+      await versions.writeSorted(storedChanges(changes, this.#noteCopied));
+      memory.noteWritten(checkpoint);
+      if (this.#versions !== versions) throw new Error('a snapshot has replaced the state');
+      return then();
+    })();
+    this.#writing = { done, bytes: memory.unwrittenBytes, sinceBytes: checkpoint.changedBytes };
+    this.#copiedBytes = 0;
+    try {
+      return await done;
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    } finally {
+      if (this.#writing?.done === done) this.#writing = null;
+      // After a failure, `#move` must learn of it first.
+      setImmediate(() => this.#release());
+    }
+  }
+
+  readonly #noteCopied = (bytes: number): void => {
+    this.#copiedBytes += entryBytes + bytes;
+    if (this.#held !== null && this.#copiedBytes >= this.#held.untilBytes) this.#release();
+  };
+
+  #release(): void {
+    this.#held?.goOn();
+    this.#held = null;
+  }
+
+  /** For commands: see `Engine.room`. */
+  #room(): Promise<void> | null {
+    const { engine } = this.#files;
+    const room = engine.room();
+    if (room === null) return null;
+    this.#isLate = true;
+    // Tables are written in the background, so the disk may work again by now.
+    const retry = async (error: unknown): Promise<void> => {
+      if (!(error instanceof EngineFault && error.problem === 'failed')) throw error;
+      await engine.flush();
+      await engine.room();
+    };
+    return room.catch(retry).finally(() => {
+      this.#isLate = false;
+    });
+  }
+
+  receive(manifest: Uint8Array): Promise<ReceivingFiles> {
+    return this.#files.receive(manifest);
+  }
+
+  prepare(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null {
+    if (this.#memory !== null) {
+      if (store.bytes <= this.#memoryBytes || !this.#isShared) return null;
+      if (!this.#move(store, this.#memory)) return this.#slowDown(store, this.#memory, commands);
+    }
+    const room = this.#room();
+    if (room === null) return this.#loading.prepare(store, commands);
+    return room.then(() => this.#loading.prepare(store, commands) ?? undefined);
+  }
+
+  /**
+   * Commands must be slower than the move, or it never ends. They may change half as much as is copied
+   * meanwhile, and less the more the store has grown. At last, they wait until all is written.
+   */
+  #slowDown(
+    store: KeyValueStore,
+    memory: MemoryVersions,
+    commands: readonly Uint8Array[],
+  ): Promise<void> | null {
+    if (this.#writing === null) return null;
+    const { bytes, sinceBytes } = this.#writing;
+    // A put changes the newest version, and keeps the one before.
+    const coming = commands.reduce((sum, { length }) => sum + 2 * length, 0);
+    const changed = memory.changedBytes - sinceBytes + coming;
+    const excess = store.bytes / this.#memoryBytes;
+    const untilBytes = bytes > lastBytes ? 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
+    if (this.#copiedBytes >= untilBytes) return null;
+    return new Promise<void>((goOn) => {
+      this.#held = { untilBytes, goOn };
+    }).then(() => this.prepare(store, commands) ?? undefined);
+  }
+
+  /**
+   * Moves a store to the engine. While much is missing there, it is written in the background, and the
+   * store stays in memory. @returns whether the store has moved
+   */
+  #move(store: KeyValueStore, memory: MemoryVersions): boolean {
+    if (this.#writing !== null) return false;
+    const versions = this.#opened;
+    // If the disk refuses it, the store stays in memory, and tries again when it has grown.
+    const refuse = (): void => {
+      this.#memoryBytes = 1.1 * store.bytes;
+    };
+    if (memory.unwrittenBytes > fewBytes || this.#hasFailed) {
+      this.#write(memory, async () => {}).catch(refuse);
+      return false;
+    }
+    try {
+      const changes = memory.changesFor(versions, memory.checkpoint());
+      for (const change of storedChanges(changes)) versions.write([change]);
+    } catch {
+      refuse();
+      return false;
+    }
+    store.moveTo(versions);
+    this.#memory = null;
+    this.#onMoved?.();
+    return true;
+  }
+
+  enter(): void {
+    this.#loading.enter();
+  }
+
+  beginLong(store: KeyValueStore, command: Uint8Array): boolean {
+    return this.#loading.beginLong(store, command);
+  }
+
+  pause(): Promise<void> | null {
+    return (this.#memory === null ? this.#room() : null) ?? this.#loading.pause();
+  }
+
+  async close(): Promise<void> {
+    await this.#files.close();
+  }
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
+import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
+import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
+import { withUsers } from '../../../../src/store/server/auth/users.ts';
+import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { Member, type MemberOptions } from '../../../../src/store/server/member.ts';
+
+test('a call does not begin when its client has gone before its user is known', () => {
+  const waiting: (() => void)[] = [];
+  const member = {
+    machine: { access: { isEnabled: true }, roster: { corrupt: new Set() } },
+    replica: { status: () => ({ appliedIndex: 1 }) },
+    rightsOf: () => null,
+    query: (read: () => void) => waiting.push(read),
+  } as unknown as Member;
+  const begun: string[] = [];
+  const receiver = { onMessage() {}, onEnd() {} };
+  const handle = (call: StreamCall) => {
+    begun.push(call.metadata('name') ?? '');
+    return receiver;
+  };
+  const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
+  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  assert.equal(method?.kind, 'stream');
+  // This member has not yet applied the entry of this token.
+  const start = (name: string) => {
+    const headers: { readonly [name: string]: string } = { token: 'secret.2', name };
+    const call = { isOver: false, metadata: (header: string) => headers[header] };
+    method.handle(call as unknown as StreamCall);
+    return call;
+  };
+  start('gone').isOver = true;
+  start('here');
+  for (const read of waiting) read();
+  assert.deepEqual(begun, ['here']);
+});
+
+test('a certificate tells the user of a stream that has begun before users are checked', () => {
+  const access = new AccessControl();
+  const store = { leases: new KeyValueStore().leases };
+  const machine = { access, store, roster: { corrupt: new Set() } };
+  const member = new Member({
+    ...{ node: 'n1', cluster: 'c', machine: machine as unknown as StoreMachine },
+    replica: { status: () => ({ currentTerm: 1 }) } as unknown as MemberOptions['replica'],
+  });
+  const call = { certificateName: root, metadata: () => undefined } as unknown as StreamCall;
+  const handle = () => ({ onMessage() {}, onEnd() {} });
+  const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
+  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  assert.equal(method?.kind, 'stream');
+  method.handle(call);
+  access.addUser(root, '');
+  access.grantRole(root, root);
+  access.enable();
+  member.rightsOf(call)?.demandRoot();
+});

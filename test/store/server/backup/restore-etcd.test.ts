@@ -1,0 +1,81 @@
+/** Backups go from the store to etcd, and back. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import {
+  authenticateRequest,
+  authenticateResponse,
+  nameRequest,
+  userAddRequest,
+  userGrantRoleRequest,
+} from '../../../../src/store/api/auth.ts';
+import { Child, run } from '../../../process.ts';
+import { StoreClient, writtenTo } from '../backups.ts';
+import { Members } from '../members.ts';
+
+const hasEtcd = ['etcd --version', 'etcdutl version'].every(
+  (command) => spawnSync('/bin/sh', ['-c', command]).status === 0,
+);
+const skip = hasEtcd ? false : 'etcd and etcdutl are not installed';
+
+test('etcd has every revision of a store, and the store then has those of etcd', {
+  skip,
+}, async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-etcd-'));
+  const [port = 0, peerPort] = await freePorts(2);
+  const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
+  const data = join(directory, 'etcd');
+  const path = join(directory, 'backup.db');
+  const cluster = ['--initial-cluster', `e=${peerUrl}`, '--initial-advertise-peer-urls', peerUrl];
+  const own = ['--name', 'e', '--data-dir', data, ...cluster];
+
+  const first = await StoreClient.of(await Members.start(1));
+  await writtenTo(first);
+  writeFileSync(path, await first.backup());
+  const status = await run('etcdutl', ['snapshot', 'status', path, '-w', 'json']);
+  assert.equal(JSON.parse(status.stdout).totalKey, 8, status.stderr);
+  const restored = await run('etcdutl', ['snapshot', 'restore', path, ...own]);
+  assert.equal(restored.status, 0, restored.stderr);
+
+  const listening = ['--listen-client-urls', url, '--advertise-client-urls', url];
+  const etcd = new Child('etcd', [...own, ...listening, '--listen-peer-urls', peerUrl]);
+  await etcd.until(({ stderr }) => stderr.includes('ready to serve client requests'));
+  const second = await StoreClient.of({ ports: [port] });
+  await second.put('from', 'etcd');
+  writeFileSync(path, await second.backup());
+
+  const third = await StoreClient.of(await Members.restored(1, path, ['--mark-compacted=false']));
+  const { revision } = await third.all();
+  const stateAt = (client: StoreClient, at: number) =>
+    client.all({ revision: at }).then(({ kvs }) => kvs);
+  for (let at = 12; at <= revision; at++) {
+    const expected = await stateAt(second, at);
+    assert.deepEqual(await stateAt(third, at), expected, `revision ${at}`);
+    if (at < revision) assert.deepEqual(await stateAt(first, at), expected, `revision ${at}`);
+  }
+
+  const root = { name: 'root', password: 'secret' };
+  await second.call('Auth/UserAdd', userAddRequest.encode(root));
+  await second.call('Auth/RoleAdd', nameRequest.encode({ name: 'root' }));
+  const grant = userGrantRoleRequest.encode({ user: 'root', role: 'root' });
+  await second.call('Auth/UserGrantRole', grant);
+  await second.call('Auth/AuthEnable');
+  const login = async (client: StoreClient, user: object): Promise<string> => {
+    const answer = await client.call('Auth/Authenticate', authenticateRequest.encode(user));
+    return authenticateResponse.decode(answer).token;
+  };
+  writeFileSync(path, await second.backup(await login(second, root)));
+  const fourth = await StoreClient.of(await Members.restored(1, path));
+  await assert.rejects(fourth.all(), /user name is empty/);
+  await assert.rejects(login(fourth, { ...root, password: 'wrong' }), /authentication failed/);
+  assert.notEqual(await login(fourth, root), '', 'passwords of etcd are known');
+  for (const client of [first, second, third, fourth]) client.close();
+  etcd.process.kill('SIGKILL');
+  await etcd.ended;
+  rmSync(directory, { recursive: true });
+});

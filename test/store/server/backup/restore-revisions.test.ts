@@ -1,0 +1,177 @@
+/** Every restore begins above all revisions that clients have seen, and ends all logins. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { checkCommand } from '../../../../src/store/server/machine/commands.ts';
+import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { Child, hangMs, repositoryFile } from '../../../process.ts';
+import { changesIn, StoreClient } from '../backups.ts';
+import { Members, post } from '../members.ts';
+import { Restorable } from '../restorable.ts';
+
+const finish = (revision: number): Uint8Array =>
+  commandOf(commandKinds.finishRestore, restoreEnd.encode({ revision }));
+
+/** As a member reads it from the snapshot that `restore` has written. */
+function restoredAt(revision: number, raisesRevision = true): StoreMachine {
+  const store = new KeyValueStore();
+  store.restore(revision, 0);
+  const written = new StoreMachine(() => store);
+  written.beginRestore({ isEnabled: false, revision: 7, users: [], roles: [] }, { raisesRevision });
+  const machine = new StoreMachine();
+  machine.restore(written.snapshot());
+  assert.ok(machine.isRestorePending);
+  return machine;
+}
+
+const revisionsOf = ({ store, access }: StoreMachine): readonly number[] => [
+  ...[store.revision, store.compactRevision, access.revision],
+];
+
+test('each second has 100,000 revisions, and no clock gives one that a number cannot hold', () => {
+  assert.equal(revisionAt(Date.UTC(2025, 0, 1, 0, 0, 1)), 100_000);
+  assert.ok(revisionAt(Date.UTC(2056, 0, 1)) < 1e14);
+  assert.equal(revisionAt(0), 0);
+  assert.ok(Number.isSafeInteger(revisionAt(Date.UTC(9999, 0, 1)) + 1e15));
+});
+
+test('the first command that finishes a restore decides the revision', () => {
+  const machine = restoredAt(50);
+  // As it stands in logs: the kind, and the revision 5e12.
+  machine.apply(Buffer.from('110880a0e5b9c29101', 'hex'));
+  machine.apply(finish(6e12));
+  assert.deepEqual(revisionsOf(machine), [5e12, 5e12, 5e12]);
+  const later = restoredAt(50);
+  later.restore(machine.snapshot());
+  later.apply(finish(6e12));
+  assert.deepEqual(revisionsOf(later), [5e12, 5e12, 5e12]);
+  assert.throws(() => checkCommand(finish(6e12).subarray(0, -1)), /cut off/);
+});
+
+test('the revision rises although the clock is behind the backup', () => {
+  const machine = restoredAt(50);
+  machine.apply(finish(0));
+  assert.deepEqual(revisionsOf(machine), [1e9 + 50, 1e9 + 50, 1e9 + 7]);
+});
+
+test('a revision that the operator has chosen stays, but logins end', () => {
+  const machine = restoredAt(50, false);
+  machine.apply(finish(5e12));
+  assert.deepEqual(revisionsOf(machine), [50, 0, 5e12]);
+});
+
+test('revisions never repeat, and signed tokens end, whichever backup is restored', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-secret-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'secret'), randomBytes(32));
+  const signing = `jwt,sign-method=HS256,priv-key=${join(directory, 'secret')},ttl=1h`;
+  const store = await Restorable.start(1, ['--auth-token', signing]);
+  await store.enableUsers();
+  let token = await store.logIn();
+  const older = await store.backup(token);
+  let seen = await store.put('a', 'old', token);
+  for (const isOlder of [true, true, false, true]) {
+    await store.restore(isOlder ? older : await store.backup(token));
+    const refused = await post(store.members.ports[0], 'kv/range', { key: btoa('a') }, token);
+    assert.match(String(refused.body['message']), /invalid auth token/);
+    token = await store.logIn();
+    const next = { key: btoa('a'), revision: seen + 1 };
+    const compacted = await post(store.members.ports[0], 'kv/range', next, token);
+    assert.match(String(compacted.body['message']), /has been compacted/);
+    seen = await store.put('a', 'new', token);
+  }
+});
+
+test('--bump-revision raises the revision by exactly that much', async () => {
+  const store = await Restorable.start();
+  const revision = await store.put('a', '1');
+  await store.restore(await store.backup(), ['--bump-revision', '5']);
+  assert.equal(await store.put('a', '2'), revision + 5 + 1);
+});
+
+test('clients wait until a majority has raised the revision', async () => {
+  const store = await Restorable.start(2);
+  const { members } = store;
+  await store.put('a', '1');
+  await store.replace(await store.backup());
+  await members.restart(0, /serving client traffic/);
+  const read = () => post(members.ports[0], 'kv/range', { key: btoa('a'), serializable: true });
+  const early = read();
+  const url = `http://127.0.0.1:${members.ports[0]}`;
+  assert.equal((await fetch(`${url}/readyz/serializable_read`)).status, 503);
+  assert.equal((await fetch(`${url}/livez`)).status, 200);
+  assert.equal((await fetch(`${url}/health?serializable=true`)).status, 503);
+  const refusal = await post(members.ports[0], 'maintenance/snapshot', {});
+  assert.match(JSON.stringify(refusal.body), /has not reached a majority/);
+  await members.restart(1);
+  // On a slow machine, the time of a request may be over before the second member is there.
+  const answers = await Promise.all([early, read()]);
+  for (const { status, body } of answers) {
+    if (status !== 503) assert.match(JSON.stringify(body), /"revision":"\d{10,}".*"count":"1"/);
+  }
+  assert.equal(answers[1]?.status, 200);
+});
+
+test('a directory that was restored and never started can be restored again', async () => {
+  const store = await Restorable.start();
+  await store.put('a', '1');
+  await store.replace(await store.backup());
+  const pending = join(store.members.directory, 'pending');
+  renameSync(store.members.directoryOf(0), pending);
+  const client = await StoreClient.of(await Members.restored(1, pending));
+  const { kvs, revision } = await client.all();
+  client.close();
+  assert.equal(kvs[0]?.value, '1');
+  assert.ok(revision > 1e9);
+});
+
+test('a restored directory, as its first version wrote it, opens with its keys on disk', async () => {
+  const flags = ['--keys-in-memory-bytes', '0', '--snapshot-count', '20'];
+  const members = await Members.continued(
+    repositoryFile('test/store/server/restored-member'),
+    flags,
+  );
+  const first = await StoreClient.of(members);
+  const { revision } = await first.all();
+  assert.ok(revision > 1e9);
+  for (let at = 1; at <= 60; at++) await first.put('b', `${at}`);
+  first.close();
+  await members.kill(0);
+  await members.restart(0);
+  const client = await StoreClient.of(members);
+  const { kvs } = await client.all({ revision: revision + 30 });
+  assert.deepEqual(
+    kvs.map(({ key, value, modRevision }) => [key, value, modRevision]),
+    [
+      ['a', '1', 2],
+      ['b', '30', revision + 30],
+    ],
+  );
+  assert.equal(changesIn(await client.backup()).at(-1)?.main, revision + 60);
+  client.close();
+});
+
+const skip = spawnSync('etcdctl', ['version']).status === 0 ? false : 'etcdctl is not installed';
+
+test("etcd's client notices a second restore of the same backup", { skip }, async () => {
+  const store = await Restorable.start();
+  const backup = await store.backup();
+  await store.restore(backup);
+  const flags = ['--endpoints', store.members.endpoints, '--dial-timeout', `${hangMs}ms`];
+  const from = await store.put('a', 'first restore');
+  const watch = new Child('etcdctl', [...flags, 'watch', 'a', '--rev', `${from}`]);
+  await watch.until(({ stdout }) => stdout.includes('first restore'));
+  await store.restore(backup);
+  assert.match((await watch.ended).stderr, /required revision has been compacted/);
+});

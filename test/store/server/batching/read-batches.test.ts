@@ -1,0 +1,60 @@
+/** Reads that share a query. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
+import { SharedReads } from '../../../../src/store/server/batching/read-batches.ts';
+import type { Answering } from '../../../../src/store/server/member.ts';
+
+function setUp() {
+  const queries: (Answering & { readonly confirm: () => void })[] = [];
+  const reads = new SharedReads({
+    query: (read, call) => queries.push({ ...call, confirm: read as () => void }),
+  });
+  const ended: string[] = [];
+  const add = (name: string, timeoutMs = 5000, read = (): unknown => ended.push(name)): void =>
+    reads.add(read, { timeoutMs, fail: ({ message }) => ended.push(`${name}: ${message}`) });
+  return { queries, ended, add };
+}
+
+test('a read never shares a query that has begun before it', async () => {
+  const { queries, ended, add } = setUp();
+  add('a');
+  add('b', 4999.9);
+  assert.equal(queries.length, 0);
+  await setImmediate();
+  add('c');
+  queries[0]?.confirm();
+  assert.deepEqual(ended, ['a', 'b']);
+  await setImmediate();
+  queries[1]?.confirm();
+  assert.deepEqual(ended, ['a', 'b', 'c']);
+});
+
+test('a read fails neither by the timeout of another, nor by its error', async () => {
+  const { queries, ended, add } = setUp();
+  add('hurried', 100);
+  add('wrong', 5000, () => assert.fail('no right'));
+  add('patient');
+  await setImmediate();
+  assert.deepEqual(
+    queries.map(({ timeoutMs }) => timeoutMs),
+    [100, 5000],
+  );
+  queries[0]?.fail({ code: 14, message: 'late' });
+  queries[1]?.confirm();
+  assert.deepEqual(ended, ['hurried: late', 'wrong: internal error: no right', 'patient']);
+});
+
+test('too many open reads are refused, until they are answered or have failed', async () => {
+  const { queries, ended, add } = setUp();
+  for (const isAnswered of [true, false, true]) {
+    ended.length = 0;
+    for (let at = 0; at <= defaultMaxOpenRequests; at++) add(`${at}`);
+    assert.deepEqual(ended, [`${defaultMaxOpenRequests}: etcdserver: too many requests`]);
+    await setImmediate();
+    if (isAnswered) queries.at(-1)?.confirm();
+    else queries.at(-1)?.fail({ code: 14, message: 'late' });
+  }
+});

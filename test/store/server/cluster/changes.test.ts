@@ -1,0 +1,87 @@
+/** Changes of real members while one of them is down, and of their TLS. */
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { run } from '../../../process.ts';
+import { own } from '../../../transport/certificates.ts';
+import { Members, post, program } from '../members.ts';
+import { headerAt, keysAt, listed, put } from '../operator.ts';
+
+const names = async (port: number | undefined): Promise<string> =>
+  (await listed(port))
+    .map(({ name }) => name)
+    .sort()
+    .join(' ');
+
+test('the removal of a healthy member is refused while another is dead, and never happens', async () => {
+  const members = await Members.start(3);
+  const [port] = members.ports;
+  const [healthy, dead] = [await headerAt(members.ports[1]), await headerAt(members.ports[2])];
+  await members.kill(2);
+  await put(port, 'x');
+  const remove = async ({ member_id: ID }: typeof dead): Promise<string> => {
+    for (;;) {
+      const { message = 'done' } = (await post(port, 'cluster/member/remove', { ID })).body;
+      if (!/no leader|timed out/.test(String(message))) return String(message);
+    }
+  };
+  assert.equal(await remove(healthy), 'etcdserver: unhealthy cluster');
+  assert.match(await remove(dead), /done|member not found/);
+  await put(port, 'y');
+  assert.equal(await names(port), 'n0 n1');
+});
+
+test('without the check, such a removal has an unknown outcome, and is shown until it is done', async () => {
+  const members = await Members.start(3, ['--strict-reconfig-check=false']);
+  const [port] = members.ports;
+  const id = BigInt((await headerAt(members.ports[1])).member_id).toString(16);
+  await members.kill(2);
+  const ctl = (...args: string[]) =>
+    run(program, ['ctl', ...args, '--endpoints', `127.0.0.1:${port}`]);
+  let said = '';
+  while (!(await listed(port)).some(({ pending }) => pending === 'removal')) {
+    said = (await ctl('member', 'remove', id, '--command-timeout', '2')).stderr;
+  }
+  assert.match(said, /The change may have taken effect/);
+  const { stdout } = await ctl('member', 'list', '--command-timeout', '600');
+  assert.match(stdout, /n1 +voter, removal pending/);
+  await members.restart(2);
+  assert.match(await members.untilEnded(1), /was removed from the cluster/);
+  assert.equal(await names(port), 'n0 n2');
+});
+
+test('members turn on TLS between them one after the other', async () => {
+  const members = await Members.start(3);
+  const [key, cert] = ['key', 'cert'].map((name) => join(members.directory, name)) as [
+    string,
+    string,
+  ];
+  writeFileSync(key, own.key);
+  writeFileSync(cert, own.cert);
+  for (const at of [0, 1, 2]) {
+    await members.kill(at, 'SIGTERM');
+    members.setFlags(
+      at,
+      '--peer-cert-file',
+      cert,
+      '--peer-key-file',
+      key,
+      '--peer-trusted-ca-file',
+      cert,
+    );
+    await members.restart(at);
+    assert.match(members.logOf(at), /connect without certificates at an http address/);
+  }
+  for (const at of [0, 1, 2]) {
+    const url = members.peerUrlOf(at).replace('http', 'https');
+    const request = { ID: (await headerAt(members.ports[at])).member_id, peerURLs: [url] };
+    while ((await post(members.ports[at], 'cluster/member/update', request)).status !== 200);
+    await members.kill(at, 'SIGTERM');
+    members.setFlags(at, '--listen-peer-urls', url, '--initial-advertise-peer-urls', url);
+    await members.restart(at);
+    await put(members.ports[at], `${at}`);
+  }
+  assert.deepEqual(await keysAt(members.ports[0]), ['0', '1', '2']);
+});

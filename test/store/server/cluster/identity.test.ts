@@ -1,0 +1,146 @@
+/** What happens to real members when directories and addresses are lost, copied and reused. */
+
+import assert from 'node:assert/strict';
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { listening } from '../../../transport/tcp-world.ts';
+import { Members, post } from '../members.ts';
+import { headerAt, keysAt, listed, put, untilVoters } from '../operator.ts';
+
+const isData = (path: string): boolean => !path.includes('lock-');
+const listens = /serving client traffic/;
+
+test('a reused address leads to another cluster, and neither is harmed', async (t) => {
+  const [a, b] = [await Members.start(3), await Members.start(3)];
+  await put(a.ports[0], 'a');
+  await a.kill(2);
+  const portOf = (members: Members): number => Number(new URL(members.peerUrlOf(2)).port);
+  const proxy = createServer((near) => {
+    const far = connect(portOf(b), '127.0.0.1');
+    near.pipe(far).pipe(near);
+    for (const end of [near, far]) end.on('error', () => {}).on('close', () => near.destroy());
+  });
+  await listening(proxy, portOf(a));
+  t.after(() => void proxy.close());
+  await b.untilLogged(2, /refuses another one.*n[01] belongs to the cluster \w+, and n2 to \w+/);
+  await put(a.ports[0], 'a2');
+  await put(b.ports[2], 'b');
+  assert.deepEqual(await keysAt(b.ports[2]), ['b']);
+  assert.deepEqual(await keysAt(a.ports[1]), ['a', 'a2']);
+  const [ofA, ofB] = [await headerAt(a.ports[0]), await headerAt(b.ports[0])];
+  assert.notEqual(ofA.cluster_id, ofB.cluster_id);
+  assert.notEqual(ofA.member_id, ofB.member_id);
+});
+
+test('a member on an older copy ends with the remedy, and its own directory is accepted', async () => {
+  const members = await Members.start(3);
+  const [own, copy] = [members.dataOf(2), `${members.dataOf(2)}.copy`];
+  await members.kill(2);
+  cpSync(own, copy, { recursive: true, filter: isData });
+  await members.restart(2);
+  // Without n1, the write needs n2, and n0 knows that it has acknowledged it.
+  await members.kill(1);
+  await put(members.ports[0], 'x');
+  await members.kill(2, 'SIGTERM');
+  renameSync(own, `${own}.right`);
+  renameSync(copy, own);
+  assert.match(await members.refusal(2), /n2 runs on an older copy of its directory.*--rejoin/);
+  rmSync(own, { recursive: true });
+  renameSync(`${own}.right`, own);
+  await members.restart(2);
+  assert.deepEqual(await keysAt(members.ports[2]), ['x']);
+});
+
+test('a wiped member rejoins by itself with a new ID, also at a new address', async () => {
+  const members = await Members.start(3, ['--rejoin']);
+  await put(members.ports[0], 'x');
+  const before = await headerAt(members.ports[2]);
+  await members.kill(2);
+  rmSync(members.dataOf(2), { recursive: true });
+  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  members.setFlags(2, '--listen-peer-urls', url, '--initial-advertise-peer-urls', url);
+  await members.restart(2, /has replaced its former self/);
+  await untilVoters(members.ports[0], 3);
+  const after = await headerAt(members.ports[2]);
+  assert.equal(after.cluster_id, before.cluster_id);
+  assert.notEqual(after.member_id, before.member_id);
+  const own = (await listed(members.ports[1])).find(({ name }) => name === 'n2');
+  assert.deepEqual([own?.ID, own?.peerURLs], [after.member_id, [url]]);
+  await members.kill(0);
+  assert.deepEqual(await keysAt(members.ports[2]), ['x']);
+});
+
+test('a wiped founder whose flags name only itself gives way to its cluster, and rejoins', async () => {
+  const members = await Members.start(1, ['--strict-reconfig-check=false']);
+  await members.add();
+  await members.add();
+  await untilVoters(members.ports[0], 3);
+  await put(members.ports[0], 'x');
+  for (const at of [0, 1, 2]) await members.kill(at);
+  rmSync(members.dataOf(0), { recursive: true });
+  // Nobody calls it, so it cannot know better. But it has taken no write when the others come.
+  await members.restart(0);
+  await Promise.all([members.restart(1), members.restart(2)]);
+  assert.match(await members.untilEnded(0), /n0 has been a member of this cluster.*--rejoin/);
+  members.setFlags(0, '--rejoin');
+  await members.restart(0, /has replaced its former self/);
+  await untilVoters(members.ports[1], 3);
+  assert.deepEqual(await keysAt(members.ports[0]), ['x']);
+});
+
+test('a member that was refused while it was empty joins when it is added again', async () => {
+  const members = await Members.start(3, ['--strict-reconfig-check=false']);
+  for (const at of [0, 1, 2]) await members.kill(at);
+  rmSync(members.dataOf(2), { recursive: true });
+  await members.restart(2, listens);
+  assert.equal((await headerAt(members.ports[2])).cluster_id, undefined, 'it knows no cluster');
+  await Promise.all([members.restart(0), members.restart(1)]);
+  assert.match(await members.untilEnded(2), /its directory is empty/);
+  const [port, peerURLs] = [members.ports[0], [members.peerUrlOf(2)]];
+  const find = async () => (await listed(port)).find((it) => it.peerURLs[0] === peerURLs[0]);
+  for (let old = await find(); old; old = await find()) {
+    await post(port, 'cluster/member/remove', { ID: old.ID });
+  }
+  while (!(await find())) await post(port, 'cluster/member/add', { peerURLs });
+  // Its directory still has the place that it has guessed.
+  await members.restart(2);
+  await untilVoters(members.ports[0], 3);
+});
+
+test('members join and restart without the token', async () => {
+  const members = await Members.start(1, ['--initial-cluster-token', 'production']);
+  await members.add();
+  await untilVoters(members.ports[0], 2);
+  for (const at of [0, 1]) await members.kill(at);
+  members.setFlags(0, '--initial-cluster-token', 'etcd-cluster');
+  await Promise.all([members.restart(0), members.restart(1)]);
+  await put(members.ports[1], 'x');
+});
+
+for (const how of ['new', 'exchanged', 'new, and known only to later members']) {
+  test(`all members move at once to addresses that are ${how}`, async () => {
+    const members = await Members.start(3);
+    await put(members.ports[0], 'x');
+    // A member notes its address soon after its start.
+    for (const at of [0, 1, 2]) while (!members.hasPublished(at)) await setTimeout(20);
+    const urls =
+      how === 'exchanged'
+        ? [1, 2, 0].map((at) => members.peerUrlOf(at))
+        : (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+    const all = urls.map((url, at) => `n${at}=${url}`);
+    for (const [at, url] of urls.entries()) {
+      await members.kill(at);
+      const cluster = how.includes('later') ? all.slice(0, at + 1) : all;
+      members.setFlags(at, '--listen-peer-urls', url, '--initial-cluster', cluster.join());
+    }
+    await Promise.all(urls.map((_, at) => members.restart(at, /know the new address/)));
+    assert.deepEqual(
+      (await listed(members.ports[0])).flatMap((it) => it.peerURLs).sort(),
+      urls.toSorted(),
+    );
+    assert.deepEqual(await keysAt(members.ports[2]), ['x']);
+  });
+}

@@ -1,0 +1,116 @@
+/** New commands wait until all members understand them. */
+
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { putRequest } from '../../../../src/store/api/kv.ts';
+import { findPlace } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { Levels } from '../../../../src/store/server/cluster/levels.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { ownLevel } from '../../../../src/store/server/config/version.ts';
+import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import {
+  commandKinds,
+  neededLevels,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { Member } from '../../../../src/store/server/member.ts';
+import { freeAddresses, openStation, turningClock } from '../../../transport/tcp-world.ts';
+import { Members } from '../members.ts';
+
+/** The leader "a" of three members, and the state that all of them have. */
+function leader() {
+  const clock = new VirtualClock();
+  const machine = new StoreMachine();
+  const status = {
+    currentTerm: 1,
+    membership: { voters: ['a', 'b'], outgoing: [], learners: ['c'] },
+  };
+  const replica = {
+    leader: 'a',
+    status: () => status,
+    submit: async ({ command }: { command: Uint8Array }) => ({
+      ...{ kind: 'done', index: 1, result: machine.apply(command) },
+    }),
+  } as unknown as Member['replica'];
+  // As if puts were new.
+  const needed = new Map([[commandKinds.put, 1]]);
+  const member = new Member({ node: 'a', cluster: 'x', replica, machine, neededLevels: needed });
+  const levels = new Levels('2.0.0', () => machine.roster.level);
+  levels.keep(member, clock);
+  const put = (): Promise<string> =>
+    new Promise((resolve) => {
+      const call = { timeoutMs: 1000, fail: (error: object) => resolve(String(error)) };
+      const request = putRequest.encode({ key: 'k', value: 'v' });
+      member.command(commandKinds.put, request, call, () => resolve('OK'));
+    });
+  return { clock, machine, levels, put };
+}
+
+test('a command that an older member does not understand is refused until that is upgraded', async () => {
+  const { clock, machine, levels, put } = leader();
+  levels.admit('b', levels.about);
+  // A learner of a version that tells nothing.
+  levels.admit('c', null);
+  await clock.advance(1000);
+  assert.match(await put(), /etcdserver: not capable/);
+  levels.admit('c', levels.about);
+  await clock.advance(1000);
+  assert.equal(await put(), 'OK');
+  assert.equal(machine.roster.level, ownLevel);
+  assert.throws(
+    () => levels.check(null),
+    /too old for the cluster: start it with 2\.0\.0 or newer/,
+  );
+});
+
+test('a member that is added while the level rises prevents that, because it may be older', () => {
+  const roster = new Roster();
+  roster.change({ kind: 'add', node: 'b', peerURLs: ['http://b:1'], isLearner: false });
+  roster.raise({ level: 1, members: ['a'] });
+  assert.equal(roster.level, 0);
+  roster.raise({ level: 1, members: ['a', 'b'] });
+  assert.equal(roster.level, 1);
+  roster.raise({ level: 0, members: ['a', 'b'] });
+  assert.equal(roster.level, 1, 'it never sinks');
+});
+
+const remedy = /too old for the cluster: start this member with the version of the others/;
+
+test('a member applies nothing that stands behind a level that it does not know', () => {
+  const level = ownLevel + 1;
+  assert.throws(() => new Roster().raise({ level, members: [] }), remedy);
+  assert.throws(() => new Roster({ members: [], removed: [], level }), remedy);
+});
+
+test('a member that is too old for its cluster does not start, and changes nothing', async () => {
+  const members = await Members.start(1);
+  await members.kill(0);
+  const path = join(members.dataOf(0), 'members.json');
+  const newer = { ...JSON.parse(readFileSync(path, 'utf8')), level: ownLevel + 1 };
+  writeFileSync(path, JSON.stringify(newer));
+  assert.match(await members.refusal(0), remedy);
+  assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), newer);
+});
+
+test('a member that is too old for a cluster does not join it', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const known = { cluster: 'x', isNewest: true, first: ['a'], members: [], level: ownLevel + 1 };
+  const introduction = async (): Promise<string> => JSON.stringify(known);
+  const station = await openStation('a', addresses, { introduction });
+  t.after(() => station.links.close());
+  const cluster = `a=http://${addresses['a']},b=http://${addresses['b']}`;
+  const flags = ['--name', 'b', '--data-dir', '/nowhere', '--initial-cluster-state', 'existing'];
+  const more = ['--initial-cluster-token', 'x', '--initial-cluster', cluster];
+  await assert.rejects(
+    findPlace(parseMemberFlags([...flags, ...more], {}), null, turningClock),
+    remedy,
+  );
+});
+
+test('each command that is newer than levels says which one it needs', () => {
+  const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.level);
+  assert.deepEqual([...neededLevels.keys()], newer);
+});

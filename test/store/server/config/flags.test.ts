@@ -1,0 +1,281 @@
+/** Flags and variables of a member: those of etcd, or a reason why not. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { defaultSettings } from '../../../../src/raft/index.ts';
+import { checkSettings } from '../../../../src/raft/settings.ts';
+import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
+import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { raftSettings } from '../../../../src/store/server/config/raft-settings.ts';
+
+test('without flags it is one member on this machine', () => {
+  const flags = parseMemberFlags([], { PATH: '/bin' });
+  assert.equal(flags.name, 'default');
+  assert.equal(flags.dataDir, 'raftwright.data');
+  assert.deepEqual(flags.advertiseClientUrls, ['http://127.0.0.1:2379']);
+  assert.deepEqual([...flags.initialCluster], [['default', ['http://127.0.0.1:2380']]]);
+});
+
+test('a member alone may have several addresses', () => {
+  const urls = ['http://127.0.0.1:2380', 'http://10.0.0.1:2380'];
+  const flags = parseMemberFlags(['--listen-peer-urls', urls.join()], {});
+  assert.deepEqual([...flags.initialCluster], [['default', urls]]);
+});
+
+test('a member can join before another one that was added has started', () => {
+  const flags = ['--name=n3', '--initial-cluster=n1=http://h:1,=http://h:2,n3=http://h:3'];
+  const joining = parseMemberFlags([...flags, '--initial-cluster-state=existing'], {});
+  assert.deepEqual([...joining.initialCluster.keys()], ['n1', 'n3']);
+  assert.throws(() => parseMemberFlags(flags, {}), /=http:\/\/h:2 is none/);
+});
+
+test('an address for HTTP is one more for clients, of which gRPC clients are not told', () => {
+  const flags = parseMemberFlags(['--listen-client-http-urls', 'http://127.0.0.1:2378'], {});
+  const listening = flags.listenClientUrls.map(({ port }) => port);
+  assert.deepEqual(
+    [listening, flags.advertiseClientUrls],
+    [['2379', '2378'], ['http://127.0.0.1:2379']],
+  );
+});
+
+test('flags in all forms of etcd, which win over variables', () => {
+  const env = { ETCD_NAME: 'n9', ETCD_DATA_DIR: '/data', ETCDCTL_API: '3' };
+  const cluster = 'n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380';
+  const args = [
+    '--name',
+    'n1',
+    '-initial-cluster',
+    cluster,
+    '--max-txn-ops=7',
+    '--max-request-bytes=10485760',
+    '--unsafe-no-fsync',
+  ];
+  const flags = parseMemberFlags([...args, '--pre-vote=true'], env);
+  assert.deepEqual([flags.name, flags.dataDir, flags.maxTxnOps], ['n1', '/data', 7]);
+  assert.deepEqual([...flags.initialCluster.keys()], ['n1', 'n2']);
+  assert.ok(flags.isWithoutSync);
+});
+
+test('a switch takes all that Go takes for true and false', () => {
+  const isOn = (value: string) =>
+    parseMemberFlags([], { ETCD_UNSAFE_NO_FSYNC: value }).isWithoutSync;
+  assert.ok(['1', 't', 'T', 'true', 'TRUE', 'True'].every(isOn));
+  assert.ok(!['0', 'f', 'F', 'false', 'FALSE', 'False'].some(isOn));
+  assert.throws(() => isOn('yes'), /is true or false, and not yes$/);
+});
+
+test('the state has a quota, unless it is -1', () => {
+  const quota = (bytes: number) =>
+    parseMemberFlags([`--quota-backend-bytes=${bytes}`], {}).quotaBytes;
+  assert.deepEqual([quota(5), quota(0), quota(-1)], [5, 2 ** 31, 2 ** 50]);
+});
+
+test('variables that are empty, or of a service in Kubernetes, have no effect', () => {
+  const service = {
+    ...{
+      ETCD_SERVICE_HOST: '10.0.0.1',
+      ETCD_SERVICE_PORT: '2379',
+      ETCD_SERVICE_PORT_CLIENT: '2379',
+    },
+    ...{ ETCD_PORT: 'tcp://10.0.0.1:2379', ETCD_PORT_2379_TCP: 'tcp://10.0.0.1:2379' },
+    ...{ ETCD_PORT_2379_TCP_ADDR: '10.0.0.1', ETCD_CLIENT_PORT: 'tcp://10.0.0.1:2379' },
+  };
+  const env = { ...service, ETCD_NAME: '', ETCD_CLIENT_CERT_AUTH: '' };
+  assert.deepEqual(parseMemberFlags([], env), parseMemberFlags([], {}));
+});
+
+test('variables that are no flags are reported, unless they look like a mistake', () => {
+  const image = { ETCD_VERSION: '3.6.1', ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_VERIFY: 'all' };
+  const { unknownVariables, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
+  assert.deepEqual(unknownVariables, Object.keys(image));
+  assert.deepEqual({ ...rest, unknownVariables: [] }, parseMemberFlags([], {}));
+  assert.throws(() => parseMemberFlags([], { ETCD_DATADIR: 'x' }), /did you mean --data-dir/);
+});
+
+test('a retention is a time, or a number of revisions', () => {
+  const retention = (...args: readonly string[]) => parseMemberFlags(args, {}).retention;
+  const flag = '--auto-compaction-retention';
+  assert.equal(retention(), null);
+  assert.deepEqual(retention(flag, '2'), { mode: 'periodic', ms: 7_200_000 });
+  assert.deepEqual(retention(flag, '1h30m'), { mode: 'periodic', ms: 5_400_000 });
+  const byRevision = retention(flag, '1000', '--auto-compaction-mode=revision');
+  assert.deepEqual(byRevision, { mode: 'revision', revisions: 1000 });
+});
+
+test('certificates that a member makes are for all its addresses, and in its data directory', () => {
+  const listen = 'https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378';
+  const args = ['--auto-tls', '--data-dir=/data', '--listen-client-urls', listen];
+  const { clientTls, peerTls } = parseMemberFlags(args, { ETCD_SELF_SIGNED_CERT_VALIDITY: '2' });
+  assert.equal(peerTls, null);
+  assert.deepEqual(clientTls, {
+    ...{ cert: '/data/fixtures/client/cert.pem', key: '/data/fixtures/client/key.pem' },
+    ...{ ca: null, minVersion: 'TLSv1.2' },
+    own: { hosts: ['10.0.0.1', '[::1]'], validityMs: 2 * 365 * 86_400_000 },
+  });
+  const withUsers = [...args, '--client-cert-auth'];
+  assert.throws(() => parseMemberFlags(withUsers, {}), /needs --trusted-ca-file$/);
+  assert.equal(parseMemberFlags([...withUsers, '--trusted-ca-file=ca'], {}).clientTls?.ca, 'ca');
+});
+
+test('elections are quick, unless they are to wait', () => {
+  const settings = (args: string[]) => raftSettings(1000, parseMemberFlags(args, {}).electionTimes);
+  const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
+  assert.deepEqual(settings([]).electionTimeoutTicks, electionTimeoutTicks);
+  const slow = settings(['--heartbeat-interval=250', '--election-timeout=5000']);
+  assert.deepEqual([slow.electionTimeoutTicks, slow.heartbeatTicks], [{ min: 500, max: 2000 }, 25]);
+  const quickest = settings(['--heartbeat-interval=10', '--election-timeout=50']);
+  assert.equal(quickest.electionTimeoutTicks.min, electionTimeoutTicks.min);
+  assert.ok(quickest.heartbeatTicks < heartbeatTicks);
+  for (const each of [slow, quickest]) checkSettings(each);
+});
+
+test('members remember tokens, or sign them', () => {
+  const signing = (text: string) => parseMemberFlags([], { ETCD_AUTH_TOKEN: text }).signing;
+  assert.equal(signing('simple'), null);
+  const keys = { publicKeyFile: '/a=b.pub', privateKeyFile: '/a.key' };
+  const both = signing('jwt,pub-key=/a=b.pub,priv-key=/a.key,sign-method=RS256,ttl=10m');
+  assert.deepEqual(both, { method: 'RS256', ...keys, ttlMs: 600_000 });
+  const one = signing('jwt,sign-method=EdDSA,pub-key=/a=b.pub');
+  assert.deepEqual(one, { method: 'EdDSA', ...keys, privateKeyFile: null, ttlMs: 300_000 });
+});
+
+test('what is not supported or not right is refused by name', () => {
+  const wrong: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
+    [['--cert-file', 'x'], {}, /^--cert-file is for https, and the address is http:/],
+    [['--auto-tls'], {}, /^--auto-tls is for https, and the address is http:/],
+    [['--client-cert-auth'], {}, /^--client-cert-auth is for https/],
+    [['--peer-trusted-ca-file', 'x'], {}, /needs --peer-cert-file and --peer-key-file$/],
+    [
+      ['--auto-tls', '--key-file', 'x'],
+      {},
+      /^--auto-tls makes certificates: leave out --key-file$/,
+    ],
+    [['--peer-auto-tls', '--peer-trusted-ca-file=x'], {}, /leave out --peer-trusted-ca-file$/],
+    [['--peer-auto-tls', '--peer-client-cert-auth'], {}, /leave out --peer-client-cert-auth$/],
+    [['--self-signed-cert-validity', '0'], {}, /^--self-signed-cert-validity is a whole number/],
+    [[], { ETCD_WAL_DIR: '1' }, /^ETCD_WAL_DIR is not supported/],
+    [['--heartbeat-interval', '300'], {}, /^--election-timeout is at least five times/],
+    [['--auto-compaction-retention', 'soon'], {}, /is a duration from 100ms to 500h/],
+    [['--data-dri', 'x'], {}, /^--data-dri is unknown: did you mean --data-dir\?$/],
+    [['--name'], {}, /^--name needs a value$/],
+    [['n1'], {}, /^n1 is no flag$/],
+    [['--pre-vote=false'], {}, /^--pre-vote can only be true/],
+    [
+      ['--initial-cluster-state', 'old'],
+      {},
+      /^--initial-cluster-state can only be new or existing/,
+    ],
+    [['--listen-client-urls', 'https://h:1'], {}, /^https:.* needs --cert-file and --key-file$/],
+    [['--listen-client-urls', 'http://h:1,https://h:2'], {}, /^https:.* needs --cert-file/],
+    [
+      ['--listen-peer-urls', 'https://h:1', '--initial-cluster', 'default=http://h:1'],
+      {},
+      /^https:.* needs --peer-cert-file/,
+    ],
+    [['--listen-peer-urls', 'https://h:1'], {}, /needs .*--peer-trusted-ca-file$/],
+    [['--listen-client-urls', '127.0.0.1:2379'], {}, /addresses such as http:/],
+    [['--initial-cluster', 'a=http://h:1'], {}, /does not name this member/],
+    [['--max-txn-ops', '0'], {}, /^--max-txn-ops is a whole number from 1/],
+    [['--auth-token', 'jwt2'], {}, /^--auth-token can only be simple or jwt,OPTIONS/],
+    [['--auth-token', 'jwt,key=x'], {}, /^--auth-token can have pub-key=.*, and not key=x$/],
+    [['--auth-token', 'jwt,ttl=1s,ttl=2s'], {}, /each once, and not ttl=2s$/],
+    [['--auth-token', 'jwt,ttl=soon'], {}, /^--auth-token ttl is a duration/],
+    [['--log-level', 'loud'], {}, /^--log-level is one of debug/],
+  ];
+  for (const [args, env, reason] of wrong) {
+    assert.throws(
+      () => parseMemberFlags(args, env),
+      (error) => error instanceof FlagFault && reason.test(error.message),
+      args.join(' '),
+    );
+  }
+});
+
+/** The flags that `etcd --help` of version 3.6 lists. */
+const flagsOfEtcd = `
+  advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention
+  auto-tls backend-batch-interval backend-batch-limit backend-bbolt-freelist-type bcrypt-cost
+  bootstrap-defrag-threshold-megabytes cert-file cipher-suites client-cert-allowed-hostname
+  client-cert-auth client-cert-file client-crl-file client-key-file compact-hash-check-time
+  compaction-batch-limit compaction-sleep-interval corrupt-check-time cors data-dir discovery
+  discovery-cacert discovery-cert discovery-dial-timeout discovery-endpoints discovery-fallback
+  discovery-insecure-skip-tls-verify discovery-insecure-transport discovery-keepalive-time
+  discovery-keepalive-timeout discovery-key discovery-password discovery-proxy
+  discovery-request-timeout discovery-srv discovery-srv-name discovery-token discovery-user
+  distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate
+  distributed-tracing-service-name downgrade-check-time election-timeout
+  enable-distributed-tracing enable-grpc-gateway enable-log-rotation enable-pprof
+  experimental-bootstrap-defrag-threshold-megabytes experimental-compact-hash-check-enabled
+  experimental-compact-hash-check-time experimental-compaction-batch-limit
+  experimental-compaction-sleep-interval experimental-corrupt-check-time
+  experimental-distributed-tracing-address experimental-distributed-tracing-instance-id
+  experimental-distributed-tracing-sampling-rate experimental-distributed-tracing-service-name
+  experimental-downgrade-check-time experimental-enable-distributed-tracing
+  experimental-enable-lease-checkpoint experimental-enable-lease-checkpoint-persist
+  experimental-initial-corrupt-check experimental-memory-mlock
+  experimental-peer-skip-client-san-verification experimental-snapshot-catchup-entries
+  experimental-stop-grpc-service-on-defrag experimental-txn-mode-write-with-shared-buffer
+  experimental-warning-apply-duration experimental-warning-unary-request-duration
+  experimental-watch-progress-notify-interval feature-gates force-new-cluster
+  grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout heartbeat-interval
+  host-whitelist initial-advertise-peer-urls initial-cluster initial-cluster-state
+  initial-cluster-token initial-election-tick-advance key-file listen-client-http-urls
+  listen-client-urls listen-metrics-urls listen-peer-urls log-format log-level log-outputs
+  log-rotation-config-json logger max-concurrent-streams max-learners max-request-bytes
+  max-snapshots max-txn-ops max-wals memory-mlock metrics name peer-auto-tls peer-cert-allowed-cn
+  peer-cert-allowed-hostname peer-cert-file peer-client-cert-auth peer-client-cert-file
+  peer-client-key-file peer-crl-file peer-key-file peer-skip-client-san-verification
+  peer-trusted-ca-file pre-vote quota-backend-bytes raft-read-timeout raft-write-timeout
+  self-signed-cert-validity snapshot-catchup-entries snapshot-count socket-reuse-address
+  socket-reuse-port strict-reconfig-check tls-max-version tls-min-version trusted-ca-file
+  unsafe-no-fsync v2-deprecation wal-dir warning-apply-duration warning-unary-request-duration
+  watch-progress-notify-interval
+`;
+
+test('each flag of etcd is known, or refused with a reason', () => {
+  const unknown = flagsOfEtcd
+    .trim()
+    .split(/\s+/)
+    .filter((name) => {
+      try {
+        parseMemberFlags([`--${name}=true`], {});
+      } catch (error) {
+        return /unknown/.test(String(error));
+      }
+      return false;
+    });
+  assert.deepEqual(unknown, []);
+});
+
+test('the flags with which kubeadm starts etcd', () => {
+  const certificates = '/etc/kubernetes/pki/etcd';
+  const flags = (gate: string): MemberFlags =>
+    parseMemberFlags(
+      [
+        '--advertise-client-urls=https://10.0.0.1:2379',
+        `--cert-file=${certificates}/server.crt`,
+        '--client-cert-auth=true',
+        '--data-dir=/var/lib/etcd',
+        gate,
+        '--experimental-watch-progress-notify-interval=5s',
+        '--initial-advertise-peer-urls=https://10.0.0.1:2380',
+        '--initial-cluster=master=https://10.0.0.1:2380',
+        `--key-file=${certificates}/server.key`,
+        '--listen-client-urls=https://127.0.0.1:2379,https://10.0.0.1:2379',
+        '--listen-metrics-urls=http://127.0.0.1:2381',
+        '--listen-peer-urls=https://10.0.0.1:2380',
+        '--name=master',
+        `--peer-cert-file=${certificates}/peer.crt`,
+        '--peer-client-cert-auth=true',
+        `--peer-key-file=${certificates}/peer.key`,
+        `--peer-trusted-ca-file=${certificates}/ca.crt`,
+        '--snapshot-count=10000',
+        `--trusted-ca-file=${certificates}/ca.crt`,
+      ],
+      {},
+    );
+  const known = flags('--experimental-initial-corrupt-check=true');
+  assert.deepEqual(known.listenMetricsUrls.map(String), ['http://127.0.0.1:2381/']);
+  assert.deepEqual([known.progressIntervalMs, known.isComparedFirst], [5000, true]);
+  assert.deepEqual(flags('--feature-gates=InitialCorruptCheck=true'), known);
+});

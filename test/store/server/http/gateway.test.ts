@@ -1,0 +1,253 @@
+/** The JSON gateway over both versions of HTTP, and long ranges as streams. */
+
+import assert from 'node:assert/strict';
+import { connect } from 'node:http2';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { fromJson } from '../../../../src/rpc/protobuf/json.ts';
+import {
+  type KeyValue,
+  putRequest,
+  type RangeRequest,
+  rangeRequest,
+  rangeResponse,
+  rangeStreamResponse,
+} from '../../../../src/store/api/kv.ts';
+import { leaseRequest } from '../../../../src/store/api/lease.ts';
+import {
+  watchCreateRequest,
+  watchRequest,
+  watchResponse,
+} from '../../../../src/store/api/watch.ts';
+import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
+import { Members, post } from '../members.ts';
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+
+test('every method is there as JSON, and watches go on', async () => {
+  const { ports } = await Members.start(1);
+  const origin = `http://127.0.0.1:${ports[0]}`;
+  const post = async (path: string, body: unknown) => {
+    const text = typeof body === 'string' ? body : JSON.stringify(body);
+    const response = await fetch(`${origin}/v3/${path}`, { method: 'POST', body: text });
+    return { status: response.status, answer: JSON.parse(await response.text()) };
+  };
+  const { dbSizeInUse, downgradeInfo } = (await post('maintenance/status', {})).answer;
+  assert.deepEqual(downgradeInfo, {}, 'clients read its fields');
+  assert.ok(dbSizeInUse > 0, 'a store without keys has a size, too');
+  const [key, value] = [base64('a'), base64('1')];
+  const events: string[] = [];
+  /** Watches over HTTP/2, until two changes were seen. */
+  const session = connect(origin);
+  const watching = new Promise<void>((resolve) => {
+    const request = session.request({ ':method': 'POST', ':path': '/v3/watch' });
+    let rest = '';
+    request.setEncoding('utf8').on('data', (text: string) => {
+      const lines = (rest + text).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        const { result } = JSON.parse(line);
+        if (result.created) void post('kv/put', { key, value });
+        for (const { type = 'PUT', kv } of result.events ?? []) events.push(`${type} ${kv.key}`);
+      }
+      if (events.length === 1) void post('kv/deleterange', { key });
+      if (events.length < 2) return;
+      request.close();
+      resolve();
+    });
+    request.end(JSON.stringify({ create_request: { key } }));
+  });
+  await watching;
+  session.close();
+  assert.deepEqual(events, [`PUT ${key}`, `DELETE ${key}`]);
+
+  const hash = async () => (await post('maintenance/hashkv', {})).answer.hash;
+  const before = await hash();
+  assert.ok(before > 0, 'a store without keys has a hash, too');
+  await post('kv/put', { key, value });
+  const first = await hash();
+  await post('kv/put', { key, value: base64('2') });
+  assert.equal(new Set([before, first, await hash()]).size, 3, 'the hash is of the contents');
+
+  const lease = (await post('lease/grant', { TTL: '20', ID: 7 })).answer;
+  assert.deepEqual([lease.ID, lease.TTL], ['7', '20']);
+  const { result } = (await post('lease/keepalive', { ID: '7' })).answer;
+  assert.equal(result.TTL, '20');
+  const lock = (await post('lock/lock', { name: base64('work'), lease: 7 })).answer;
+  assert.equal(lock.key, base64('work/7'));
+  const none = await post('election/leader', { name: base64('nobody') });
+  assert.deepEqual(none, { status: 500, answer: { code: 2, message: 'election: no leader' } });
+  assert.equal((await post('kv/range', 'no JSON')).status, 400);
+  const snapshot = await fetch(`${origin}/v3/maintenance/snapshot`, { method: 'POST' });
+  assert.match(await snapshot.text(), /^\{"result":\{.*"blob":/);
+  assert.equal((await post('kv/range', `{"key":"${key}"}{"key":"${key}"}`)).status, 400);
+  assert.equal((await post('nothing', {})).status, 404);
+  // A browser asks first whether a page of another server may send requests.
+  const asked = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
+  assert.deepEqual([asked.status, asked.headers.get('access-control-allow-origin')], [200, '*']);
+  assert.equal((await fetch(`${origin}/v3/kv/range`)).status, 501);
+  const { etcdserver } = JSON.parse(await (await fetch(`${origin}/version`)).text());
+  assert.match(etcdserver, /^3\.6\.\d+$/);
+
+  const { leader } = (await post('maintenance/status', {})).answer;
+  const transfer = await post('maintenance/transfer-leadership', { targetID: leader });
+  assert.deepEqual(transfer, { status: 200, answer: {} }, 'to the leader itself');
+});
+
+test('a watch from before the first revision is refused with the text of etcd', async () => {
+  const { ports } = await Members.start(1);
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  const reason = await new Promise((resolve) => {
+    const onMessage = (message: Buffer): void =>
+      resolve(watchResponse.decode(message).cancelReason);
+    const watching = client.stream('/etcdserverpb.Watch/Watch', {}, { onMessage, onEnd: resolve });
+    const createRequest = watchCreateRequest.create({ key: 'a', startRevision: -1 });
+    watching.send(watchRequest.encode({ createRequest }));
+  });
+  client.close();
+  assert.equal(reason, 'etcdserver: mvcc: required revision has been compacted');
+});
+
+test('a watch over HTTP/1.1 ends in order with its member', async () => {
+  const members = await Members.start(1);
+  const response = await fetch(`http://127.0.0.1:${members.ports[0]}/v3/watch`, {
+    method: 'POST',
+    body: JSON.stringify({ create_request: { key: base64('a') } }),
+  });
+  await members.kill(0, 'SIGTERM');
+  const [created, end] = (await response.text()).split('\n');
+  assert.match(created ?? '', /"created":true/);
+  assert.equal(end, '{"error":{"code":14,"message":"this member no longer serves clients"}}');
+});
+
+test('numbers of 64 bits are exact, as texts and as numbers', () => {
+  const found: unknown[] = [];
+  const values = new JsonValues(1000, (value) => found.push(value));
+  const text = '"name\\"1234567890123456789"';
+  values.push(Buffer.from(`{"ID":7587862094894712071,"a":[-9007199254740993,${text},0.1,1e3]}`));
+  const id = '7587862094894712071';
+  const a = ['-9007199254740993', 'name"1234567890123456789', 0.1, 1000];
+  assert.deepEqual(found, [{ ID: id, a }]);
+  const { ID } = fromJson(leaseRequest, found[0]);
+  assert.equal(ID, BigInt(id));
+});
+
+test('bytes may be in any kind of base64, also with line breaks', () => {
+  const bytes = '\xfb\xff\xfeab';
+  for (const value of ['+//+YWI=', '-__-YWI', '+//+\r\nYWI=\n', '+//+\nYWI']) {
+    assert.equal(fromJson(putRequest, { key: 'YQ==', value }).value, bytes, value);
+  }
+  for (const value of ['YWI=YWI=', 'YWIxY', 'Y W', 7]) {
+    assert.throws(() => fromJson(putRequest, { value }), /value is not in base64/);
+  }
+});
+
+test('requests are found however their text is cut', () => {
+  const text = Buffer.from('{"a":"}\\"{"} {"b":{"c":1}}\n{}');
+  for (let length = 1; length <= text.length; length++) {
+    const found: unknown[] = [];
+    const values = new JsonValues(1000, (value) => found.push(value));
+    for (let at = 0; at < text.length; at += length) values.push(text.subarray(at, at + length));
+    values.end();
+    assert.deepEqual(found, [{ a: '}"{' }, { b: { c: 1 } }, {}], `${length} bytes at once`);
+  }
+});
+
+test('a range as a stream is the range in parts', async () => {
+  const { ports } = await Members.start(1);
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  for (let at = 100; at < 200; at++) {
+    await client.unary('/etcdserverpb.KV/Put', putRequest.encode({ key: `${at}`, value: 'x' }));
+  }
+  /** The sizes of the parts. Together, they must be the answer of `Range`. */
+  const streamed = async (options: Partial<RangeRequest>): Promise<number[]> => {
+    const request = rangeRequest.encode({ key: '1', rangeEnd: '2', ...options });
+    const whole = rangeResponse.decode(await client.unary('/etcdserverpb.KV/Range', request));
+    const sizes: number[] = [];
+    const kvs: KeyValue[] = [];
+    await new Promise<void>((resolve) => {
+      const stream = client.stream(
+        '/etcdserverpb.KV/RangeStream',
+        {},
+        {
+          onMessage(bytes) {
+            const part = rangeStreamResponse.decode(bytes).rangeResponse;
+            assert.ok(part !== undefined);
+            sizes.push(part.kvs.length);
+            kvs.push(...part.kvs);
+            if (part.header !== undefined) assert.deepEqual({ ...part, kvs }, whole);
+            else assert.deepEqual([part.more, part.count], [false, 0]);
+          },
+          onEnd(error) {
+            assert.equal(error, null);
+            resolve();
+          },
+        },
+      );
+      stream.send(request);
+      stream.end();
+    });
+    return sizes;
+  };
+  assert.deepEqual(await streamed({ limit: 80 }), [10, 20, 40, 10]);
+  assert.deepEqual(await streamed({ limit: 100, keysOnly: true }), [10, 20, 40, 30]);
+  assert.deepEqual(await streamed({ revision: 60 }), [10, 20, 29]);
+  assert.deepEqual(await streamed({ countOnly: true, limit: 3 }), [0]);
+  client.close();
+});
+
+test('long answers are whole as JSON, and nothing overtakes them', async () => {
+  const { ports } = await Members.start(1);
+  const key = (at: number): string => base64(String(at).padStart(3, '0'));
+  const value = Buffer.alloc(200_000, 'v').toString('base64');
+  const put = (at: number) => post(ports[0] ?? 0, 'kv/put', { key: key(at), value });
+  for (let at = 0; at < 20; at++) await put(at);
+  const all = { key: base64('\0'), range_end: base64('\0') };
+  const { body } = await post(ports[0] ?? 0, 'kv/range', all);
+  const { kvs, count } = body as unknown as {
+    kvs: { key: string; value: string }[];
+    count: string;
+  };
+  assert.equal(count, '20');
+  assert.deepEqual(
+    kvs.map((kv) => [kv.key, kv.value === value]),
+    Array.from({ length: 20 }, (_, at) => [key(at), true]),
+  );
+  const watching = await fetch(`http://127.0.0.1:${ports[0]}/v3/watch`, {
+    method: 'POST',
+    body: JSON.stringify({ create_request: { ...all, start_revision: 2 } }),
+  });
+  const seen: string[] = [];
+  let rest = '';
+  const decoder = new TextDecoder();
+  for await (const part of watching.body ?? []) {
+    const lines = (rest + decoder.decode(part, { stream: true })).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      const { created, events = [] } = JSON.parse(line).result;
+      // These come while the history is being sent.
+      if (created) for (let at = 20; at < 30; at++) void put(at);
+      for (const { kv } of events) seen.push(kv.key);
+    }
+    if (seen.length >= 30) break;
+  }
+  const expected = Array.from({ length: 30 }, (_, at) => key(at));
+  assert.deepEqual(seen.slice(0, 20), expected.slice(0, 20));
+  assert.deepEqual(seen.toSorted(), expected.toSorted());
+});
+
+test('a member is not healthy while its state is too large', async () => {
+  const { ports } = await Members.start(1, ['--quota-backend-bytes', '10000']);
+  const [port] = ports;
+  const health = async (query = ''): Promise<readonly [number, unknown]> => {
+    const response = await fetch(`http://127.0.0.1:${port}/health${query}`);
+    return [response.status, await response.json()];
+  };
+  const healthy = [200, { health: 'true', reason: '' }];
+  assert.deepEqual(await health(), healthy);
+  const key = base64('a');
+  await post(port, 'kv/put', { key, value: base64('v'.repeat(20_000)) });
+  assert.equal((await post(port, 'kv/put', { key })).status, 429);
+  assert.deepEqual(await health(), [503, { health: 'false', reason: 'ALARM NOSPACE' }]);
+  assert.deepEqual(await health('?exclude=NOSPACE'), healthy);
+});

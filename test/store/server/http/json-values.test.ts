@@ -1,0 +1,40 @@
+/** The objects in a body of the JSON gateway. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
+import { hangMs } from '../../../process.ts';
+
+function valuesIn(text: string, partBytes: number): unknown[] {
+  const bytes = Buffer.from(text);
+  const found: unknown[] = [];
+  const values = new JsonValues(bytes.length, (value) => found.push(value));
+  const deadlineMs = performance.now() + hangMs;
+  for (let at = 0; at < bytes.length; at += partBytes) {
+    values.push(bytes.subarray(at, at + partBytes));
+    assert.ok(performance.now() < deadlineMs, 'it takes too long');
+  }
+  values.end();
+  return found;
+}
+
+test('they are the same wherever the body is cut', () => {
+  const objects = [{ text: '"}\\', inner: { é: '{' } }, {}, { last: '\\"' }];
+  const text = objects.map((object) => `${JSON.stringify(object)}\r\n`).join('');
+  for (let partBytes = 1; partBytes <= text.length; partBytes++) {
+    assert.deepEqual(valuesIn(text, partBytes), objects);
+  }
+});
+
+test('a long one may come byte by byte', () => {
+  // If each part copied the earlier ones, this would copy terabytes.
+  const object = { value: 'x'.repeat(3_000_000) };
+  assert.deepEqual(valuesIn(JSON.stringify(object), 1), [object]);
+});
+
+test('long integers stay exact, and make no JSON of what is none', () => {
+  assert.deepEqual(valuesIn('{"ID":9007199254740993}', 100), [{ ID: '9007199254740993' }]);
+  for (const text of ['{9007199254740993:1}', '{"ID":0000000000000001}']) {
+    assert.throws(() => valuesIn(text, 100), SyntaxError, text);
+  }
+});

@@ -1,0 +1,133 @@
+/** What a member's clients see while its own copy lacks a write that it has acknowledged. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
+import type { StreamCall, UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { userAddRequest, userGrantRoleRequest } from '../../../../src/store/api/auth.ts';
+import { putRequest } from '../../../../src/store/api/kv.ts';
+import {
+  watchCreateRequest,
+  watchRequest,
+  watchResponse,
+} from '../../../../src/store/api/watch.ts';
+import { type Identity, root } from '../../../../src/store/mvcc/access.ts';
+import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
+import { withUsers } from '../../../../src/store/server/auth/users.ts';
+import { accessChanges } from '../../../../src/store/server/machine/access-changes.ts';
+import { commandKinds, StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { Member } from '../../../../src/store/server/member.ts';
+import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
+import { createHub, turn } from '../watching-client.ts';
+
+const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
+
+/** A member that only applies what its leader has applied, and answers reads, when `catchUp` is called. */
+class LateMember {
+  readonly machine = new StoreMachine();
+  readonly #leader = new StoreMachine();
+  readonly #commands: Uint8Array[] = [];
+  readonly #queries: (() => void)[] = [];
+  #index = 0;
+  #appliedIndex = 0;
+  readonly member: Member;
+
+  constructor() {
+    const replica = {
+      leader: 'b',
+      status: () => ({ currentTerm: 1, appliedIndex: this.#appliedIndex }),
+      submit: ({ command, query }: { command?: Uint8Array; query: (own: StoreMachine) => void }) =>
+        new Promise((resolve) => {
+          if (command === undefined) {
+            this.#queries.push(() => resolve({ kind: 'done', result: query(this.machine) }));
+            return;
+          }
+          this.#commands.push(command);
+          resolve({ kind: 'done', index: ++this.#index, result: this.#leader.apply(command) });
+        }),
+    } as unknown as Member['replica'];
+    this.member = new Member({ node: 'a', cluster: 'x', replica, machine: this.machine });
+  }
+
+  async put(value: string): Promise<void> {
+    const put = putRequest.encode({ key: 'k', value });
+    await new Promise<unknown>((done) => this.member.command(commandKinds.put, put, call, done));
+  }
+
+  async changeAccess(method: string, request?: Uint8Array, by?: Identity): Promise<void> {
+    const change = Buffer.of(accessChanges[method]?.kind ?? 0, ...(request ?? []));
+    const from = { ...call, identity: by };
+    await new Promise<unknown>((done) =>
+      this.member.command(commandKinds.access, change, from, done),
+    );
+  }
+
+  catchUp(): void {
+    for (const command of this.#commands.splice(0)) this.machine.apply(command);
+    this.#appliedIndex = this.#index;
+    for (const query of this.#queries.splice(0)) query();
+  }
+}
+
+test('serializable reads wait for the write, but not for a leader that is lost', async () => {
+  const late = new LateMember();
+  const { member } = late;
+  await late.put('1');
+  const reads: string[] = [];
+  member.queryOwn(() => reads.push('first'), 1000);
+  assert.equal(reads.length, 0);
+  late.catchUp();
+  assert.deepEqual(reads, ['first']);
+  await late.put('2');
+  member.queryOwn(() => reads.push('second'), 1000);
+  member.follow(null, 1);
+  assert.deepEqual(reads, ['first', 'second']);
+  late.catchUp();
+  assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
+});
+
+test('a new watch begins after the write, and its progress includes the next one', async () => {
+  const late = new LateMember();
+  const hub = createHub(late.machine);
+  const clock = { ...realClock, every: () => () => {} };
+  const options = { hub, clock, maxFragmentBytes: 1e6, progressIntervalMs: 1000 };
+  const [, method] = watchService(late.member, options)[0] ?? [];
+  assert.equal(method?.kind, 'stream');
+  const seen: string[] = [];
+  const stream = {
+    metadata: () => undefined,
+    accept() {},
+    send(...parts: Uint8Array[]) {
+      const { header, events } = watchResponse.decode(Buffer.concat(parts));
+      seen.push([header?.revision, ...events.map(({ kv }) => kv?.value)].join(' '));
+    },
+  };
+  await late.put('earlier');
+  const createRequest = watchCreateRequest.create({ key: 'k' });
+  const receiver = method.handle(stream as unknown as StreamCall);
+  receiver.onMessage(Buffer.from(watchRequest.encode({ createRequest })));
+  late.catchUp();
+  await turn();
+  await late.put('later');
+  receiver.onMessage(Buffer.from(watchRequest.encode({ progressRequest: {} })));
+  late.catchUp();
+  await turn();
+  assert.deepEqual(seen, ['2', '3 later', '3']);
+});
+
+test('nobody needs a user from the answer to `auth disable` on', async () => {
+  const late = new LateMember();
+  await late.changeAccess('UserAdd', userAddRequest.encode({ name: root }));
+  await late.changeAccess('UserGrantRole', userGrantRoleRequest.encode({ user: root, role: root }));
+  await late.changeAccess('AuthEnable');
+  late.catchUp();
+  await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
+  let answered = 0;
+  const method = withUsers([['/Range', { kind: 'unary', handle: () => answered++ }]], {
+    ...{ member: late.member, tokens: new Tokens(realClock, 1000), signedTokens: null },
+  }).get('/Range');
+  assert.equal(method?.kind, 'unary');
+  method.handle(Buffer.of(), { ...call, metadata: () => undefined } as unknown as UnaryCall);
+  late.catchUp();
+  assert.equal(answered, 1);
+});

@@ -1,0 +1,243 @@
+/** Random requests to the key-value service. A plain one beside it judges every answer. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { realClock } from '../../../../src/replica/index.ts';
+import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
+import type { MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
+import { type ApiErrorName, apiError } from '../../../../src/store/api/errors.ts';
+import * as api from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { type AccessControl, permissionTypes } from '../../../../src/store/mvcc/access.ts';
+import { isInOrder } from '../../../../src/store/mvcc/ranges.ts';
+import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/requests.ts';
+import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { Gathering } from '../../../../src/store/server/batching/gathering.ts';
+import { kvService } from '../../../../src/store/server/kv/kv-service.ts';
+import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
+import { Member } from '../../../../src/store/server/member.ts';
+import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { isDeep } from '../../../deep.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { allAreNew } from '../all-are-new.ts';
+import { drawOperation, drawRevision } from '../drawn-requests.ts';
+import { PlainService } from '../plain-service.ts';
+
+const types = {
+  Range: [api.rangeRequest, api.rangeResponse],
+  RangeStream: [api.rangeRequest, api.rangeResponse],
+  Put: [api.putRequest, api.putResponse],
+  DeleteRange: [api.deleteRangeRequest, api.deleteRangeResponse],
+  Txn: [api.txnRequest, api.txnResponse],
+  Compact: [api.compactionRequest, api.headerResponse],
+} as const;
+
+/** The key-value service of a cluster with one member. */
+class Service {
+  readonly #machine: StoreMachine;
+  readonly #methods: ReadonlyMap<string, Method>;
+
+  constructor(machine: StoreMachine) {
+    this.#machine = machine;
+    const replica = {
+      leader: 'a',
+      status: () => ({ currentTerm: 1 }),
+      submit: async ({ command, query }: { command?: Uint8Array; query: never }) => ({
+        ...{ kind: 'done', index: 1 },
+        result: command ? await this.apply(command) : machine.query(query),
+      }),
+    } as unknown as Member['replica'];
+    const member = new Member({ node: 'a', cluster: 'x', replica, machine });
+    const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9 };
+    const methods = kvService(member, limits, new Gathering(realClock, () => false));
+    this.#methods = new Map([...methods, rangeStream(member, realClock)]);
+  }
+
+  async apply(command: Uint8Array): Promise<Uint8Array> {
+    await this.#machine.prepare?.([command]);
+    return this.#machine.applyInSteps?.(command) ?? this.#machine.apply(command);
+  }
+
+  /** Grants or revokes a lease as root. */
+  async changeLease(ID: bigint, isGrant: boolean): Promise<void> {
+    const command = isGrant
+      ? commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID }))
+      : commandOf(commandKinds.leaseRevoke, leaseRequest.encode({ ID }));
+    const identity = { user: 'root', since: null };
+    await this.apply(commandOf(commandKinds.asUser, encodeUserCommand({ identity, command })));
+  }
+
+  /** Resolves to the answer, or to the text of an error. */
+  ask(name: keyof typeof types, request: object): Promise<unknown> {
+    const [requestType, type] = types[name] as unknown as readonly MessageType<object>[];
+    return new Promise((resolve) => {
+      const reply = (...parts: readonly Uint8Array[]): void => {
+        const answer = type?.decode(Buffer.concat(parts)) as api.HeaderResponse;
+        const { revision = 0 } = answer.header ?? {};
+        resolve({ ...answer, header: api.responseHeader.create({ revision }) });
+      };
+      const fail = ({ message }: { readonly message: string }): void => resolve(message);
+      const streamed: Uint8Array[] = [];
+      const call = {
+        ...{ timeoutMs: 1e9, metadata: () => undefined, isOver: false, waitingBytes: 0 },
+        // Only root may compact.
+        identity: { user: name === 'Compact' ? 'root' : 'ann', since: null },
+        ...{ reply, fail, end: () => reply(...streamed) },
+        send(part: Buffer): void {
+          const { rangeResponse = {} } = api.rangeStreamResponse.decode(part);
+          streamed.push(api.rangeResponse.encode(rangeResponse));
+        },
+      } as unknown as StreamCall;
+      const method = this.#methods.get(`/etcdserverpb.KV/${name}`);
+      const bytes = requestType?.encode(request) ?? Buffer.alloc(0);
+      if (method?.kind === 'unary') method.handle(bytes, call);
+      else method?.handle(call).onMessage(bytes);
+    });
+  }
+
+  /** Sends an operation by itself. */
+  askFor(operation: Operation): Promise<unknown> {
+    const [name = '', request] = Object.entries(operation).find(([, value]) => value) ?? [];
+    return this.ask(name.slice('request'.length) as keyof typeof types, request);
+  }
+}
+
+/** An answer, or the text of its refusal. */
+function answerOf(answer: () => unknown): unknown {
+  try {
+    return answer();
+  } catch (error) {
+    if (error instanceof RefusedRequest) return apiError(error.refusal).message;
+    throw error;
+  }
+}
+
+/** Whether ann may do all that a request could do, in whatever branch. */
+function isAllowed(access: AccessControl, operation: Operation): boolean {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+  const written = requestPut ? { key: requestPut.key, rangeEnd: '' } : requestDeleteRange;
+  const isReturned = (requestPut ?? requestDeleteRange)?.prevKv === true;
+  const read = [requestRange, isReturned ? written : undefined, ...(requestTxn?.compare ?? [])];
+  const within = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
+  return (
+    (written === undefined || access.mayWrite('ann', written)) &&
+    read.every((keys) => keys === undefined || access.mayRead('ann', keys)) &&
+    within.every((each) => isAllowed(access, each))
+  );
+}
+
+/** Goes on from a snapshot of itself. */
+function restoreInParts(machine: StoreMachine, partBytes: number): void {
+  const bytes = machine.snapshot();
+  const restoring = machine.restoreParts();
+  for (let at = 0; at < bytes.length; at += partBytes) {
+    restoring.add(bytes.subarray(at, at + partBytes));
+  }
+  restoring.finish();
+}
+
+async function run(seed: number, machine: StoreMachine): Promise<void> {
+  const random = createRandom(seed);
+  const plain = new PlainService();
+  const service = new Service(machine);
+  for (let step = 0; step < 500; step++) {
+    const at = `seed ${seed}, step ${step}`;
+    const ID = BigInt(nextInteger(random, 1, 5));
+    const kind = nextInteger(random, 0, 30);
+    if (kind === 0) {
+      const request = { revision: drawRevision(random, plain), physical: ID > 2n };
+      const expected = answerOf(() => plain.compact(request.revision));
+      assert.deepEqual(await service.ask('Compact', request), expected, at);
+    } else if (kind === 1) {
+      await service.changeLease(ID, false);
+      plain.revoke(ID);
+    } else if (kind < 4) {
+      await service.changeLease(ID, true);
+      plain.leases.add(ID);
+    } else if (kind === 4) {
+      if (!machine.store.isOnDisk) restoreInParts(machine, nextInteger(random, 1, 1000));
+    } else if (kind === 5) await stepByStep(machine.store.collectInSteps(7), () => null);
+    else {
+      const operation = drawOperation(random, plain);
+      const expected = isAllowed(machine.access, operation)
+        ? answerOf(() => Object.values(plain.answer(operation)).find(Boolean))
+        : apiError('permissionDenied').message;
+      assert.deepEqual(await service.askFor(operation), expected, at);
+      const { requestRange } = operation;
+      if (requestRange !== undefined && isInOrder(requestRange))
+        assert.deepEqual(
+          await service.ask('RangeStream', requestRange),
+          expected,
+          `${at}, streamed`,
+        );
+    }
+  }
+}
+
+test('the store answers every request as the API says', async () => {
+  for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) await run(seed, new StoreMachine());
+});
+
+test('users are refused what they may not do, and get the same answers to all else', async () => {
+  for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
+    const machine = new StoreMachine();
+    const { access } = machine;
+    for (const user of ['root', 'ann']) access.addUser(user, '');
+    access.grantRole('root', 'root');
+    access.addRole('worker');
+    access.grantRole('ann', 'worker');
+    const { read, write, readWrite } = permissionTypes;
+    access.grantPermission('worker', { key: 'a', rangeEnd: '\0', permType: read });
+    access.grantPermission('worker', { key: 'a\0', rangeEnd: 'b', permType: readWrite });
+    access.grantPermission('worker', { key: '\0', rangeEnd: '', permType: write });
+    access.enable();
+    await run(seed, machine);
+  }
+});
+
+test('a store on disk answers every request as the API says', async () => {
+  for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
+    const state = new StateOnDisk(new MemoryDisk(), { memoryBytes: 0, shortKeys: 2 });
+    const machine = state.createMachine();
+    await state.open(null);
+    await new Service(machine).apply(allAreNew);
+    await run(seed, machine);
+    await state.close();
+  }
+});
+
+test('a wrong request is refused, also in a branch that is not taken', async () => {
+  const service = new Service(new StoreMachine());
+  const noKey = { key: '', rangeEnd: '', prevKv: false };
+  const wrong: readonly (readonly [Partial<Operation>, ApiErrorName])[] = [
+    [{ requestRange: rangeOf('') }, 'keyNotProvided'],
+    [{ requestPut: putOf('') }, 'keyNotProvided'],
+    [{ requestDeleteRange: noKey }, 'keyNotProvided'],
+    [{ requestTxn: txnOf({ compare: [compareOf('', {})] }) }, 'keyNotProvided'],
+    [{ requestRange: rangeOf('a', '', { sortOrder: 3 }) }, 'invalidSortOption'],
+    [{ requestRange: rangeOf('a', '', { sortOrder: -1 }) }, 'invalidSortOption'],
+    [{ requestRange: rangeOf('a', '', { sortTarget: 5 }) }, 'invalidSortOption'],
+    [{ requestRange: rangeOf('a', '', { sortTarget: -1 }) }, 'invalidSortOption'],
+    [{ requestPut: putOf('a', 'v', { ignoreValue: true }) }, 'valueProvided'],
+    [{ requestPut: putOf('a', '', { ignoreLease: true, lease: 1n }) }, 'leaseProvided'],
+  ];
+  for (const [request, refusal] of wrong) {
+    const operation = operationOf(request);
+    const { message } = apiError(refusal);
+    assert.equal(await service.askFor(operation), message);
+    for (const branch of ['success', 'failure']) {
+      const requestTxn = txnOf({ [branch]: [operation] });
+      assert.equal(await service.ask('Txn', requestTxn), message);
+      const within = { failure: [operationOf({ requestTxn })] };
+      assert.equal(await service.ask('Txn', within), message);
+    }
+  }
+});

@@ -1,0 +1,60 @@
+/** Locks whose clients wait no longer, or wait twice. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { lockRequest, lockResponse, unlockRequest } from '../../../../src/store/api/concurrency.ts';
+import { rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest } from '../../../../src/store/api/lease.ts';
+import { hangMs } from '../../../process.ts';
+import { Members } from '../members.ts';
+
+test('a client that gives up at once does not get the lock', async () => {
+  const { ports } = await Members.start(1);
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  const [first, second] = [1n, 2n];
+  for (const ID of [first, second]) {
+    await client.unary(
+      '/etcdserverpb.Lease/LeaseGrant',
+      leaseGrantRequest.encode({ TTL: 600, ID }),
+    );
+  }
+  const request = (lease: bigint): Buffer => lockRequest.encode({ name: 'work', lease });
+  const call = client.stream('/v3lockpb.Lock/Lock', {}, { onMessage() {}, onEnd() {} });
+  call.send(request(first));
+  call.cancel();
+  const answer = await client.unary('/v3lockpb.Lock/Lock', request(second), { timeoutMs: 60_000 });
+  assert.equal(lockResponse.decode(answer).key, 'work/2');
+  client.close();
+});
+
+test('a call whose key was deleted does not delete the key of a later call', async () => {
+  const { ports } = await Members.start(1);
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  const call = (method: string, request: Uint8Array): Promise<Buffer> =>
+    client.unary(`/${method}`, request, { timeoutMs: hangMs });
+  const [holder, waiting] = [1n, 2n];
+  for (const ID of [holder, waiting]) {
+    await call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 600, ID }));
+  }
+  const lock = (lease: bigint) =>
+    call('v3lockpb.Lock/Lock', lockRequest.encode({ name: 'work', lease }));
+  const unlock = (key: string) => call('v3lockpb.Lock/Unlock', unlockRequest.encode({ key }));
+  const find = async (): Promise<number> =>
+    rangeResponse.decode(
+      await call('etcdserverpb.KV/Range', rangeRequest.encode({ key: 'work/2' })),
+    ).count;
+  await lock(holder);
+  const first = assert.rejects(lock(waiting), /session is expired/);
+  while ((await find()) === 0);
+  await unlock('work/2');
+  const second = lock(waiting);
+  while ((await find()) === 0);
+  await unlock('work/1');
+  await first;
+  assert.equal(lockResponse.decode(await second).key, 'work/2');
+  // Whatever the first call has written stands before this in the log.
+  await unlock('another');
+  assert.equal(await find(), 1);
+  client.close();
+});

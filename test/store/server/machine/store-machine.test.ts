@@ -1,0 +1,222 @@
+/** The store's machine: maps that have to be waited for, restarts, and commands of newer versions. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { SessionMachine } from '../../../../src/machine/sessions.ts';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
+import { MemoryStore } from '../../../../src/storage/memory.ts';
+import {
+  compactionRequest,
+  deleteRangeRequest,
+  putRequest,
+  txnRequest,
+  txnResponse,
+} from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
+import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
+import type { ChangeRecord, Versions } from '../../../../src/store/mvcc/versions.ts';
+import { checkCommand } from '../../../../src/store/server/machine/commands.ts';
+import { joinPuts } from '../../../../src/store/server/machine/plain-puts.ts';
+import { decodeResult } from '../../../../src/store/server/machine/results.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+  type StoreQuery,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { collecting } from '../../../../src/store/server/state/garbage-collection.ts';
+import { Loading } from '../../../../src/store/server/state/prefetch.ts';
+import { DelayedMap } from '../../mvcc/delayed-map.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+
+test('commands wait until the map has what they read', async () => {
+  const live = new DelayedMap<KeyValue>();
+  const old = new MemoryMap<KeyValue>();
+  const changes = new MemoryMap<ChangeRecord>();
+  const versions: Versions = {
+    ...{ live, old, changes },
+    async load(needs) {
+      await live.prepare(needs.live);
+      return { enter() {}, release() {} };
+    },
+  };
+  const machine = new StoreMachine(() => new KeyValueStore(versions), new Loading());
+  const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+  const id = asNodeId('n1');
+  const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+    id,
+    membership: membershipOf([id]),
+    seed: 1,
+    machine: new SessionMachine(machine, { sizeOf: ({ length }) => length, results: format }),
+    sizeOf: ({ length }) => length,
+    store: new MemoryStore(),
+    transport: { send: () => {} },
+    clock: realClock,
+  });
+  const submit = async (command: Uint8Array) => {
+    const outcome = await replica.submit({ kind: 'command', command }, 1e9);
+    assert.ok(outcome.kind === 'done');
+    return decodeResult(outcome.result);
+  };
+  const puts = ['a', 'b', 'c'].map((key) =>
+    submit(commandOf(commandKinds.put, putRequest.encode(putOf(key, key)))),
+  );
+  const revisions = (await Promise.all(puts)).map(({ revision }) => revision);
+  assert.deepEqual(revisions, [2, 3, 4]);
+  const request = txnOf({
+    compare: [compareOf('b', { target: 3, value: 'b' })],
+    success: [operationOf({ requestRange: rangeOf('a', 'z') })],
+  });
+  const { body } = await submit(commandOf(commandKinds.txn, txnRequest.encode(request as never)));
+  const { succeeded, responses } = txnResponse.decode(body);
+  assert.ok(succeeded);
+  assert.equal(responses[0]?.responseRange?.count, 3);
+  assert.ok(live.preparations > 1);
+  replica.stop();
+});
+
+test('a command that is not known stops the node', () => {
+  const machine = new StoreMachine();
+  assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
+});
+
+/** Checks that `checkCommand` refuses exactly what `apply` throws at, and that both cases are frequent. */
+function assertSameRefusals(commands: readonly Uint8Array[]): void {
+  const isFine = (action: () => unknown): boolean => {
+    try {
+      action();
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  const seen = { accepted: 0, refused: 0 };
+  for (const command of commands) {
+    const isAccepted = isFine(() => checkCommand(command));
+    const isApplied = isFine(() => new StoreMachine().apply(command));
+    assert.equal(isAccepted, isApplied, `${command}`);
+    seen[isAccepted ? 'accepted' : 'refused']++;
+  }
+  assert.ok(Math.min(seen.accepted, seen.refused) > 1000, JSON.stringify(seen));
+}
+
+test('a command of another member is refused if, and only if, it would stop the node', () => {
+  const random = createRandom(1);
+  const commands = Array.from({ length: 20_000 }, () =>
+    Uint8Array.from({ length: nextInteger(random, 1, 8) }, () => nextInteger(random, 0, 20)),
+  );
+  // With a user, the outcome also depends on that user's rights.
+  assertSameRefusals(commands.filter(([kind]) => kind !== commandKinds.asUser));
+});
+
+test('shared puts with a changed byte are refused if, and only if, they would stop the node', () => {
+  const bytes = putRequest.encode({ key: 'a', value: 'bc' });
+  const valid = commandOf(commandKinds.puts, joinPuts([{ bytes }, { bytes }]));
+  const changedAt = (at: number): Uint8Array[] =>
+    Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
+  assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
+});
+
+function randomCommand(random: Random, at: number): Uint8Array {
+  const key = `k${nextInteger(random, 0, 6)}`;
+  const ID = BigInt(nextInteger(random, 1, 5));
+  switch (nextInteger(random, 0, 10)) {
+    case 0:
+      return commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: 'k4' }));
+    case 1:
+      return commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID, TTL: 9 }));
+    case 2:
+      return commandOf(commandKinds.leaseRevoke, leaseRequest.encode({ ID }));
+    case 3:
+      return commandOf(commandKinds.compact, compactionRequest.encode({ revision: at >> 1 }));
+    default: {
+      const lease = nextInteger(random, 0, 2) === 0 ? ID : 0n;
+      // One is longer than the parts of a snapshot.
+      const value = at === 20 ? 'v'.repeat(300_000) : `${at}`;
+      return commandOf(commandKinds.put, putRequest.encode({ key, value, lease }));
+    }
+  }
+}
+
+test('a member that crashes while it applies commands comes back to the same revisions and keys', () => {
+  for (let seed = 1; seed <= 50; seed++) {
+    const random = createRandom(seed);
+    const log = Array.from({ length: 100 }, (_, at) => randomCommand(random, at));
+    const machine = new StoreMachine();
+    const taken = nextInteger(random, 1, log.length);
+    for (const command of log.slice(0, taken)) machine.apply(command);
+    // It goes on while its snapshot is written, and crashes when that is done.
+    const parts: Uint8Array[] = [];
+    let applied = taken;
+    for (const part of machine.snapshotParts()) {
+      parts.push(part.slice());
+      for (const command of log.slice(applied, applied + 3)) machine.apply(command);
+      applied += 3;
+    }
+    for (const command of log.slice(applied)) machine.apply(command);
+    const restarted = new StoreMachine();
+    restarted.restore(Buffer.concat(parts));
+    for (const command of log.slice(taken)) restarted.apply(command);
+    assert.equal(restarted.store.revision, machine.store.revision, `seed ${seed}`);
+    assert.deepEqual(restarted.snapshot(), machine.snapshot(), `seed ${seed}`);
+  }
+});
+
+const compactionAt = (revision: number): Uint8Array =>
+  commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
+
+/** A machine with many versions of a key, which deletes useless ones by itself. */
+function withVersions(): StoreMachine {
+  const machine = new StoreMachine();
+  machine.onCompacted = () => void collecting(machine);
+  for (let at = 0; at < 2000; at++) {
+    machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
+  }
+  return machine;
+}
+
+const oldVersions = ({ store }: StoreMachine): number =>
+  store.versions.old.count({ from: '', to: null });
+
+test('a compaction during the last step of another one gives its space back, too', async () => {
+  const machine = withVersions();
+  const { store } = machine;
+  const collect = store.collectInSteps.bind(store);
+  store.collectInSteps = function* () {
+    const hasMore = yield* collect();
+    if (!hasMore && store.compactRevision === 1000) machine.apply(compactionAt(store.revision));
+    return hasMore;
+  };
+  machine.apply(compactionAt(1000));
+  await collecting(machine);
+  assert.equal(oldVersions(machine), 0);
+});
+
+test('a member goes on with a compaction that had not ended when its snapshot was taken', async () => {
+  const machine = withVersions();
+  machine.apply(compactionAt(machine.store.revision));
+  const other = new StoreMachine();
+  other.onCompacted = () => void collecting(other);
+  other.restore(machine.snapshot());
+  assert.equal(oldVersions(other), 1999);
+  for (let turns = 0; turns < 100; turns++) await setImmediate();
+  assert.equal(oldVersions(other), 0);
+});
+
+test('commands in the log do not keep the memory of answers alive', () => {
+  const requests = Array.from({ length: 1000 }, (_, at) => Buffer.alloc(100, at));
+  const commands = requests.map((request) => {
+    for (let answer = 0; answer < 20; answer++) Buffer.allocUnsafe(400);
+    return commandOf(commandKinds.put, request);
+  });
+  assert.deepEqual(
+    commands.map((command) => command.subarray(1)),
+    requests,
+  );
+  const kept = [...new Set(commands.map(({ buffer }) => buffer))];
+  assert.ok(kept.reduce((sum, { byteLength }) => sum + byteLength, 0) < 200_000);
+});

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import {
+  Comparing,
+  type ComparingOptions,
+  differingFrom,
+} from '../../../../src/store/server/maintenance/corruption-check.ts';
+import type { Member } from '../../../../src/store/server/member.ts';
+import { deep } from '../../../deep.ts';
+import { Members, post } from '../members.ts';
+
+const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+
+for (const setup of [
+  { intervalMs: 1000, isFirst: false },
+  { intervalMs: 0, isFirst: true },
+]) {
+  const when = setup.isFirst ? 'when members start' : 'after some time';
+  test(`a member that has another value than the others is found ${when}`, () => findOne(setup));
+}
+
+async function findOne(setup: Pick<ComparingOptions, 'intervalMs' | 'isFirst'>): Promise<void> {
+  const clock = new VirtualClock();
+  const names = ['a', 'b', 'c'];
+  const corrupt: string[] = [];
+  const all = new Map<string, Comparing>();
+  for (const node of names) {
+    const store = new KeyValueStore();
+    for (let at = 0; at < 2000; at++) {
+      const value = node === 'b' && at === 1234 ? 'rotten' : 'sound';
+      store.put({ ...put, key: `k${at}`, value });
+    }
+    const status = () => ({ membership: { voters: names, learners: [] } });
+    const member = {
+      node,
+      replica: { leader: 'a', status },
+      machine: { store, roster: new Roster() },
+      command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
+    } as unknown as Member;
+    const tell = (to: string, bytes: Uint8Array): void => all.get(to)?.receive(node, bytes);
+    all.set(node, new Comparing({ ...setup, member, clock, tell, log: () => {} }));
+  }
+  await clock.advance(1000);
+  while (corrupt.length === 0) await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual([...new Set(corrupt)], ['b']);
+}
+
+test('without a majority nobody is said to be wrong', () => {
+  const hashes = new Map([
+    ['a', 1],
+    ['b', 2],
+  ]);
+  assert.deepEqual(differingFrom(hashes, 3), []);
+  assert.deepEqual(differingFrom(hashes.set('c', 2), 3), ['a']);
+});
+
+test('members that compare all the time while clients write find no difference', deep, async () => {
+  const members = await Members.start(3, ['--corrupt-check-time', '100ms']);
+  for (let at = 0; at < 200; at++) {
+    const key = Buffer.from(`k${at % 50}`).toString('base64');
+    await post(members.ports[at % 3], 'kv/put', { key, value: 'eA==' });
+  }
+  for (const port of members.ports) {
+    const { status, body } = await post(port, 'maintenance/alarm', {});
+    assert.deepEqual([status, body['alarms']], [200, undefined]);
+  }
+});

@@ -1,0 +1,139 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { rangeRequest } from '../../../../src/store/api/kv.ts';
+import { healthCheckRequest, healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
+import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { Members, post } from '../members.ts';
+
+test('a member that refuses its clients is not healthy: its keys are wrong, or it is a learner', async () => {
+  const corrupt = new Set<string>();
+  const member = {
+    ...{ node: 'a', id: 1n, idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
+    machine: { roster: { corrupt }, store: { bytes: 0 } },
+    query: (read: () => void) => read(),
+    isLearner: false,
+  };
+  const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
+    let answer: readonly [number, string] = [0, ''];
+    await answerHttp({ member, quotaBytes: 1 } as unknown as HttpOptions, {
+      ...{ verb: 'GET', target, body: (async function* () {})(), waitingBytes: 0, onClose: null },
+      header: () => undefined,
+      begin: (status) => {
+        answer = [status, ''];
+      },
+      write: (text) => {
+        answer = [answer[0], answer[1] + text];
+      },
+      end() {},
+    });
+    return answer;
+  };
+  corrupt.add('b');
+  assert.deepEqual(await ask('/health'), [200, '{"health":"true","reason":""}']);
+  assert.deepEqual(await ask('/readyz'), [200, 'ok\n']);
+  corrupt.add('a');
+  assert.deepEqual(await ask('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
+  const [status, body] = await ask('/readyz');
+  assert.equal(status, 503);
+  assert.match(body, /^\[-\]data_corruption failed$/m);
+  assert.equal((await ask('/readyz/data_corruption'))[0], 503);
+  const others = ['/readyz?exclude=data_corruption', '/readyz/linearizable_read'];
+  for (const target of others) assert.deepEqual(await ask(target), [200, 'ok\n']);
+  assert.equal((await ask('/readyz/other'))[0], 404);
+  assert.deepEqual(await ask('/livez'), [200, 'ok\n']);
+  corrupt.clear();
+  member.isLearner = true;
+  assert.equal((await ask('/readyz/non_learner'))[0], 503);
+});
+
+test('an address for metrics tells of health, and of no keys', async () => {
+  const members = await Members.start(1, ['--listen-metrics-urls', 'http://127.0.0.1:0']);
+  const { ports } = members;
+  // Port 0 is any free port. The log tells which, and not the one that a URL leaves out.
+  const own = Number(/serving metrics.*"127\.0\.0\.1:(\d{4,})"/.exec(members.logOf(0))?.[1]);
+  const question = { method: 'POST', body: '{"key":"YQ=="}' };
+  const range = async (port = 0): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${port}/v3/kv/range`, question)).status;
+  assert.deepEqual([await range(ports[0]), await range(own)], [200, 405]);
+  const read = async (path: string): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${own}${path}`)).text();
+  assert.equal(await read('/health'), '{"health":"true","reason":""}');
+  assert.match(await read('/metrics'), /^etcd_server_has_leader 1$/m);
+  assert.doesNotMatch(await read('/'), /<html/);
+});
+
+test('over gRPC, a member serves also without a leader', async () => {
+  const members = await Members.start(3);
+  await Promise.all([members.kill(1), members.kill(2)]);
+  const client = await GrpcClient.connect(members.ports[0] ?? 0);
+  const ask = async (service: string): Promise<number> => {
+    const request = healthCheckRequest.encode({ service });
+    const answer = await client.unary('/grpc.health.v1.Health/Check', request);
+    return healthCheckResponse.decode(answer).status;
+  };
+  assert.equal(await ask(''), 1);
+  await assert.rejects(ask('etcdserverpb.KV'), /unknown service/);
+
+  const watch = (service: string): Promise<number> =>
+    new Promise((resolve, reject) => {
+      const receiver = {
+        onMessage: (answer: Buffer) => resolve(healthCheckResponse.decode(answer).status),
+        onEnd: reject,
+      };
+      const stream = client.stream('/grpc.health.v1.Health/Watch', {}, receiver);
+      stream.send(healthCheckRequest.encode({ service }));
+    });
+  assert.deepEqual([await watch(''), await watch('etcdserverpb.KV')], [1, 3]);
+  client.close();
+});
+
+test("the metrics of etcd's dashboard and alerts are there", async () => {
+  const { ports } = await Members.start(2);
+  await post(ports[0], 'kv/put', { key: 'YQ==' });
+  const both = [{ requestPut: { key: 'Yg==' } }, { requestDeleteRange: { key: 'YQ==' } }];
+  await post(ports[0], 'kv/txn', { success: [{ requestRange: { key: 'YQ==' } }, ...both] });
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  await client.unary('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
+  client.close();
+  const metrics = await (await fetch(`http://127.0.0.1:${ports[0]}/metrics`)).text();
+  const range = 'grpc_service="etcdserverpb.KV",grpc_method="Range",grpc_type="unary"';
+  for (const series of [
+    `grpc_server_started_total{${range}}`,
+    `grpc_server_handled_total{${range},grpc_code="OK"}`,
+    `grpc_server_handling_seconds_count{${range}}`,
+    'etcd_disk_wal_fsync_duration_seconds_count',
+    'etcd_mvcc_db_total_size_in_bytes',
+    'etcd_mvcc_db_total_size_in_use_in_bytes',
+    'etcd_network_client_grpc_received_bytes_total',
+    'etcd_network_client_grpc_sent_bytes_total',
+    'etcd_network_peer_received_bytes_total',
+    'etcd_network_peer_sent_bytes_total',
+    'etcd_server_has_leader',
+    'etcd_server_leader_changes_seen_total',
+    'etcd_server_proposals_applied_total',
+    'etcd_server_proposals_committed_total',
+    'etcd_server_quota_backend_bytes',
+    'os_fd_used',
+    'process_resident_memory_bytes',
+  ]) {
+    const line = metrics.split('\n').find((text) => text.startsWith(`${series} `));
+    assert.ok(Number(line?.slice(series.length)) > 0, `${series}: ${line}`);
+  }
+  const counts = { put_total: 2, range_total: 2, delete_total: 1, txn_total: 1 };
+  for (const [name, count] of Object.entries(counts)) {
+    assert.match(metrics, new RegExp(`^etcd_mvcc_${name} ${count}$`, 'm'));
+  }
+  assert.match(metrics, /^etcd_debugging_mvcc_keys_total 1$/m);
+  assert.match(metrics, /^etcd_server_version\{server_version="3\.6\.\d+"\} 1$/m);
+  assert.match(metrics, /^etcd_server_proposals_pending \d/m);
+  assert.match(metrics, /^etcd_server_proposals_failed_total\{reason="\w+"\} \d/m);
+  assert.match(metrics, /^etcd_network_peer_round_trip_time_seconds_bucket\{To="\w+"/m);
+});
+
+test('metrics are there when the keys are on disk', async () => {
+  const { ports } = await Members.start(1, ['--keys-in-memory-bytes', '0']);
+  await post(ports[0], 'kv/put', { key: 'YQ==' });
+  const metrics = await (await fetch(`http://127.0.0.1:${ports[0]}/metrics`)).text();
+  assert.match(metrics, /^etcd_mvcc_put_total 1$/m);
+});

@@ -1,0 +1,83 @@
+/** The port for clients. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import type { Method } from '../../../../src/rpc/grpc/server.ts';
+import { openFront } from '../../../../src/store/server/net/listener.ts';
+
+// First, because the timers of earlier tests could not be cancelled.
+test('a request that never becomes whole is given up', { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const front = await openFront({
+    ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
+    ready: Promise.resolve(),
+    // The answer to a whole one may take any time.
+    onRequest(exchange) {
+      exchange.begin(200, {});
+      exchange.write('slow');
+    },
+  });
+  const half = connect(front.port, '127.0.0.1');
+  await new Promise((resolve) => half.write('GET', resolve));
+  const whole = connect(front.port, '127.0.0.1');
+  whole.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  await once(whole, 'data');
+  const closed = once(half.resume(), 'close');
+  t.mock.timers.tick(30_000);
+  await closed;
+  assert.equal(whole.destroyed, false);
+  whole.destroy();
+  await front.close(0);
+});
+
+test('gRPC waits until the member is ready, and HTTP does not', async () => {
+  let isReady = false;
+  let getReady = (): void => {};
+  const ready = new Promise<void>((resolve) => {
+    getReady = resolve;
+  });
+  const method: Method = {
+    kind: 'unary',
+    handle: (_, call) => call.reply(Buffer.from(String(isReady))),
+  };
+  const front = await openFront({
+    host: '127.0.0.1',
+    port: 0,
+    methods: new Map([['/test.Test/IsReady', method]]),
+    maxMessageBytes: 1000,
+    onRequest(exchange) {
+      exchange.begin(200, {});
+      exchange.end();
+    },
+    ready,
+  });
+  const client = await GrpcClient.connect(front.port);
+  const answer = client.unary('/test.Test/IsReady', Buffer.alloc(0));
+  assert.equal((await fetch(`http://127.0.0.1:${front.port}/health`)).status, 200);
+  isReady = true;
+  getReady();
+  assert.equal(String(await answer), 'true');
+  client.close();
+  await front.close(0);
+});
+
+test('a connection without a request does not delay the end', { timeout: 60_000 }, async () => {
+  const front = await openFront({
+    ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
+    ready: Promise.resolve(),
+    onRequest(exchange) {
+      exchange.begin(200, {});
+      exchange.end();
+    },
+  });
+  // Node.js would wait for the rest of its request.
+  const quiet = connect(front.port, '127.0.0.1');
+  await new Promise((resolve) => quiet.write('GET', resolve));
+  const other = connect(front.port, '127.0.0.1');
+  other.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+  await new Promise((resolve) => other.on('close', resolve).resume());
+  await front.close(2 ** 31 - 1);
+});

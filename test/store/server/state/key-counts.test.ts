@@ -1,0 +1,87 @@
+/** The counts of keys in a large store, compared with a count of each key. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Engine } from '../../../../src/lsm/index.ts';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
+import type { KeyRange, View } from '../../../../src/store/mvcc/ordered-map.ts';
+import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
+import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+test('ranges have as many keys as are in them, also while keys come and go', async () => {
+  const random = createRandom(7);
+  const draw = (below: number): number => nextInteger(random, 0, below);
+  const keyAt = (number: number): string => `key ${String(number).padStart(6, '0')}`;
+  const keys = new MemoryMap<true>();
+  const engine = await Engine.open(new MemoryDisk());
+  const { live } = new EngineVersions(engine);
+  const revisions = { createRevision: 1, modRevision: 1, version: 1 };
+  const change = (...numbers: readonly number[]): void => {
+    const isThere = (key: string): boolean => keys.get(key) !== undefined;
+    const changed = [...new Set(numbers.map(keyAt))];
+    live.write(
+      changed.map((key) => [
+        key,
+        isThere(key) ? undefined : { key, value: '', lease: 0n, ...revisions },
+      ]),
+    );
+    keys.write(changed.map((key) => [key, isThere(key) ? undefined : true]));
+  };
+  const drawRange = (most: number): KeyRange => {
+    const from = draw(most);
+    const to = draw(5) === 0 ? null : keyAt(from + draw(most - from) + 1);
+    return { from: draw(5) === 0 ? '' : keyAt(from), to };
+  };
+  const open: { count: View<unknown>['count']; range: KeyRange; expected: number }[] = [];
+  for (let step = 0; step < 100; step++) {
+    // Keys are appended, put between others, and deleted all together.
+    const most = 1000 + 300 * step;
+    if (step % 50 === 49) for (let at = 0; at < most; at += 2) change(at);
+    for (let at = 0; at < 300; at += 2) {
+      if (step % 3 === 0) change(most + at, most + at + 1);
+      else change(draw(most), draw(most));
+    }
+    const range = drawRange(most);
+    const expected = keys.count(range);
+    const { count } = live.view();
+    open.push({ count, range, expected });
+    assert.equal(await count(range), expected, `step ${step}`);
+    if (step % 7 === 0) await turn();
+  }
+  for (const { count, range, expected } of open) assert.equal(await count(range), expected);
+  await engine.close();
+});
+
+test('a range is counted without looking at most of its keys, also after a failure', async () => {
+  const keys = new MemoryMap<true>();
+  for (let at = 0; at < 50_000; at++) keys.write([[String(at).padStart(6, '0'), true]]);
+  let counted = 0;
+  let failures = 0;
+  const view = () => {
+    const now = keys.view();
+    return {
+      ...now,
+      read: (...read: Parameters<typeof now.read>) =>
+        failures++ === 3 ? Promise.reject(new Error('EIO')) : now.read(...read),
+      count: (range: KeyRange) => {
+        const count = now.count(range) as number;
+        counted += count;
+        return count;
+      },
+    };
+  };
+  const counts = new KeyCounts(view);
+  const all = { from: '000100', to: '049900' };
+  assert.equal(await counts.view()(all), 49_800);
+  for (let turns = 0; counted > 0 && turns < 10_000; turns++) {
+    counted = 0;
+    await turn();
+    assert.equal(await counts.view()(all), 49_800);
+    if (counted < 3000) break;
+  }
+  assert.ok(counted < 3000, `${counted} keys were counted`);
+});

@@ -1,0 +1,425 @@
+/** The store's machine on the storage engine: it answers as one in memory does, also after crashes. */
+
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import type { StateFiles } from '../../../../src/machine/machine.ts';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { deleteRangeRequest, putRequest, txnRequest } from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { changesBetween } from '../../../../src/store/mvcc/tree-changes.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
+import { newestFormat } from '../../../../src/store/server/state/records.ts';
+import { deep, isDeep } from '../../../deep.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { allAreNew } from '../all-are-new.ts';
+import { drawCommand, visible } from '../store-commands.ts';
+
+const options = {
+  ...{ memtableBytes: 20_000, tableBytes: 20_000, cacheBytes: 50_000 },
+  // Most deletions of a range are carried out in steps.
+  shortKeys: 2,
+};
+
+async function apply(machine: StoreMachine, commands: readonly Uint8Array[]): Promise<Buffer[]> {
+  const results: Buffer[] = [];
+  await machine.prepare?.(commands);
+  for (const [at, command] of commands.entries()) {
+    const result = machine.applyInSteps?.(command) ?? machine.apply(command);
+    results.push(Buffer.from(await result));
+    if (result instanceof Promise) await machine.prepare?.(commands.slice(at + 1));
+  }
+  return results;
+}
+
+interface Saved {
+  readonly disk: MemoryDisk;
+  readonly state: Uint8Array;
+  readonly files: StateFiles;
+  /** How many commands it has. */
+  readonly applied: number;
+}
+
+/** What has happened in all runs. */
+const seen = { moves: 0, snapshots: 0, restarts: 0 };
+
+/** @param memoryBytes a larger store moves to the disk while it runs */
+async function open(
+  disk: MemoryDisk,
+  saved: Saved | null,
+  memoryBytes: number,
+): Promise<[StateOnDisk, StoreMachine]> {
+  const onMoved = (): void => void seen.moves++;
+  const state = new StateOnDisk(disk, { ...options, memoryBytes, onMoved });
+  const machine = state.createMachine();
+  await state.open(saved?.files.manifest ?? null);
+  if (saved !== null) machine.restore(saved.state);
+  return [state, machine];
+}
+
+async function run(seed: number, steps: number): Promise<void> {
+  const random = createRandom(seed);
+  const drawMemory = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
+  const inMemory = new StoreMachine();
+  const log: Uint8Array[] = [allAreNew];
+  let disk = new MemoryDisk();
+  let saved: Saved | null = null;
+  let [state, machine] = await open(disk, null, drawMemory());
+  for (const each of [machine, inMemory]) await apply(each, log);
+  for (let step = 0; step < steps; step++) {
+    const batch = Array.from({ length: nextInteger(random, 1, 9) }, () =>
+      drawCommand(random, inMemory),
+    );
+    log.push(...batch);
+    assert.deepEqual(await apply(machine, batch), await apply(inMemory, batch), `step ${step}`);
+    const event = nextInteger(random, 0, 40);
+    if (event === 0) {
+      const taken = machine.snapshot();
+      const saving = state.save();
+      const applied = log.length;
+      // Commands go on while the snapshot is being taken.
+      const more = [drawCommand(random, inMemory), drawCommand(random, inMemory)];
+      log.push(...more);
+      assert.deepEqual(await apply(machine, more), await apply(inMemory, more));
+      const files = await saving;
+      assert.ok(files !== null);
+      saved?.files.release();
+      seen.snapshots++;
+      saved = { disk, state: taken, files, applied };
+    } else if (event === 1) {
+      // A crash: what was not in a snapshot comes from the log again.
+      disk = disk.copy();
+      seen.restarts++;
+      await state.close();
+      [state, machine] = await open(disk, saved, drawMemory());
+      const rest = log.slice(saved?.applied ?? 0);
+      for (let at = 0; at < rest.length; at += 50) await apply(machine, rest.slice(at, at + 50));
+    } else if (event === 2) {
+      while (await stepByStep(machine.store.collectInSteps(20), () => null));
+      while (atOnce(inMemory.store.collectInSteps(20)));
+    } else if (event === 3) {
+      const { bytes, ...found } = (await visible(machine)) as { readonly bytes: number };
+      const { bytes: expected, ...others } = (await visible(inMemory)) as typeof found & {
+        readonly bytes: number;
+      };
+      assert.deepEqual(found, others, `step ${step}`);
+      assert.ok(bytes >= expected, `${bytes} bytes, and ${expected} in memory`);
+    }
+  }
+  await state.close();
+  assert.equal(disk.openFiles, 0);
+}
+
+for (let seed = 1; seed <= (isDeep ? 40 : 6); seed++) {
+  test(`a store on disk answers as one in memory does, seed ${seed}`, () => run(seed, 400));
+}
+
+test('deleted values leave the memory before the next snapshot', () => {
+  const map = new TrackedMap<string>(({ length }) => length);
+  map.set('written', 'value');
+  map.noteWritten(map.share());
+  map.set('later', 'value');
+  for (const key of ['written', 'later']) map.delete(key);
+  assert.deepEqual(map.written.values, [null]);
+  assert.deepEqual(
+    [...changesBetween(map.written, map.share())],
+    [{ keys: ['written'], values: [undefined] }],
+  );
+});
+
+test('a value that replaces another counts as a change', () => {
+  const versions = new MemoryVersions();
+  const kv = { key: 'a', value: '', createRevision: 2, modRevision: 2, version: 1, lease: 0n };
+  versions.live.set('a', kv);
+  const first = versions.unwrittenBytes;
+  versions.live.set('a', { ...kv, value: 'x'.repeat(1000) });
+  assert.equal(versions.unwrittenBytes, 2 * first + 1000);
+});
+
+test('a record that ends within a number is refused', () => {
+  assert.throws(() => newestFormat.decode('key', Uint8Array.of(0, 0x80)), /cut off/);
+});
+
+test('keys and values of any length are in a snapshot as they were', async () => {
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 1e9);
+  const textOf = (length: number): string =>
+    Array.from({ length }, (_, at) => String.fromCharCode((length + at) % 256)).join('');
+  // Short ones share their memory on the way to the engine, and long ones do not.
+  const lengths = [1, 40, 41, 63, 64, ...Array.from({ length: 30 }, (_, at) => 1000 + at), 70_000];
+  const puts = [...lengths, ...lengths].map((length, at) =>
+    commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
+  );
+  await apply(machine, [allAreNew, ...puts]);
+  const taken = machine.snapshot();
+  const files = await state.save();
+  assert.ok(files !== null);
+  const [again, loaded] = await open(disk.copy(), { disk, state: taken, files, applied: 0 }, 1e9);
+  assert.deepEqual(await visible(loaded), await visible(machine));
+  for (const each of [state, again]) await each.close();
+});
+
+test('changes that the disk has refused are written later, in their order', async () => {
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 1e9);
+  const put = (value: string): Promise<unknown> =>
+    apply(machine, [commandOf(commandKinds.put, putRequest.encode(putOf('key', value)))]);
+  await apply(machine, [allAreNew]);
+  disk.onChange = () => {
+    throw new Error('EIO: i/o error');
+  };
+  await put('1');
+  const first = state.save();
+  await put('2');
+  const second = state.save();
+  await assert.rejects(first, /EIO/);
+  await assert.rejects(second, /EIO/);
+  disk.onChange = () => {};
+  const files = await state.save();
+  assert.ok(files !== null);
+  const saved = { disk, state: machine.snapshot(), files, applied: 0 };
+  const expected = await visible(machine);
+  await state.close();
+  const [later, restored] = await open(disk, saved, 1e9);
+  assert.deepEqual(await visible(restored), expected);
+  await later.close();
+});
+
+test('a snapshot ends soon, however fast clients write', async () => {
+  const [state, machine] = await open(new MemoryDisk(), null, 1e9);
+  await apply(machine, [allAreNew]);
+  let puts = 0;
+  const write = async (until: () => boolean): Promise<number> => {
+    const before = puts;
+    for (; !until(); puts++) {
+      const put = putRequest.encode(putOf(`k${puts % 5000}`, 'v'));
+      machine.apply(commandOf(commandKinds.put, put));
+      if (puts % 50 === 0) await setImmediate();
+    }
+    return puts - before;
+  };
+  const first = await write(() => puts === 10_000);
+  let isSaved = false;
+  const saving = state.save().finally(() => {
+    isSaved = true;
+  });
+  const later = await write(() => isSaved);
+  // After a crash, a start applies them all again.
+  assert.ok(later < 0.8 * first, `${later} puts during a snapshot of ${first}`);
+  (await saving)?.release();
+  await state.close();
+});
+
+test('changes from before a snapshot of the leader are not written over it', async () => {
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 1e9);
+  // So many that the snapshot is there before they are written.
+  const put = (value: string): Promise<unknown> => {
+    const puts = Array.from({ length: 9000 }, (_, at) => putRequest.encode(putOf(`k${at}`, value)));
+    return apply(
+      machine,
+      puts.map((each) => commandOf(commandKinds.put, each)),
+    );
+  };
+  await apply(machine, [allAreNew]);
+  await put('of the leader');
+  const files = await state.save();
+  const taken = machine.snapshot();
+  assert.ok(files !== null);
+  await put('before');
+  const saving = state.save();
+  await Promise.all([
+    assert.rejects(saving),
+    state.open(files.manifest).then(() => machine.restore(taken)),
+  ]);
+  const expected = await visible(machine);
+  const next = await state.save();
+  assert.ok(next !== null);
+  const saved = { disk, state: machine.snapshot(), files: next, applied: 0 };
+  await state.close();
+  const [later, restored] = await open(disk, saved, 1e9);
+  assert.deepEqual(await visible(restored), expected);
+  await later.close();
+});
+
+test('a compaction that is under way deletes nothing that a snapshot restores', async () => {
+  const [state, machine] = await open(new MemoryDisk(), null, 0);
+  await apply(machine, [allAreNew]);
+  for (let at = 0; at < 300; at++) {
+    const put = putRequest.encode(putOf(`k${at % 50}`, `${at}`));
+    await apply(machine, [commandOf(commandKinds.put, put)]);
+  }
+  const files = await state.save();
+  assert.ok(files !== null);
+  const [taken, expected] = [machine.snapshot(), await visible(machine)];
+  const { store } = machine;
+  store.compact(store.revision);
+  let restoring: Promise<void> | null = null;
+  while (
+    await stepByStep(store.collectInSteps(20), () => {
+      restoring ??= state.open(files.manifest).then(() => machine.restore(taken));
+      return restoring;
+    })
+  );
+  assert.ok(restoring !== null);
+  // Reads of one turn share a view.
+  await setImmediate();
+  assert.deepEqual(await visible(machine), expected);
+  await state.close();
+});
+
+test('a large store that a whole snapshot has restored is the same on disk', deep, async () => {
+  const inMemory = new StoreMachine();
+  const grant = leaseGrantRequest.encode({ ID: 7n, TTL: 60 });
+  await apply(inMemory, [allAreNew, commandOf(commandKinds.leaseGrant, grant)]);
+  // So many that they are written and read in several parts. The first ones have two versions.
+  for (let at = 0; at < 52_000; at++) {
+    const put = putRequest.encode(putOf(`k${at % 51_000}`, `${at}`, { lease: 7n }));
+    inMemory.apply(commandOf(commandKinds.put, put));
+  }
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 1e9);
+  machine.restore(inMemory.snapshot());
+  const files = await state.save();
+  assert.ok(files !== null);
+  const saved = { disk, state: machine.snapshot(), files, applied: 0 };
+  await state.close();
+  const [later, restored] = await open(disk, saved, 0);
+  const { bytes, ...seen } = (await visible(restored)) as Record<string, unknown>;
+  const { bytes: _, ...expected } = (await visible(inMemory)) as typeof seen;
+  assert.deepEqual(seen, expected);
+  await later.close();
+});
+
+test('a store moves to the disk also while it gets many keys at once', async () => {
+  const [state, machine] = await open(new MemoryDisk(), null, 100_000);
+  await apply(machine, [allAreNew]);
+  const keysOf = (from: number) => Array.from({ length: 1000 }, (_, at) => `k${from + at}`);
+  let keys = 0;
+  for (; !machine.store.isOnDisk; keys += 1000) {
+    assert.ok(keys < 100_000, 'it never moves');
+    const success = keysOf(keys).map((key) => operationOf({ requestPut: putOf(key, 'v') }));
+    await apply(machine, [
+      commandOf(commandKinds.txn, txnRequest.encode(txnOf({ success }) as never)),
+    ]);
+  }
+  const { count } = await machine.store.view().live;
+  assert.equal(await count({ from: '', to: null }), keys);
+  await state.close();
+});
+
+test('commands go on while a few large values move to the disk', async () => {
+  const memoryBytes = 10_000_000;
+  const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+  await apply(machine, [allAreNew]);
+  const value = 'v'.repeat(100_000);
+  for (let at = 0; !machine.store.isOnDisk; at++) {
+    assert.ok(machine.store.bytes < 2 * memoryBytes, 'it never moves');
+    const put = putRequest.encode(putOf(`k${at}`, value));
+    await apply(machine, [commandOf(commandKinds.put, put)]);
+  }
+  assert.ok(machine.store.bytes > 1.1 * memoryBytes, 'they have waited for the whole move');
+  await state.close();
+});
+
+for (const memoryBytes of [0, 1e9]) {
+  const place = memoryBytes === 0 ? 'disk' : 'memory';
+  test(`many keys in ${place} are deleted in steps, and reads see all of them or none`, async () => {
+    const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+    const inMemory = new StoreMachine();
+    const both = async (commands: readonly Uint8Array[]): Promise<void> => {
+      assert.deepEqual(await apply(machine, commands), await apply(inMemory, commands));
+    };
+    const grant = leaseGrantRequest.encode({ ID: 7n, TTL: 60 });
+    await both([allAreNew, commandOf(commandKinds.leaseGrant, grant)]);
+    const keys = Array.from({ length: 1500 }, (_, at) => `k${String(at).padStart(4, '0')}`);
+    const puts = keys.map((key) =>
+      commandOf(commandKinds.put, putRequest.encode(putOf(key, 'v', { lease: 7n }))),
+    );
+    const range = { key: 'k', rangeEnd: 'l', prevKv: true };
+    const txn = txnOf({
+      success: [
+        operationOf({ requestPut: putOf('k', 'new') }),
+        operationOf({ requestDeleteRange: range }),
+        operationOf({ requestRange: rangeOf('a', 'z') }),
+        operationOf({ requestPut: putOf('k', 'newer') }),
+      ],
+    });
+    for (const deletion of [
+      commandOf(commandKinds.delete, deleteRangeRequest.encode(range)),
+      commandOf(commandKinds.txn, txnRequest.encode(txn as never)),
+      commandOf(commandKinds.leaseRevoke, leaseRequest.encode({ ID: 7n })),
+    ]) {
+      for (let at = 0; at < puts.length; at += 50) await both(puts.slice(at, at + 50));
+      const before = await visible(machine);
+      await machine.prepare?.([deletion]);
+      const deleting = machine.applyInSteps?.(deletion);
+      assert.ok(deleting instanceof Promise);
+      let reads = 0;
+      let isOver = false;
+      void deleting.finally(() => {
+        isOver = true;
+      });
+      for (; !isOver; reads++) {
+        await setImmediate();
+        const { bytes, leases, ...seen } = (await visible(machine)) as Record<string, unknown>;
+        const { bytes: _, leases: __, ...expected } = before as typeof seen;
+        if (!isOver) assert.deepEqual(seen, expected);
+      }
+      assert.ok(reads > 0);
+      assert.deepEqual(Buffer.from(await deleting), (await apply(inMemory, [deletion]))[0]);
+      const [found, expected] = [await visible(machine), await visible(inMemory)];
+      assert.deepEqual({ ...(found as object), bytes: 0 }, { ...(expected as object), bytes: 0 });
+    }
+    await state.close();
+  });
+
+  test(`a transaction reads many keys in ${place} in steps`, async () => {
+    const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+    const inMemory = new StoreMachine();
+    const both = async (commands: readonly Uint8Array[]): Promise<void> => {
+      assert.deepEqual(await apply(machine, commands), await apply(inMemory, commands));
+    };
+    const puts = Array.from({ length: 3000 }, (_, at) =>
+      commandOf(commandKinds.put, putRequest.encode(putOf(`k${at}`, 'v'))),
+    );
+    await both([allAreNew]);
+    for (let at = 0; at < puts.length; at += 50) await both(puts.slice(at, at + 50));
+    const all = { rangeEnd: 'l', target: 0, version: 1 };
+    for (const [rangeEnd, more, compare] of [
+      ['l', {}, []],
+      ['l', { limit: 1 }, []],
+      ['l', { countOnly: true }, []],
+      ['l', { revision: 1000 }, []],
+      ['', {}, [compareOf('k', all)]],
+    ] as const) {
+      const txn = txnOf({
+        compare,
+        success: [
+          operationOf({ requestPut: putOf('k', 'new') }),
+          operationOf({ requestRange: rangeOf('k', rangeEnd, more) }),
+          operationOf({ requestRange: rangeOf('k') }),
+          operationOf({ requestDeleteRange: { key: 'k', rangeEnd: '', prevKv: true } }),
+        ],
+      });
+      const command = commandOf(commandKinds.txn, txnRequest.encode(txn as never));
+      await machine.prepare?.([command]);
+      const result = machine.applyInSteps?.(command);
+      assert.ok(result instanceof Promise);
+      assert.deepEqual(Buffer.from(await result), (await apply(inMemory, [command]))[0]);
+    }
+    await state.close();
+  });
+}
+
+after(() => {
+  for (const [what, count] of Object.entries(seen)) assert.ok(count >= 5, `${count} ${what}`);
+});

@@ -1,0 +1,293 @@
+/**
+ * A member's log and its tables on a disk that loses its power at any byte: the next start has every
+ * command that was acknowledged, and the state that these commands make.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mountDisk } from '../../../../src/lab/simulation/mounted-disk.ts';
+import { SimulatedDisk } from '../../../../src/lab/simulation/simulated-disk.ts';
+import { nothingSurvives } from '../../../../src/lab/simulation/survival.ts';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { asLogIndex, asTerm, createRandom, type SnapshotMeta } from '../../../../src/raft/index.ts';
+import { load, openSnapshot, restoreParts, withFiles } from '../../../../src/replica/restoring.ts';
+import type { Disk } from '../../../../src/storage/disk.ts';
+import { FileStore } from '../../../../src/storage/index.ts';
+import type { SnapshotPart, Store, StoreWrite } from '../../../../src/storage/store.ts';
+import { putRequest } from '../../../../src/store/api/kv.ts';
+import { readRange } from '../../../../src/store/mvcc/ranges.ts';
+import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { isDeep } from '../../../deep.ts';
+import { disksAfter } from '../../../storage/crash-harness.ts';
+import { type CrashPoint, recordDisk } from '../../../storage/recorded-disk.ts';
+import { putOf, rangeOf } from '../../mvcc/requests.ts';
+import { allAreNew } from '../all-are-new.ts';
+
+const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
+const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
+
+/** The command at an index of the log, from 1 on. */
+const commandAt = (index: number): Uint8Array =>
+  index === 1
+    ? allAreNew
+    : commandOf(commandKinds.put, putRequest.encode(putOf(`key ${index % 7}`, `value ${index}`)));
+
+const metaAt = (index: number): SnapshotMeta => ({
+  index: asLogIndex(index),
+  term: asTerm(1),
+  membership: { index: asLogIndex(0), membership: { voters: [], outgoing: [], learners: [] } },
+});
+
+/** The two directories of a member. */
+interface Disks<Kind = Disk> {
+  readonly log: Kind;
+  readonly state: Kind;
+}
+
+/** A log and its machine, as a member has them. */
+class Node {
+  readonly machine: StoreMachine;
+  readonly #state: StateOnDisk;
+  readonly #files: FileStore<Uint8Array>;
+  readonly #store: Store<Uint8Array>;
+  index = 0;
+
+  private constructor(disks: Disks, memoryBytes: number) {
+    const small = { memtableBytes: 1000, tableBytes: 1000, pause: () => Promise.resolve() };
+    this.#state = new StateOnDisk(disks.state, { ...small, memoryBytes });
+    this.machine = this.#state.createMachine();
+    this.#files = new FileStore({ disk: disks.log, node: 'n1', format, segmentBytes: 2048 });
+    this.#store = withFiles({ store: this.#files, machine: this.machine }).store;
+  }
+
+  static async start(disks: Disks, memoryBytes: number): Promise<Node> {
+    const node = new Node(disks, memoryBytes);
+    const { snapshot, entries } = await load({ store: node.#store, machine: node.machine });
+    node.index = snapshot?.index ?? 0;
+    for (const entry of entries) {
+      if (entry.index > node.index && entry.kind === 'command') await node.apply(entry.command);
+    }
+    return node;
+  }
+
+  async apply(command: Uint8Array): Promise<void> {
+    await this.machine.prepare?.([command]);
+    this.machine.apply(command);
+    this.index++;
+  }
+
+  async #write(write: Partial<StoreWrite<Uint8Array>>): Promise<void> {
+    const failure = await new Promise<Error | null>((done) =>
+      this.#store.write({ ...nothing, ...write }, done),
+    );
+    assert.equal(failure, null);
+  }
+
+  async command(): Promise<void> {
+    const [index, command] = [asLogIndex(this.index + 1), commandAt(this.index + 1)];
+    const bytes = command.length;
+    await this.#write({ entries: [{ kind: 'command', index, term: asTerm(1), command, bytes }] });
+    await this.apply(command);
+  }
+
+  /** Commands go on meanwhile. Returns why there is no snapshot. */
+  async trySnapshot(): Promise<Error | null> {
+    const { index } = this;
+    const saved = new Promise<Error | null>((done) =>
+      this.#store.saveSnapshotParts?.(metaAt(index), this.machine.snapshotParts(), done),
+    );
+    await this.command();
+    const failure = await saved;
+    if (failure === null) this.#store.compact(asLogIndex(index));
+    return failure;
+  }
+
+  async snapshot(): Promise<void> {
+    assert.equal(await this.trySnapshot(), null);
+  }
+
+  /** Gets a snapshot from another node, in small parts. */
+  async install(from: Node, index: number): Promise<void> {
+    for (let offset = 0; ; ) {
+      const part = await new Promise<SnapshotPart | null>((done) =>
+        from.#store.readSnapshot(asLogIndex(index), offset, 300, done),
+      );
+      assert.ok(part !== null);
+      await this.#write({ snapshotChunk: { snapshot: metaAt(index), offset, ...part } });
+      offset += part.data.length;
+      if (part.isLast) break;
+    }
+    const snapshot = await openSnapshot(this.#store, this.machine, asLogIndex(index));
+    assert.ok(snapshot !== null);
+    await restoreParts(this.machine, snapshot);
+    this.index = index;
+  }
+
+  async close(): Promise<void> {
+    await this.#state.close();
+    await this.#files.close();
+  }
+}
+
+const createDisk = (): SimulatedDisk =>
+  new SimulatedDisk({ clock: new VirtualClock(), random: createRandom(1), faults });
+
+const mounted = ({ log, state }: Disks<SimulatedDisk>): Disks => ({
+  log: mountDisk(log),
+  state: mountDisk(state),
+});
+
+interface NodePoint extends CrashPoint {
+  readonly where: keyof Disks;
+  /** The other disk at this moment. */
+  readonly other: SimulatedDisk;
+  /** How many commands were acknowledged, and how many may be there. */
+  readonly acknowledged: number;
+  readonly written: number;
+}
+
+async function recordPoints(memoryBytes: number): Promise<NodePoint[]> {
+  const points: NodePoint[] = [];
+  const leader = await Node.start(mounted({ log: createDisk(), state: createDisk() }), memoryBytes);
+  for (let at = 0; at < 60; at++) await leader.command();
+  await leader.snapshot();
+  let node: Node | null = null;
+  let installing = 0;
+  const disks = { log: createDisk(), state: createDisk() };
+  const record = (where: keyof Disks, otherDisk: SimulatedDisk): Disk =>
+    recordDisk(disks[where], (point) => {
+      const acknowledged = node?.index ?? 0;
+      const written = Math.max(acknowledged + 1, installing);
+      points.push({ ...point, where, other: otherDisk.copy(), acknowledged, written });
+    });
+  node = await Node.start(
+    { log: record('log', disks.state), state: record('state', disks.log) },
+    memoryBytes,
+  );
+  for (let round = 0; round < 12; round++) {
+    for (let at = 0; at < 3; at++) await node.command();
+    await node.snapshot();
+  }
+  installing = 60;
+  await node.install(leader, 60);
+  for (let round = 0; round < 2; round++) {
+    for (let at = 0; at < 3; at++) await node.command();
+    await node.snapshot();
+  }
+  await node.close();
+  await leader.close();
+  return points;
+}
+
+/** What a crash can leave of both disks. */
+function* crashesAt(point: NodePoint, random: ReturnType<typeof createRandom>) {
+  for (const { disk, what } of disksAfter(point, random, isDeep ? 53 : 997)) {
+    const other = point.other.copy();
+    other.crash(nothingSurvives);
+    const isLog = point.where === 'log';
+    yield { disks: isLog ? { log: disk, state: other } : { log: other, state: disk }, what };
+  }
+}
+
+async function keysOf(machine: StoreMachine): Promise<unknown> {
+  const { store } = machine;
+  const from = rangeOf('\0', '\0', { revision: Math.ceil(store.revision / 2) });
+  const run = (request: typeof from): Promise<unknown> =>
+    stepByStep(readRange(store.view(), request), () => null);
+  return [await run(from), await run(rangeOf('\0', '\0'))];
+}
+
+for (const [where, memoryBytes] of [
+  ['in memory', 1e9],
+  ['on disk', 0],
+] as const) {
+  test(`a crash at any byte loses no command, with the keys ${where}`, async () => {
+    const expected: unknown[] = [];
+    const plain = new StoreMachine();
+    for (let index = 0; index <= 70; index++) {
+      if (index > 0) plain.apply(commandAt(index));
+      expected.push(await keysOf(plain));
+    }
+    const points = await recordPoints(memoryBytes);
+    const random = createRandom(3);
+    let crashes = 0;
+    for (const [at, point] of points.entries()) {
+      if (!isDeep && at % 5 !== 0) continue;
+      for (const { disks, what } of crashesAt(point, random)) {
+        crashes++;
+        const node = await Node.start(mounted(disks), memoryBytes).catch((error) => {
+          throw new Error(`a crash before "${what}"`, { cause: error });
+        });
+        const { index } = node;
+        assert.ok(index >= point.acknowledged, `"${what}": ${index} of ${point.acknowledged}`);
+        assert.ok(index <= point.written, `"${what}": ${index} of ${point.written}`);
+        assert.deepEqual(await keysOf(node.machine), expected[index], what);
+        await node.close();
+      }
+    }
+    assert.ok(crashes > 500, `${crashes} crashes`);
+  });
+}
+
+test('a small store goes on without snapshots while the disk of its tables is full', async () => {
+  const disks = { log: createDisk(), state: createDisk() };
+  const node = await Node.start(mounted(disks), 1e9);
+  for (let at = 0; at < 5; at++) await node.command();
+  await node.snapshot();
+  disks.state.capacityBytes = 0;
+  for (let at = 0; at < 3; at++) {
+    await node.command();
+    assert.match(String(await node.trySnapshot()), /ENOSPC/);
+  }
+  disks.state.capacityBytes = Number.POSITIVE_INFINITY;
+  await node.snapshot();
+  const keys = await keysOf(node.machine);
+  await node.close();
+  const again = await Node.start(mounted(disks), 1e9);
+  assert.deepEqual(await keysOf(again.machine), keys);
+  await again.close();
+});
+
+test('a large store ends when the disk is full, and the next start has everything', async () => {
+  const disks = { log: createDisk(), state: createDisk() };
+  const node = await Node.start(mounted(disks), 0);
+  for (let at = 0; at < 5; at++) await node.command();
+  await node.snapshot();
+  disks.state.capacityBytes = 0;
+  const writing = async (): Promise<void> => {
+    for (;;) await node.command();
+  };
+  await assert.rejects(writing(), /ENOSPC/);
+  disks.state.capacityBytes = Number.POSITIVE_INFINITY;
+  const plain = new StoreMachine();
+  for (let index = 1; index <= node.index + 1; index++) plain.apply(commandAt(index));
+  await node.close();
+  const again = await Node.start(mounted(disks), 0);
+  assert.equal(again.index, node.index + 1);
+  assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
+  await again.close();
+});
+
+test('a large store goes on if its disk has room again before the next command', async () => {
+  const disks = { log: createDisk(), state: createDisk() };
+  const node = await Node.start(mounted(disks), 0);
+  for (let at = 0; at < 5; at++) await node.command();
+  disks.state.capacityBytes = 0;
+  await assert.rejects(async () => node.machine.files?.save(), /ENOSPC/);
+  disks.state.capacityBytes = Number.POSITIVE_INFINITY;
+  for (let at = 0; at < 5; at++) await node.command();
+  await node.snapshot();
+  await node.close();
+  const plain = new StoreMachine();
+  for (let index = 1; index <= node.index; index++) plain.apply(commandAt(index));
+  const again = await Node.start(mounted(disks), 0);
+  assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
+  await again.close();
+});

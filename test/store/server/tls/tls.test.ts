@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
+import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { repositoryFile, run } from '../../../process.ts';
+import { foreign, own } from '../../../transport/certificates.ts';
+import { Authority } from '../../client/certificates.ts';
+import { Members } from '../members.ts';
+
+/** Asks for a member's health. Resolves to the answer, and the name in the member's certificate. */
+function health(
+  port: number,
+  certificate: ConnectionOptions,
+): Promise<{ readonly status: number | undefined; readonly name: unknown }> {
+  return new Promise((resolve, reject) => {
+    // The certificates for tests sign themselves, and name no host.
+    const checkServerIdentity = (): undefined => undefined;
+    const tls = { ca: own.cert, ...certificate, checkServerIdentity, agent: false };
+    const request = get({ host: '127.0.0.1', port, path: '/health', ...tls }, (response) => {
+      response.resume();
+      const { subject } = (response.socket as TLSSocket).getPeerCertificate();
+      resolve({ status: response.statusCode, name: subject.CN });
+    });
+    request.on('error', reject);
+  });
+}
+
+test('members and clients are encrypted, and take new certificates while they run', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const [cert, key, ca] = ['cert', 'key', 'ca'].map((name) => join(directory, name)) as [
+    string,
+    string,
+    string,
+  ];
+  // The only authority that members trust is not a root.
+  const authority = new Authority(new Authority());
+  const trust = { ca: authority.cert, allowPartialTrustChain: true };
+  const write = (name: string): ConnectionOptions => {
+    const issued = authority.issue(name);
+    writeFileSync(key, issued.key);
+    writeFileSync(cert, issued.cert);
+    return { ...trust, cert: issued.cert, key: issued.key };
+  };
+  const first = write('first');
+  writeFileSync(ca, authority.cert);
+  const members = await Members.start(3, [
+    ...['--cert-file', cert, '--key-file', key, '--trusted-ca-file', ca, '--client-cert-auth'],
+    ...['--peer-cert-file', cert, '--peer-key-file', key, '--peer-trusted-ca-file', ca],
+  ]);
+  const [port = 0] = members.ports;
+  assert.deepEqual(await health(port, first), { status: 200, name: 'first' });
+  await assert.rejects(health(port, trust), 'a client without a certificate is refused');
+  await assert.rejects(fetch(`http://127.0.0.1:${port}/health`), 'and one without encryption');
+
+  const second = write('second');
+  while ((await health(port, first)).name !== 'second') {
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }
+  // A member that starts again meets the new certificates of the others.
+  await members.kill(0);
+  await members.restart(0);
+  assert.equal((await health(port, second)).status, 200);
+});
+
+test('a member does not use files that are empty, cut off, or do not belong together', (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const read = (contents: { readonly [file: string]: string }): unknown => {
+    const file = (name: 'cert' | 'key' | 'ca'): string => join(directory, name);
+    const all = { cert: own.cert, key: own.key, ca: own.cert + foreign.cert, ...contents };
+    for (const [name, text] of Object.entries(all)) writeFileSync(join(directory, name), text);
+    const files = { cert: file('cert'), key: file('key'), ca: file('ca'), own: null };
+    return readCertificates({ ...files, minVersion: 'TLSv1.2' });
+  };
+  read({});
+  // Otherwise, certificates of all authorities would do that Node.js knows.
+  assert.throws(() => read({ ca: '' }), /cannot use .*ca: it has no certificate/);
+  assert.throws(() => read({ ca: (own.cert + foreign.cert).slice(0, -100) }), /cannot use .*ca/);
+  assert.throws(() => read({ cert: '' }), /cannot use .*cert/);
+  const { privateKey } = generateKeyPairSync('ed25519');
+  const pkcs8 = { type: 'pkcs8', format: 'pem' } as const;
+  const key = String(privateKey.export(pkcs8));
+  assert.throws(() => read({ key }), /the key in .* is not that of the certificate/);
+  const secret = { ...pkcs8, cipher: 'aes-256-cbc', passphrase: 'secret' };
+  assert.throws(() => read({ key: String(privateKey.export(secret)) }), /must not need a password/);
+});
+
+test('members make certificates, and keep them until they end', async () => {
+  const members = await Members.start(3, ['--auto-tls', '--peer-auto-tls']);
+  const file = (name: string): string => join(members.directoryOf(0), 'fixtures/client', name);
+  /** Unlike above, the address in the certificate is checked. */
+  const status = (ca: string | undefined): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      const [port] = members.ports;
+      const options = { host: '127.0.0.1', port, path: '/health', agent: false, ...(ca && { ca }) };
+      get(options, (response) => resolve(response.resume().statusCode)).on('error', reject);
+    });
+  const first = readFileSync(file('cert.pem'), 'utf8');
+  assert.equal(await status(first), 200);
+  await assert.rejects(status(undefined), /self-signed certificate/);
+  const args = ['ctl', 'get', 'a', '--endpoints', `https://127.0.0.1:${members.ports[0]}`];
+  const { stderr } = await run(repositoryFile('bin/raftwright'), args);
+  assert.match(stderr, /not issued by a CA in --cacert/);
+  assert.equal(statSync(file('key.pem')).mode & 0o77, 0, 'only its owner can read the key');
+
+  const restart = async (): Promise<string> => {
+    await members.kill(0);
+    await members.restart(0);
+    return readFileSync(file('cert.pem'), 'utf8');
+  };
+  assert.equal(await restart(), first);
+  const ended = selfSigned({ hosts: ['127.0.0.1'], fromMs: 0, toMs: 1000 });
+  writeFileSync(file('cert.pem'), ended.cert);
+  writeFileSync(file('key.pem'), ended.key);
+  const second = await restart();
+  assert.notEqual(second, ended.cert);
+  assert.equal(await status(second), 200);
+});
+
+test('programs on the same machine may have an address without encryption', async () => {
+  const [secure = 0, open = 0] = await freePorts(2);
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
+  const [cert, key] = [join(directory, 'cert'), join(directory, 'key')];
+  writeFileSync(cert, own.cert);
+  writeFileSync(key, own.key);
+  await Members.start(1, [
+    ...['--listen-client-urls', `https://127.0.0.1:${secure},http://127.0.0.1:${open}`],
+    ...['--cert-file', cert, '--key-file', key, '--peer-cert-file', cert, '--peer-key-file', key],
+    ...['--peer-trusted-ca-file', cert],
+  ]);
+  rmSync(directory, { recursive: true });
+  assert.equal((await health(secure, own)).status, 200);
+  assert.equal((await fetch(`http://127.0.0.1:${open}/health`)).status, 200);
+});

@@ -1,0 +1,253 @@
+/**
+ * Watches on members that apply one log at different speeds, are restored from snapshots, and
+ * compact. Their clients move from one member to another, and read slowly.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
+import { type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import {
+  commandKinds,
+  commandOf,
+  StoreMachine,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
+import { isDeep } from '../../../deep.ts';
+import { createHub, turn, WatchingClient } from '../watching-client.ts';
+
+class Member {
+  readonly machine = new StoreMachine();
+  readonly hub = createHub(this.machine);
+  applied = 0;
+
+  apply(log: readonly Uint8Array[], count: number): void {
+    for (const command of log.slice(this.applied, this.applied + count)) {
+      this.machine.apply(command);
+      this.applied++;
+    }
+  }
+}
+
+function randomCommand(random: Random, revision: number): Uint8Array {
+  const key = `${'ab'[nextInteger(random, 0, 2)]}${nextInteger(random, 0, 4)}`;
+  if (nextInteger(random, 0, 40) === 0) {
+    const request = { revision: nextInteger(random, 1, revision + 1) };
+    return commandOf(commandKinds.compact, compactionRequest.encode(request));
+  }
+  if (nextInteger(random, 0, 4) === 0) {
+    return commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: 'b2' }));
+  }
+  return commandOf(commandKinds.put, putRequest.encode({ key, value: String(revision) }));
+}
+
+async function run(seed: number): Promise<void> {
+  const random = createRandom(seed);
+  const log: Uint8Array[] = [];
+  const leader = new Member();
+  /** Never compacts, so it knows everything. */
+  const witness = new StoreMachine();
+  const members = [leader, new Member(), new Member()];
+  const ranges = [
+    ['a1', 'a1\0'],
+    ['a', 'b'],
+    ['b2', 'b2\0'],
+    ['a3', 'b1'],
+    ['a2', null],
+  ] as const;
+  const clients = [...ranges, ...ranges].map(([from, to]) => new WatchingClient(from, to));
+  const anyMember = (): Member => members[nextInteger(random, 0, members.length)] ?? leader;
+  const checkProgress = (client: WatchingClient): void => {
+    const { hub, watch } = client;
+    if (hub === null || watch === null || client.missedUntil > 0) return;
+    const { revision } = hub;
+    if (!hub.isCurrent(watch)) return;
+    const known = eventsFor(client, witness).filter(({ kv }) => kv.modRevision <= revision);
+    assert.equal(client.seen.length, known.length, `seed ${seed}: all up to ${revision}`);
+  };
+  for (let step = 0; step < 300; step++) {
+    const command = randomCommand(random, leader.machine.store.revision);
+    log.push(command);
+    if (command[0] !== commandKinds.compact) witness.apply(command);
+    leader.apply(log, 1);
+    const member = anyMember();
+    if (nextInteger(random, 0, 3) === 0) member.apply(log, nextInteger(random, 0, 40));
+    const client = clients[nextInteger(random, 0, clients.length)];
+    if (client !== undefined) {
+      client.isSlow = nextInteger(random, 0, 3) === 0;
+      if (nextInteger(random, 0, 4) === 0) client.moveTo(anyMember().hub);
+      checkProgress(client);
+    }
+    if (nextInteger(random, 0, 50) === 0 && member !== leader) {
+      member.machine.restore(leader.machine.snapshot());
+      member.applied = log.length;
+    }
+    if (nextInteger(random, 0, 3) === 0) await turn();
+  }
+  for (const member of members) member.apply(log, log.length);
+  for (const client of clients) {
+    client.isSlow = false;
+    client.moveTo(anyMember().hub);
+  }
+  for (let turns = 0; turns < 20; turns++) await turn();
+  for (const client of clients) {
+    if (client.watch === null) client.moveTo(leader.hub);
+  }
+  for (let turns = 0; turns < 20; turns++) await turn();
+  for (const client of clients) {
+    const wanted = eventsFor(client, witness);
+    const isGapless = client.missedUntil === 0;
+    const seen = client.seen.map(({ isDeletion, kv }) => ({ isDeletion, kv }));
+    const known = wanted.map(({ isDeletion, kv }) => ({ isDeletion, kv }));
+    if (isGapless) assert.deepEqual(seen, known, `seed ${seed}`);
+    else {
+      const last = (events: typeof seen) =>
+        events.filter(({ kv }) => kv.modRevision >= client.missedUntil);
+      assert.deepEqual(last(seen), last(known), `seed ${seed}, from ${client.missedUntil}`);
+    }
+  }
+}
+
+function eventsFor(client: WatchingClient, { store }: StoreMachine): KeyEvent[] {
+  const { revisions, next } = atOnce(readHistory(store.history, 2));
+  assert.equal(next, null);
+  return revisions.flatMap(({ events }) => events).filter((event) => client.wants(event));
+}
+
+test('a watch sees every event of its keys once and in order, wherever it goes on', async () => {
+  for (let seed = 1; seed <= (isDeep ? 2000 : 15); seed++) await run(seed);
+});
+
+test('a slow reader costs others nothing, and gets everything later', async () => {
+  const member = new Member();
+  const slow = new WatchingClient('a', 'b');
+  const quick = new WatchingClient('a', 'b');
+  slow.isSlow = true;
+  for (const client of [slow, quick]) client.moveTo(member.hub);
+  const log = Array.from({ length: 3000 }, (_, at) =>
+    commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: String(at) })),
+  );
+  for (let at = 0; at < 30; at++) {
+    member.apply(log, 100);
+    await turn();
+  }
+  assert.deepEqual([quick.seen.length, slow.seen.length, member.hub.behindCount], [3000, 0, 1]);
+  slow.isSlow = false;
+  while (slow.seen.length < 3000) await turn();
+  assert.deepEqual(slow.seen, quick.seen);
+  assert.equal(member.hub.behindCount, 0);
+});
+
+test('thousands of watches that come from another member read the history together', async () => {
+  const member = new Member();
+  const keys = Array.from({ length: 5000 }, (_, at) => `key${at}`);
+  const log = keys
+    .slice(0, 100)
+    .map((key) => commandOf(commandKinds.put, putRequest.encode({ key, value: 'x' })));
+  member.apply(log, log.length);
+  const { store } = member.machine;
+  const view = store.historyView.bind(store);
+  let reads = 0;
+  store.historyView = () => {
+    reads++;
+    return view();
+  };
+  const clients = keys.map((key) => new WatchingClient(key, `${key}\0`));
+  for (const client of clients) client.moveTo(member.hub);
+  while (member.hub.behindCount > 0) await turn();
+  assert.equal(clients.filter(({ seen }) => seen.length === 1).length, 100);
+  assert.equal(reads, 1);
+});
+
+test('a watch that has missed nothing waits without work, whatever happens to its member', async () => {
+  const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a' }));
+  const many = Array.from({ length: 1500 }, () => put);
+  for (const next of [2, 5000]) {
+    const member = new Member();
+    const revisions: number[] = [];
+    const watch: Watch = {
+      ...{ from: 'a', to: 'b', next, isWanted: () => true, isFull: () => false, compacted() {} },
+      deliver: (_, events) => void revisions.push(...events.map(({ kv }) => kv.modRevision)),
+    };
+    member.hub.add(watch);
+    if (next > 2) member.apply(many, many.length);
+    await turn();
+    member.machine.restore(member.machine.snapshot());
+    for (let turns = 0; turns < 5; turns++) await turn();
+    assert.equal(member.hub.behindCount, 0);
+    while (member.machine.store.revision <= next) member.machine.apply(put);
+    for (let turns = 0; turns < 20; turns++) await turn();
+    assert.deepEqual(revisions, [next, next + 1]);
+  }
+});
+
+test('a member that is restored from a snapshot ends watches that have missed something', async () => {
+  const [ahead, behind] = [new Member(), new Member()];
+  const client = new WatchingClient('a', 'b');
+  client.moveTo(behind.hub);
+  const puts = Array.from({ length: 10 }, () =>
+    commandOf(commandKinds.put, putRequest.encode({ key: 'a' })),
+  );
+  const compaction = commandOf(commandKinds.compact, compactionRequest.encode({ revision: 8 }));
+  ahead.apply([...puts, compaction], 11);
+  for (let turns = 0; turns < 5; turns++) await turn();
+  behind.machine.restore(ahead.machine.snapshot());
+  for (let turns = 0; turns < 5; turns++) await turn();
+  assert.deepEqual([client.missedUntil, client.seen], [8, []]);
+});
+
+test('a watch that ends with its first event is gone, also if it had to read the history', async () => {
+  const member = new Member();
+  const puts = ['1', '2'].map((value) =>
+    commandOf(commandKinds.put, putRequest.encode({ key: 'a', value })),
+  );
+  member.apply(puts, 2);
+  let events = 0;
+  const watch: Watch = {
+    ...{ from: 'a', to: 'b', next: 2, isWanted: () => true, isFull: () => false, compacted() {} },
+    deliver() {
+      events++;
+      member.hub.delete(watch);
+    },
+  };
+  member.hub.add(watch);
+  for (let turns = 0; turns < 5; turns++) await turn();
+  assert.deepEqual([events, member.hub.watchCount], [1, 0]);
+});
+
+test('a watch goes on when the disk can be read again, and the log has both once', async () => {
+  const machine = new StoreMachine();
+  const messages: string[] = [];
+  const hub = createHub(machine, (level, message) => messages.push(`${level}: ${message}`));
+  const puts = Array.from({ length: 10 }, () =>
+    commandOf(commandKinds.put, putRequest.encode({ key: 'a' })),
+  );
+  for (const put of puts) machine.apply(put);
+  const { store } = machine;
+  const readable = store.historyView.bind(store);
+  let failures = 0;
+  const watch = async (count: number): Promise<void> => {
+    const until = failures + count;
+    store.historyView = () => {
+      const changes = readable().changes;
+      const read = () => Promise.reject(new Error('EIO'));
+      if (failures === until) return readable();
+      failures++;
+      return { ...readable(), changes: { ...changes, read } };
+    };
+    const client = new WatchingClient('a', 'b');
+    client.moveTo(hub);
+    while (client.seen.length < 10) await turn();
+    await turn();
+  };
+  await watch(1);
+  assert.deepEqual(messages, []);
+  await watch(5);
+  assert.equal(failures, 6);
+  assert.deepEqual(messages, [
+    'error: watches wait, because the disk cannot be read',
+    'info: no watch waits for the disk any more',
+  ]);
+});

@@ -8,9 +8,11 @@
  * on disk.
  */
 
+import { notePreVoteAnswered, questionInterval } from './adaptive-timeout.ts';
 import { assert } from './assert.ts';
 import { crowdingOf, slowdown } from './backoff.ts';
 import { isHardStateDurable, sendWhenDurable } from './durability.ts';
+import { resetElectionTimer, tickElectionTimer } from './election-timer.ts';
 import { startLeading } from './leadership.ts';
 import { isUpToDate, lastIndex, lastTerm, lastWithTermAtMost } from './log.ts';
 import { mayCampaign, membershipInEffect } from './membership.ts';
@@ -32,13 +34,8 @@ import {
   isBoundByLease,
   protectsLeaderFrom,
 } from './roles.ts';
+import { startPreVoteRound } from './round-trips.ts';
 import type { Candidate, Follower, PreCandidate, RaftState } from './state.ts';
-import {
-  notePreVoteAnswered,
-  questionInterval,
-  resetElectionTimer,
-  startPreVoteRound,
-} from './timers.ts';
 import { asTerm, type NodeId } from './types.ts';
 
 /** Advances time by one tick for a node that is not leader. */
@@ -47,12 +44,12 @@ export function tickElection(
   role: Follower | PreCandidate | Candidate,
 ): void {
   if (role.kind === 'follower') tickFollowerReads(state, role);
-  state.electionElapsedTicks++;
+  const isTimedOut = tickElectionTimer(state);
   const membership = membershipInEffect(state);
   // A single voter need not wait for its timeout, unless a leader was heard or has a lease.
   const isFree = role.kind === 'follower' && !hearsLeader(state) && !isBoundByLease(state);
   const isAlone = isFree && isSameGroup(membersThatDecide(membership), [state.id]);
-  if (isAlone || state.electionElapsedTicks >= state.electionTimeoutTicks) {
+  if (isAlone || isTimedOut) {
     if (mayCampaign(state)) startPreVote(state);
     else resetElectionTimer(state);
   } else if (role.kind !== 'follower') {

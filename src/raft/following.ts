@@ -3,6 +3,7 @@
  * Figure 2, "AppendEntries RPC, receiver implementation")
  */
 
+import { followElectionTicks } from './adaptive-timeout.ts';
 import { commitTo } from './commitment.ts';
 import { sendWhenDurable, truncate } from './durability.ts';
 import { append, countKnown, type Log, lastIndex, lastWithTermAtMost, termAt } from './log.ts';
@@ -11,7 +12,6 @@ import type { AppendRequest, AppendResult, CommitHint, HeartbeatRequest } from '
 import { drop } from './outbox.ts';
 import { hearLeader } from './roles.ts';
 import type { RaftState } from './state.ts';
-import { followElectionTicks } from './timers.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, later, type NodeId } from './types.ts';
 
 /** Handles entries from the current term's leader. */

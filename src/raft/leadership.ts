@@ -3,8 +3,10 @@
  * sends heartbeats, and steps down when it has lost contact with a quorum.
  */
 
+import { adaptToNetwork, startWithStalls } from './adaptive-timeout.ts';
 import { assert, violated } from './assert.ts';
 import { isDiskBehind } from './durability.ts';
+import { heartbeatInterval, quietTime, silenceLimit } from './heartbeats.ts';
 import { bytesBetween, lastIndex } from './log.ts';
 import { latestMembership, membershipInEffect } from './membership.ts';
 import { advanceChange, tickChange } from './membership-change.ts';
@@ -15,13 +17,6 @@ import { hasQuorum, isVoter, membersOf } from './quorum.ts';
 import { replicate, tickProgress } from './replication.ts';
 import { becomeFollower, changeRole } from './roles.ts';
 import type { Candidate, Leader, RaftState } from './state.ts';
-import {
-  adaptToNetwork,
-  heartbeatInterval,
-  quietTime,
-  silenceLimit,
-  startWithStalls,
-} from './timers.ts';
 import { advanceTransfer, readySuccessor, tickTransfer } from './transfer.ts';
 import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.ts';
 

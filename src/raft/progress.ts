@@ -88,7 +88,7 @@ export interface Progress {
   toldCommit: LogIndex;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
-  /** The mean of the latest round trips in ticks, or null before the first; see timers.ts. */
+  /** The mean of the latest round trips in ticks, or null before the first; see round-trips.ts. */
   roundTrip: number | null;
   /** The follower's priority as a successor, or null before it has told it. */
   priority: number | null;

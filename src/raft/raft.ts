@@ -22,11 +22,13 @@
  * and Practice".
  */
 
+import { noteStall } from './adaptive-timeout.ts';
 import { assert, violated } from './assert.ts';
 import { commitByQuorum, noteApplied, takeApply } from './commitment.ts';
 import type { Effect, Input } from './contract.ts';
 import { receive } from './dispatch.ts';
 import { createDurability, initialHardState, notePersisted, takePersist } from './durability.ts';
+import { resetElectionTimer } from './election-timer.ts';
 import { countOwnVote, idleTicksOf, tickElection } from './elections.ts';
 import { explain } from './explain.ts';
 import { checkStep, createMarks, type Marks } from './invariants.ts';
@@ -53,7 +55,6 @@ import {
 } from './snapshots.ts';
 import type { RaftState, RaftView } from './state.ts';
 import { type RaftStatus, statusOf } from './status.ts';
-import { noteStall, resetElectionTimer } from './timers.ts';
 import { transferLeadership } from './transfer.ts';
 import {
   asLogIndex,

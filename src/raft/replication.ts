@@ -8,6 +8,7 @@
 import { assert } from './assert.ts';
 import { commitByQuorum } from './commitment.ts';
 import { unboxed } from './fields.ts';
+import { isAnswerDue, isKeepaliveDue, silenceLimit } from './heartbeats.ts';
 import { bytesOf, entriesFrom, lastIndex, lastWithTermAtMost, termAt } from './log.ts';
 import { latestMembership } from './membership.ts';
 import type {
@@ -31,16 +32,9 @@ import {
   rewindToMatch,
 } from './progress.ts';
 import { confirmReads } from './reads.ts';
+import { noteAppendAnswered, noteRoundStart, noteRoundTrip } from './round-trips.ts';
 import { notePartAnswered, requestPart, tickSnapshot } from './snapshots.ts';
 import type { Leader, RaftState } from './state.ts';
-import {
-  isAnswerDue,
-  isKeepaliveDue,
-  noteAppendAnswered,
-  noteRoundStart,
-  noteRoundTrip,
-  silenceLimit,
-} from './timers.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, type NodeId } from './types.ts';
 
 /**

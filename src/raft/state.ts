@@ -84,7 +84,7 @@ export interface Leader {
   hintDue: boolean;
   /** Whether there was anything to send to the followers since the last tick. */
   hasTraffic: boolean;
-  /** The share of the latest ticks with traffic, smoothed; see timers.ts. */
+  /** The share of the latest ticks with traffic, smoothed; see adaptive-timeout.ts. */
   traffic: number;
   /** The longest time without a message to a follower, in ticks. */
   intervalTicks: number;
@@ -274,11 +274,11 @@ export interface RaftState<Command> {
   electionTimeoutTicks: number;
   /** The campaigns that this node has begun or yielded since it last knew a leader; see backoff.ts. */
   campaigns: number;
-  /** T, the lower bound of the election timeout, adapted to the network; see timers.ts. */
+  /** T, the lower bound of the election timeout, adapted to the network; see adaptive-timeout.ts. */
   electionTicks: number;
-  /** The longest recent stall of this process. It fades over time; see timers.ts. */
+  /** The longest recent stall of this process. It fades; see adaptive-timeout.ts. */
   stallTicks: number;
-  /** The least T that seems to prevent false alarms. It fades over time; see timers.ts. */
+  /** The least T that seems to prevent false alarms. It fades; see adaptive-timeout.ts. */
   alarmTicks: number;
   /** When the latest pre-votes began, oldest first, to measure round trips. */
   readonly preVoteStarts: RoundStart[];

@@ -1,0 +1,170 @@
+/**
+ * Adapts T, the shortest election timeout, to the network and the machine. The paper has a fixed
+ * timeout instead (5.6; dissertation 9.1–9.3). Safety does not depend on this file.
+ *
+ * T should be just long enough that a delay is rarely mistaken for a failure. The leader chooses T
+ * and sends it with each append, heartbeat and keepalive, and its followers adopt it. Within the
+ * configured range, T is the greatest of three times:
+ *
+ * - A multiple of the time in which a quorum answers (round-trips.ts).
+ * - The keepalive interval, plus an allowance for a stalled process. An idle leader has a longer
+ *   interval, so an idle cluster needs few messages, and a busy one detects a failed leader sooner.
+ *   The allowance is at least twice `stallTicks`. The leader measures stalls by its own timer,
+ *   because its followers run on the same kind of machine, and because a crash or a broken link
+ *   does not make that timer late.
+ * - `alarmTicks`. A follower that asks for pre-votes while its leader is alive has raised a false
+ *   alarm: T was too short. The leader raises T, and lowers it slowly while the machine is busy.
+ *
+ * A node without a leader raises T if its pre-votes are answered slowly. Late answers count too,
+ * because on a slow network its campaigns would otherwise fail for ever.
+ */
+
+import { crowdingOf } from './backoff.ts';
+import { allowance, heartbeatInterval, silenceLimit } from './heartbeats.ts';
+import type { PreVoteRequest } from './messages.ts';
+import { progressOf } from './progress.ts';
+import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
+import type { Leader, RaftState } from './state.ts';
+
+/** T is at least this many round trips. */
+const roundTripsPerTimeout = 2.75;
+
+/** On a slow network, T is this many keepalive intervals: all but one may be lost or late. */
+const intervalsPerTimeout = 5;
+
+/** An idle leader's keepalive interval is this many times that of a busy leader. */
+const idleFactor = 3.25;
+
+/** A leader is busy if it sends something in at least this many ticks per interval. */
+const busyMessages = 2.5;
+
+/** The number of ticks over which a leader's traffic is averaged. */
+const trafficTicks = 100;
+
+/** The most that T may grow in one interval, so that followers learn of it in time. */
+const growthPerRound = 1.25;
+
+/** The most that T may grow beyond the current election timeout, while no leader is known. */
+const growthPerCampaign = 1.5;
+
+/** T allows for a stall this many times as long as the recent ones. */
+const stallMargin = 2;
+
+/**
+ * A single stall counts half, because it may only be a program's start. Busy machines stall more.
+ */
+const stallLearning = 1 / 2;
+
+/** A remembered stall shrinks by this fraction each tick: by half in 14 s, with ticks of 10 ms. */
+const stallFading = 1 / 2000;
+
+/** A stall counts as at most this many times the least T: it may be a pause, not a slow machine. */
+const stallLimit = 2;
+
+/** A false alarm raises T by this factor. */
+const growthPerAlarm = 1.5;
+
+/** The machine is busy while this process repeatedly stalls for at least this many ticks. */
+const busyStallTicks = 4;
+
+/** The effect of false alarms fades by this fraction each tick: by half in 1.4 s, or in 5 min. */
+const alarmFading = { quiet: 1 / 200, busy: 1 / 43_000 };
+
+/**
+ * Adapts T and the keepalive interval each heartbeat interval, to the time in which a quorum
+ * answers and to the leader's traffic.
+ */
+export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
+  leader.traffic += ((leader.hasTraffic ? 1 : 0) - leader.traffic) / trafficTicks;
+  leader.hasTraffic = false;
+  leader.ticksSinceAdapted++;
+  if (leader.ticksSinceAdapted < heartbeatInterval(state)) return;
+  leader.ticksSinceAdapted = 0;
+  const roundTrip = quorumRoundTrip(state, leader);
+  if (roundTrip === null) return;
+  // The more followers there are, the sooner a message to one of them is very late.
+  const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(crowdingOf(state));
+  leader.intervalTicks = intervalFor(state, leader, roundTrip);
+  const forStalls = Math.max(allowance(state), stallMargin * state.stallTicks);
+  const wanted = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
+  const most = growthPerRound * state.electionTicks;
+  state.electionTicks = clampElectionTicks(state, Math.min(wanted, most));
+}
+
+/**
+ * How long a leader may send nothing to a follower. A longer idle interval needs a longer T. On a
+ * network whose round trips already use up T, there is no time to spare for it.
+ */
+function intervalFor(
+  { settings }: RaftState<unknown>,
+  { traffic }: Leader,
+  roundTrip: number,
+): number {
+  const { heartbeatTicks } = settings;
+  if (settings.quietTicks === 0 || settings.leaseReads) return heartbeatTicks;
+  const idle = idleFactor * heartbeatTicks - (heartbeatTicks * roundTrip * 2) / 3;
+  const onSlowNetwork = (roundTripsPerTimeout * roundTrip) / intervalsPerTimeout;
+  const most = Math.max(heartbeatTicks, idle, onSlowNetwork);
+  const byTraffic = traffic > 0 ? busyMessages / traffic : most;
+  return Math.floor(Math.max(heartbeatTicks, Math.min(byTraffic, most)));
+}
+
+/** Records how late a tick was, to estimate how long this process stalls. Old stalls fade. */
+export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
+  const remembered = state.stallTicks * (1 - stallFading);
+  const most = stallLimit * state.settings.electionTimeoutTicks.min;
+  const longer = Math.min(lateTicks, most) - remembered;
+  state.stallTicks = longer > 0 ? remembered + longer * stallLearning : remembered;
+  const isBusy = state.stallTicks >= busyStallTicks;
+  state.alarmTicks *= 1 - (isBusy ? alarmFading.busy : alarmFading.quiet);
+}
+
+/** A new leader starts with a T that allows for stalls, instead of growing to it slowly. */
+export function startWithStalls(state: RaftState<unknown>): void {
+  const wanted = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
+  if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
+}
+
+/**
+ * A follower asks this leader for a pre-vote. That is a false alarm if the follower belongs to the
+ * leader's term, and has answered lately: otherwise it missed the election, or was cut off.
+ */
+export function noteFalseAlarm(
+  state: RaftState<unknown>,
+  leader: Leader,
+  { from, term }: PreVoteRequest,
+): void {
+  const ticksSinceContact = progressOf(leader, from)?.ticksSinceContact;
+  if (ticksSinceContact === undefined || ticksSinceContact >= silenceLimit(state)) return;
+  // The request names the term that the follower would begin.
+  if (term <= state.currentTerm) return;
+  state.alarmTicks = Math.max(state.alarmTicks, growthPerAlarm * state.electionTicks);
+}
+
+/** Adopts the T that the leader uses. */
+export function followElectionTicks(state: RaftState<unknown>, ticks: number): void {
+  if (ticks !== state.electionTicks) state.electionTicks = clampElectionTicks(state, ticks);
+}
+
+/**
+ * Raises T if a pre-vote took longer to be answered, even if the answer came too late to count. The
+ * growth per campaign is limited, because the voter may have been away instead of slow.
+ */
+export function notePreVoteAnswered(state: RaftState<unknown>, round: number): void {
+  const start = preVoteStart(state, round);
+  if (start === null) return;
+  const most = growthPerCampaign * state.electionTimeoutTicks;
+  const wanted = Math.min(roundTripsPerTimeout * (state.ticks - start), most);
+  if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
+}
+
+/** How long a node waits for an answer before it repeats a request: at least a round trip. */
+export function questionInterval({ settings, electionTicks }: RaftState<unknown>): number {
+  return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
+}
+
+/** Limits T to the configured range. 2T must not exceed the longest timeout. */
+function clampElectionTicks(state: RaftState<unknown>, ticks: number): number {
+  const { min, max } = state.settings.electionTimeoutTicks;
+  return Math.max(min, Math.min(Math.ceil(ticks), Math.floor(max / 2)));
+}

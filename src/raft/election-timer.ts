@@ -1,0 +1,30 @@
+/**
+ * The election timer. A node that hears no leader until the timer runs out starts an election. Each
+ * timeout is random, so that nodes rarely campaign together and split the votes. (Paper 5.2)
+ *
+ * The paper draws from a fixed range. Here the range is [T, 4/3 T), and T adapts to the network
+ * (adaptive-timeout.ts). The range is wider among many voters and after failed campaigns
+ * (backoff.ts).
+ */
+
+import { slowdown } from './backoff.ts';
+import { nextInteger } from './random.ts';
+import type { RaftState } from './state.ts';
+
+/** Election timeouts are drawn from [T, (1 + spread) T). */
+const waitSpread = 1 / 3;
+
+/** Restarts the timer with a new random timeout of at least T. */
+export function resetElectionTimer(state: RaftState<unknown>): void {
+  const { electionTicks: shortest, settings } = state;
+  const spread = waitSpread * slowdown(state);
+  const longest = Math.min(Math.ceil((1 + spread) * shortest), settings.electionTimeoutTicks.max);
+  state.electionElapsedTicks = 0;
+  state.electionTimeoutTicks = nextInteger(state.random, shortest, longest);
+}
+
+/** Advances the timer by one tick, and returns whether it has run out. */
+export function tickElectionTimer(state: RaftState<unknown>): boolean {
+  state.electionElapsedTicks++;
+  return state.electionElapsedTicks >= state.electionTimeoutTicks;
+}

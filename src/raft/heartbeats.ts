@@ -1,0 +1,85 @@
+/**
+ * When a leader sends a message to a follower that lacks no entries.
+ *
+ * The paper's heartbeat has two purposes (5.2), and each has its own message here. A *keepalive*
+ * (`CommitHint`) restarts the follower's election timer, and has no response. A *heartbeat* also
+ * asks for a response, so that the leader knows that the follower is reachable.
+ *
+ * The times grow with T, the shortest election timeout (adaptive-timeout.ts).
+ */
+
+import { hasUnanswered, type Progress } from './progress.ts';
+import type { Leader, RaftState } from './state.ts';
+
+/** A follower that is heard but answers nothing is asked after this many quiet times. */
+const quietTimesUnanswered = 4;
+
+/**
+ * Whether a follower needs a message now to know that its leader is alive. The T that it was last
+ * told sets the deadline, minus the allowance for a delayed message.
+ */
+export function isKeepaliveDue(
+  state: RaftState<unknown>,
+  leader: Leader,
+  { ticksSinceSent, toldElectionTicks }: Progress,
+): boolean {
+  if (quietTime(state) === 0) return false;
+  const promised = toldElectionTicks - allowance(state);
+  return ticksSinceSent >= Math.min(leader.intervalTicks, promised);
+}
+
+/**
+ * Whether to send a heartbeat, because the leader needs an answer. This is so if the follower was
+ * not heard for the quiet time, has not answered an append for half of T, has answered nothing for
+ * long (it may have restarted), or has not told its priority yet. An unreachable follower is asked
+ * only in place of its keepalives, so it costs no more than one that works.
+ */
+export function isAnswerDue(
+  state: RaftState<unknown>,
+  leader: Leader,
+  progress: Progress,
+): boolean {
+  // A fast path for most calls: no interval is shorter than `heartbeatTicks`.
+  if (progress.ticksSinceAsked < state.settings.heartbeatTicks) return false;
+  const quiet = quietTime(state);
+  if (quiet === 0 || progress.ticksSinceAsked < heartbeatInterval(state)) return false;
+  if (progress.ticksSinceContact >= silenceLimit(state)) {
+    return isKeepaliveDue(state, leader, progress);
+  }
+  return (
+    progress.ticksSinceContact >= quiet ||
+    progress.ticksSinceAnswer >= quietTimesUnanswered * quiet ||
+    (hasUnanswered(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
+    progress.priority === null
+  );
+}
+
+/** How often a leader asks for an answer when it needs one. */
+export function heartbeatInterval(state: RaftState<unknown>): number {
+  return scaled(state, state.settings.heartbeatTicks);
+}
+
+/** How long a follower may be silent before the leader asks for an answer. 0: it always asks. */
+export function quietTime(state: RaftState<unknown>): number {
+  return state.settings.leaseReads ? 0 : scaled(state, state.settings.quietTicks);
+}
+
+/**
+ * How long a follower may be silent until it counts as unreachable. The leader has asked it several
+ * times by then, from the quiet time on. The limit is generous, because one slow answer delays all
+ * later ones.
+ */
+export function silenceLimit(state: RaftState<unknown>): number {
+  const { quietTicks } = state.settings;
+  return quietTicks === 0 ? state.electionTicks : 2 * state.electionTicks + quietTime(state);
+}
+
+/** The least time by which a follower's election timeout exceeds its leader's interval. */
+export function allowance({ settings }: RaftState<unknown>): number {
+  return settings.electionTimeoutTicks.min - settings.heartbeatTicks;
+}
+
+/** Scales a number of ticks, which the settings give for the least T, to the current T. */
+function scaled(state: RaftState<unknown>, ticks: number): number {
+  return Math.floor((ticks * state.electionTicks) / state.settings.electionTimeoutTicks.min);
+}

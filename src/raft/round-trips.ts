@@ -1,0 +1,98 @@
+/**
+ * Measures round trips: the ticks from a request to its answer. The election timeout adapts to them
+ * (adaptive-timeout.ts). A lease also counts from the start of a round (reads.ts).
+ */
+
+import { silenceLimit } from './heartbeats.ts';
+import { membershipInEffect } from './membership.ts';
+import { type Progress, progressOf } from './progress.ts';
+import { hasQuorum, membersThatDecide } from './quorum.ts';
+import type { Leader, RaftState, RoundStart } from './state.ts';
+import type { LogIndex, NodeId } from './types.ts';
+
+/** The number of round starts to remember: at most one for each tick. */
+const maxRoundStarts = 512;
+
+/** Remembers when a round began. */
+export function noteRoundStart(state: RaftState<unknown>, leader: Leader): void {
+  rememberStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
+}
+
+/** When a round began, or null if that was too long ago to be remembered. */
+export function roundStart(leader: Leader, round: number): number | null {
+  return startOf(leader.roundStarts, round);
+}
+
+/** Starts a new round for each pre-vote request sent, so that its answers can be told apart. */
+export function startPreVoteRound(state: RaftState<unknown>): void {
+  state.preVoteRound++;
+  rememberStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
+}
+
+/** When a round of pre-votes began, or null if that was too long ago to be remembered. */
+export function preVoteStart(state: RaftState<unknown>, round: number): number | null {
+  return startOf(state.preVoteStarts, round);
+}
+
+function rememberStart(starts: RoundStart[], start: RoundStart): void {
+  if (starts.at(-1)?.ticks === start.ticks) return;
+  starts.push(start);
+  if (starts.length > maxRoundStarts) starts.shift();
+}
+
+/** When a round began. Of several rounds that begin in one tick, only the first is stored. */
+function startOf(starts: readonly RoundStart[], round: number): number | null {
+  return starts.findLast((start) => start.round <= round)?.ticks ?? null;
+}
+
+/** Measures a round trip: a follower has answered a round for the first time. */
+export function noteRoundTrip(
+  state: RaftState<unknown>,
+  leader: Leader,
+  progress: Progress,
+  round: number,
+): void {
+  const start = roundStart(leader, round);
+  if (start !== null) addSample(progress, state.ticks - start);
+}
+
+/** Measures the round trip of an append. Appends that were sent again are not measured. */
+export function noteAppendAnswered(
+  state: RaftState<unknown>,
+  progress: Progress,
+  matchIndex: LogIndex,
+): void {
+  const { timedAppend } = progress;
+  if (timedAppend === null || matchIndex < timedAppend.lastIndex) return;
+  progress.timedAppend = null;
+  addSample(progress, state.ticks - timedAppend.ticks);
+}
+
+/** The mean is smoothed as TCP smooths it (RFC 6298, section 2). */
+function addSample(progress: Progress, sample: number): void {
+  const { roundTrip } = progress;
+  progress.roundTrip = roundTrip === null ? sample : roundTrip + (sample - roundTrip) / 8;
+}
+
+/**
+ * The time in which a quorum answers, or null. Slower and unreachable voters do not count, because
+ * an election does not need them either.
+ */
+export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): number | null {
+  const limit = silenceLimit(state);
+  const roundTripTo = (voter: NodeId): number => {
+    if (voter === state.id) return 0;
+    const progress = progressOf(leader, voter);
+    const isHeard = progress !== null && progress.ticksSinceContact < limit;
+    return (isHeard ? progress.roundTrip : null) ?? Number.POSITIVE_INFINITY;
+  };
+  const membership = membershipInEffect(state);
+  let shortest = Number.POSITIVE_INFINITY;
+  for (const member of membersThatDecide(membership)) {
+    const time = roundTripTo(member);
+    if (time < shortest && hasQuorum(membership, (voter) => roundTripTo(voter) <= time)) {
+      shortest = time;
+    }
+  }
+  return Number.isFinite(shortest) ? shortest : null;
+}

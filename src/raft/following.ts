@@ -14,47 +14,65 @@ import { hearLeader } from './roles.ts';
 import type { RaftState } from './state.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, later, type NodeId } from './types.ts';
 
-/** Handles entries from the current term's leader. */
+/** Handles entries from the current term's leader, in the five steps of Figure 2. */
 export function acceptAppend<Command>(
   state: RaftState<Command>,
   message: AppendRequest<Command>,
 ): void {
-  if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   const { log } = state;
-  // Compacted entries were committed, and this leader has every committed entry. (Paper 5.4)
-  const isConsistent =
-    message.prevIndex < log.baseIndex || termAt(log, message.prevIndex) === message.prevTerm;
-  const news = isConsistent ? missingEntries(log, message.entries) : [];
-  const conflict = news[0];
-  // Committed entries never change, and a leader never replaces an entry it has sent. (Figure 3)
-  const settled = later(state.commitIndex, state.verifiedIndex);
-  const isRewriting = conflict !== undefined && conflict.index <= settled;
-  if (isRewriting || conflictsWithBase(log, message)) return drop(state, message, 'impossible');
-
+  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
+  if (isImpossibleAppend(state, message)) return drop(state, message, 'impossible');
   followElectionTicks(state, message.electionTicks);
   hearLeader(state, message.from);
-  if (!isConsistent) {
-    const hint = lastWithTermAtMost(log, message.prevIndex, message.prevTerm);
-    answerAppend(state, message, {
-      kind: 'inconsistent',
-      prevIndex: message.prevIndex,
-      hintIndex: hint.index,
-      hintTerm: hint.term,
-    });
-    return;
-  }
-  // Delete entries only on a real conflict. Entries beyond this message may be from a later message
-  // that overtook it. (Paper 5.3; Figure 2, step 3)
-  if (conflict !== undefined && conflict.index <= lastIndex(log)) truncate(state, conflict.index);
-  append(log, news);
-  adoptMemberships(state, news);
 
+  // 2. Refuse if the log has no entry at `prevIndex` whose term is `prevTerm`.
+  if (!hasPrevEntry(log, message)) return answerAppend(state, message, refusalOf(log, message));
+
+  // 3. If an entry conflicts with a new one, delete it and all that follow it. Delete only on a
+  // conflict, because entries beyond this message may be from a later message that overtook it.
+  const conflictIndex = firstConflict(log, message.entries);
+  if (conflictIndex !== null) truncate(state, conflictIndex);
+
+  // 4. Append the entries that are not in the log yet.
+  const newEntries = missingEntries(log, message.entries);
+  append(log, newEntries);
+  adoptMemberships(state, newEntries);
+
+  // 5. Raise the commit index to the leader's, but not beyond the entries known to match.
   const matchIndex = asLogIndex(message.prevIndex + message.entries.length);
   verifyTo(state, matchIndex, message.commitIndex);
   answerAppend(state, message, { kind: 'accepted', matchIndex });
 }
 
-/** Drops the entries at the start that the log already has. */
+/** Whether no correct leader can have sent this append. Figure 2 does not have these checks. */
+function isImpossibleAppend(state: RaftState<unknown>, message: AppendRequest<unknown>): boolean {
+  const { log } = state;
+  if (isSecondLeader(state, message.from) || conflictsWithBase(log, message)) return true;
+  // Committed entries never change, and a leader never replaces an entry it has sent. (Figure 3)
+  const settled = later(state.commitIndex, state.verifiedIndex);
+  const conflictIndex = firstConflict(log, message.entries);
+  return conflictIndex !== null && conflictIndex <= settled && hasPrevEntry(log, message);
+}
+
+/** The consistency check. A compacted entry passes, because it is committed. (Paper 5.3, 5.4) */
+function hasPrevEntry(log: Log<unknown>, message: AppendRequest<unknown>): boolean {
+  return message.prevIndex < log.baseIndex || termAt(log, message.prevIndex) === message.prevTerm;
+}
+
+/** The result of a failed consistency check, with a hint where the logs may agree. */
+function refusalOf(log: Log<unknown>, message: AppendRequest<unknown>): AppendResult {
+  const { prevIndex, prevTerm } = message;
+  const hint = lastWithTermAtMost(log, prevIndex, prevTerm);
+  return { kind: 'inconsistent', prevIndex, hintIndex: hint.index, hintTerm: hint.term };
+}
+
+/** The first index at which the log and these entries have different terms, or null. */
+function firstConflict(log: Log<unknown>, entries: readonly Entry<unknown>[]): LogIndex | null {
+  const entry = entries[countKnown(log, entries)];
+  return entry !== undefined && entry.index <= lastIndex(log) ? entry.index : null;
+}
+
+/** The entries without those at the start that the log already has. */
 function missingEntries<Command>(
   log: Log<Command>,
   entries: readonly Entry<Command>[],

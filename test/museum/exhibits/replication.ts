@@ -24,16 +24,12 @@ export const replication: readonly Exhibit[] = [
     seen: 'https://github.com/hashicorp/raft/pull/113',
     file: 'raft/following.ts',
     find: `
-  if (conflict !== undefined && conflict.index <= lastIndex(log)) truncate(state, conflict.index);
-  append(log, news);
-  adoptMemberships(state, news);
+  const conflictIndex = firstConflict(log, message.entries);
+  if (conflictIndex !== null) truncate(state, conflictIndex);
 `,
     replace: `
   const from = asLogIndex(Math.max(message.prevIndex, state.commitIndex) + 1);
   if (from <= lastIndex(log)) truncate(state, from);
-  const rest = message.entries.filter(({ index }) => index >= from);
-  append(log, rest);
-  adoptMemberships(state, rest);
 `,
     caughtBy: { rules: 'replication/reordered-appends-delete-nothing', simulation: '20' },
   },

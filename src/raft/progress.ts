@@ -61,15 +61,25 @@ export interface SnapshotMode {
 /** What a leader knows about one follower. `ticksSince…` counts the ticks since an event. */
 export interface Progress {
   readonly peer: NodeId;
-  mode: ProgressMode;
-  /** Up to here the follower's log is durable and equal to the leader's. (Figure 2) */
-  matchIndex: LogIndex;
+
+  // Replication: the two indices of Figure 2, and what this implementation adds to them.
   /** The next entry to send. (Figure 2) */
   nextIndex: LogIndex;
-  /** The latest round that the follower has answered. */
-  ackedRound: number;
+  /** Up to here the follower's log is durable and equal to the leader's. (Figure 2) */
+  matchIndex: LogIndex;
+  mode: ProgressMode;
   /** The round echoed by the answer that last confirmed `matchIndex`. */
   matchRound: number;
+  /** Refusals from before this round are ignored: what they refuse was already sent again. */
+  resentRound: number;
+  /** The commit index that the follower was last told. */
+  toldCommit: LogIndex;
+
+  // Reads; see reads.ts.
+  /** The latest round that the follower has answered. */
+  ackedRound: number;
+
+  // Timing; see heartbeats.ts and round-trips.ts.
   /** Since the last message that shows that the follower accepts this leader. */
   ticksSinceContact: number;
   /** Since the last response. */
@@ -78,44 +88,42 @@ export interface Progress {
   ticksSinceSent: number;
   /** Since the last message that needs a response. */
   ticksSinceAsked: number;
-  /** The election timeout, in ticks, that the follower was last told. */
-  toldElectionTicks: number;
   /** Since an append was accepted, the window was empty, or a snapshot part was sent. */
   ticksSinceAccept: number;
-  /** Refusals from before this round are ignored: what they refuse was already sent again. */
-  resentRound: number;
-  /** The commit index that the follower was last told. */
-  toldCommit: LogIndex;
+  /** The election timeout, in ticks, that the follower was last told. */
+  toldElectionTicks: number;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
   /** The mean of the latest round trips in ticks, or null before the first; see round-trips.ts. */
   roundTrip: number | null;
-  /** The follower's priority as a successor, or null before it has told it. */
-  priority: number | null;
+
+  // Changes of membership and of leadership.
   /** No longer a member. It is dropped once it was told that its removal is committed. */
   isDeparting: boolean;
+  /** The follower's priority as a successor, or null before it has told it. */
+  priority: number | null;
 }
 
 export function createProgress(peer: NodeId, nextIndex: LogIndex): Progress {
   return {
     peer,
-    mode: createProbe(),
-    matchIndex: asLogIndex(0),
     nextIndex,
-    ackedRound: 0,
+    matchIndex: asLogIndex(0),
+    mode: createProbe(),
     matchRound: 0,
+    resentRound: 0,
+    toldCommit: asLogIndex(0),
+    ackedRound: 0,
     ticksSinceContact: 0,
     ticksSinceAnswer: 0,
     ticksSinceSent: 0,
     ticksSinceAsked: 0,
-    toldElectionTicks: 0,
     ticksSinceAccept: 0,
-    resentRound: 0,
-    toldCommit: asLogIndex(0),
+    toldElectionTicks: 0,
     timedAppend: null,
     roundTrip: null,
-    priority: null,
     isDeparting: false,
+    priority: null,
   };
 }
 

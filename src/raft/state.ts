@@ -67,40 +67,50 @@ export interface Candidate {
 /** The leader of the current term. */
 export interface Leader {
   readonly kind: 'leader';
-  /** The replication state of each other member. */
+
+  // Replication: the leader's state of Figure 2, and what this implementation adds to it.
+  /** The next index, match index and other state of each other member. (Figure 2) */
   readonly progress: Progress[];
   /** Index of this term's no-op. Once it is committed, the leader knows what is committed. */
   readonly termStart: LogIndex;
-  /** Counts rounds. A response to round r shows that this node was leader after r began. */
-  round: number;
-  /** Whether the next drain sends a broadcast, because it is time or reads need a new round. */
-  broadcastDue: boolean;
-  ticksSinceBroadcast: number;
-  /** When the latest rounds began, oldest first, to measure round trips and leases. */
-  readonly roundStarts: RoundStart[];
+  /** Size of the uncommitted entries, in bytes. */
+  uncommittedBytes: number;
   /** Whether the driver was told that this node leads. Waiting requests may follow only then. */
   isAnnounced: boolean;
   /** Whether the next drain tells followers that lack only the commit index. */
   hintDue: boolean;
+
+  // Reads, and the rounds that confirm them; see reads.ts.
+  /** Reads that wait for confirmation, in order of arrival. */
+  readonly reads: PendingRead[];
+  /** Counts rounds. A response to round r shows that this node was leader after r began. */
+  round: number;
+  /** Whether the next drain sends a broadcast, because it is time or reads need a new round. */
+  broadcastDue: boolean;
+  /** When the latest rounds began, oldest first, to measure round trips and leases. */
+  readonly roundStarts: RoundStart[];
+  /** Another node was told to campaign in this term, so leases are no longer safe. */
+  isLeaseVoid: boolean;
+
+  // Timing; see heartbeats.ts and adaptive-timeout.ts.
+  /** Since the last round that asked every follower. */
+  ticksSinceBroadcast: number;
+  /** The longest time without a message to a follower, in ticks. */
+  intervalTicks: number;
   /** Whether there was anything to send to the followers since the last tick. */
   hasTraffic: boolean;
   /** The share of the latest ticks with traffic, smoothed; see adaptive-timeout.ts. */
   traffic: number;
-  /** The longest time without a message to a follower, in ticks. */
-  intervalTicks: number;
+  /** Since the election timeout and `intervalTicks` were last chosen. */
   ticksSinceAdapted: number;
+
+  // Changes of membership and of leadership.
   /** The membership change that waits for new voters to catch up; see membership-change.ts. */
   change: MembershipChange | null;
   /** The transfer of leadership under way, or null; see transfer.ts. */
   transfer: Transfer | null;
   /** When the last transfer ended, or leadership began, in ticks. */
   transferEndTicks: number;
-  /** Another node was told to campaign in this term, so leases are no longer safe. */
-  isLeaseVoid: boolean;
-  /** Reads that wait for confirmation, in order of arrival. */
-  readonly reads: PendingRead[];
-  /** Size of the uncommitted entries, in bytes. */
-  uncommittedBytes: number;
 }
 
 /** A read that waits for its index or its confirmation; see reads.ts. */

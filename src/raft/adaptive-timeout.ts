@@ -50,9 +50,7 @@ const growthPerCampaign = 1.5;
 /** T allows for a stall this many times as long as the recent ones. */
 const stallMargin = 2;
 
-/**
- * A single stall counts half, because it may only be a program's start. Busy machines stall more.
- */
+/** One stall counts half, because it may be the program's start. Repeated stalls count in full. */
 const stallLearning = 1 / 2;
 
 /** A remembered stall shrinks by this fraction each tick: by half in 14 s, with ticks of 10 ms. */
@@ -92,8 +90,8 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
 }
 
 /**
- * How long a leader may send nothing to a follower. A longer idle interval needs a longer T. On a
- * network whose round trips already use up T, there is no time to spare for it.
+ * The keepalive interval, in ticks. It is longer for an idle leader, which needs a longer T. That
+ * extension shrinks as round trips grow, because they already take up more of T.
  */
 function intervalFor(
   { settings }: RaftState<unknown>,
@@ -126,8 +124,8 @@ export function startWithStalls(state: RaftState<unknown>): void {
 }
 
 /**
- * A follower asks this leader for a pre-vote. That is a false alarm if the follower belongs to the
- * leader's term, and has answered lately: otherwise it missed the election, or was cut off.
+ * Handles a pre-vote request to the leader. It is a false alarm if the follower is in the leader's
+ * term and was heard recently. Otherwise the follower missed the election, or was cut off.
  */
 export function noteFalseAlarm(
   state: RaftState<unknown>,
@@ -148,7 +146,7 @@ export function followElectionTicks(state: RaftState<unknown>, ticks: number): v
 
 /**
  * Raises T if a pre-vote took longer to be answered, even if the answer came too late to count. The
- * growth per campaign is limited, because the voter may have been away instead of slow.
+ * growth per campaign is limited, because a partition or a pause may have delayed the answer.
  */
 export function notePreVoteAnswered(state: RaftState<unknown>, round: number): void {
   const start = preVoteStart(state, round);

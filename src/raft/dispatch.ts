@@ -1,5 +1,5 @@
 /**
- * What each role does with each message: an overview of the protocol.
+ * The handler of each message in each role: an overview of the protocol.
  *
  * Terms are compared first (paper 5.1), so the table deals only with messages of the current term.
  * It does not compile if a cell is missing.
@@ -97,7 +97,7 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   // Read each field once: with messages of many kinds, each property access needs a lookup.
   const { kind, from, to, term } = message;
   if (from === state.id || to !== state.id) return drop(state, message, 'impossible');
-  // No node has entered the term of a pre-vote yet, so nobody adopts it. (Dissertation 9.6)
+  // No node has entered the term of a pre-vote yet, so it is not adopted. (Dissertation 9.6)
   if (kind === 'preVoteRequest') return dispatch(state, message, kind);
   // Ignore a request that could depose a live leader, unless the leader itself asked for it.
   // (4.2.3)

@@ -171,8 +171,8 @@ export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest
 }
 
 /**
- * Among many voters, a node that grants a pre-vote leaves the first campaign to the asker, and
- * starts a new wait. It does so only once, because the asker may be unable to win.
+ * Among many voters, a node that grants a pre-vote restarts its election timer, so that the sender
+ * campaigns first. It does so only once, because the sender may be unable to win.
  */
 function yieldFirstCampaign(state: RaftState<unknown>): void {
   if (state.campaigns > 0 || crowdingOf(state) === 1) return;

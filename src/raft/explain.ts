@@ -1,5 +1,5 @@
 /**
- * Explains why a node makes no progress, for people who look at a stuck cluster: what is not
+ * Explains why a node makes no progress, for people who look at a stuck cluster: which entry is not
  * committed and which nodes it waits for, why this node cannot win an election, which followers are
  * delayed and why.
  *

@@ -11,12 +11,12 @@
 import { hasUnanswered, type Progress } from './progress.ts';
 import type { Leader, RaftState } from './state.ts';
 
-/** A follower that is heard but answers nothing is asked after this many quiet times. */
+/** A follower that sends requests but no responses gets a heartbeat after this many quiet times. */
 const quietTimesUnanswered = 4;
 
 /**
- * Whether a follower needs a message now to know that its leader is alive. The T that it was last
- * told sets the deadline, minus the allowance for a delayed message.
+ * Whether a follower needs a keepalive now. One is due after the leader's interval, and at the
+ * latest after the T that the follower was last sent, minus the allowance for a delayed message.
  */
 export function isKeepaliveDue(
   state: RaftState<unknown>,
@@ -31,8 +31,8 @@ export function isKeepaliveDue(
 /**
  * Whether to send a heartbeat, because the leader needs an answer. This is so if the follower was
  * not heard for the quiet time, has not answered an append for half of T, has answered nothing for
- * long (it may have restarted), or has not told its priority yet. An unreachable follower is asked
- * only in place of its keepalives, so it costs no more than one that works.
+ * long (it may have restarted), or has not reported its priority yet. An unreachable follower gets
+ * heartbeats only in place of keepalives, so it costs no more messages than a reachable one.
  */
 export function isAnswerDue(
   state: RaftState<unknown>,
@@ -54,7 +54,7 @@ export function isAnswerDue(
   );
 }
 
-/** How often a leader asks for an answer when it needs one. */
+/** The ticks between heartbeats while the leader needs an answer. */
 export function heartbeatInterval(state: RaftState<unknown>): number {
   return scaled(state, state.settings.heartbeatTicks);
 }

@@ -1,6 +1,6 @@
 /**
- * What a leader does apart from replication: it begins its term with a no-op, accepts proposals,
- * sends heartbeats, and steps down when it has lost contact with a quorum.
+ * A leader's work apart from replication: it begins its term with a no-op, accepts proposals, sends
+ * heartbeats, and steps down when it has lost contact with a quorum.
  */
 
 import { adaptToNetwork, startWithStalls } from './adaptive-timeout.ts';
@@ -120,9 +120,9 @@ export function advanceLeader(state: RaftState<unknown>, leader: Leader): void {
 }
 
 /**
- * Sends what is due. A new leader sends nothing in the drain that reports its election. So requests
- * that waited for a leader can be part of its first append. A leader whose removal is committed
- * tells the others, hands over and steps down.
+ * Sends the messages that are due. A new leader sends nothing in the drain that reports its
+ * election, so that waiting requests can be part of its first append. A leader whose removal is
+ * committed tells the others, hands over and steps down.
  */
 export function lead<Command>(state: RaftState<Command>, leader: Leader): void {
   if (!leader.isAnnounced) {

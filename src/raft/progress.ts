@@ -1,5 +1,5 @@
 /**
- * What a leader knows about one follower's log, and what it has sent without an answer yet.
+ * A leader's record of one follower's log, and of the appends that are not answered yet.
  *
  * The leader *probes* a follower while it does not know where the logs agree: it sends one append
  * at a time. Once an append is accepted, it *replicates*: it sends appends without waiting for
@@ -58,7 +58,7 @@ export interface SnapshotMode {
   ticks: number;
 }
 
-/** What a leader knows about one follower. `ticksSince…` counts the ticks since an event. */
+/** A leader's record of one follower. `ticksSince…` counts the ticks since an event. */
 export interface Progress {
   readonly peer: NodeId;
 
@@ -70,7 +70,7 @@ export interface Progress {
   mode: ProgressMode;
   /** The round echoed by the answer that last confirmed `matchIndex`. */
   matchRound: number;
-  /** Refusals from before this round are ignored: what they refuse was already sent again. */
+  /** Refusals from before this round are ignored, because their entries were sent again. */
   resentRound: number;
   /** The commit index that the follower was last told. */
   toldCommit: LogIndex;
@@ -100,7 +100,7 @@ export interface Progress {
   // Changes of membership and of leadership.
   /** No longer a member. It is dropped once it was told that its removal is committed. */
   isDeparting: boolean;
-  /** The follower's priority as a successor, or null before it has told it. */
+  /** The follower's priority as a successor, or null until the follower reports it. */
   priority: number | null;
 }
 

@@ -72,7 +72,7 @@ export interface RaftOptions<Command> {
   readonly id: NodeId;
   /**
    * The first membership of the cluster, the same on all its first nodes. A node that joins later
-   * gets one that does not name it, or the one that it will join. The log tells it the rest.
+   * gets one that does not name it, or the one that it will join. Later ones come from the log.
    */
   readonly membership: Membership;
   /** Seed of this core's random generator. Use a different one for each node and for each start. */
@@ -329,7 +329,7 @@ function tick(state: RaftState<unknown>, lateTicks: number): void {
   else tickElection(state, state.role);
 }
 
-/** Stops the core. After a failed write, nothing that waits in the state may be handed out. */
+/** Stops the core. After a failed write, no waiting effect or message may be handed out. */
 function halt(state: RaftState<unknown>, reason: string): void {
   state.haltReason = reason;
   state.outbox.effects = [{ kind: 'halt', reason }];

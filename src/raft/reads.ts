@@ -58,7 +58,7 @@ export function startRead(
       return startOwnRead(state, role, requestId, consistency);
     case 'follower':
       if (role.leader === null) break;
-      // Those with an index may wait for long, until this node has the entries up to it.
+      // Reads with an index count too, because they wait until this node has those entries.
       if (role.reads.length + state.outbox.readsReady.length >= settings.maxPendingReads) {
         return refuse(state, requestId, { kind: 'overloaded', definite: true });
       }

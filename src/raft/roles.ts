@@ -2,7 +2,7 @@
  * Moving between terms and roles. (Paper 5.1, Figure 4)
  *
  * ```
- *   follower -> preCandidate -> candidate -> leader     heard nobody, could win, won
+ *   follower -> preCandidate -> candidate -> leader     timeout, pre-vote won, vote won
  *       ^------------+-------------+-----------+        a leader or a higher term appeared,
  *                                                       or the leader lost its quorum
  * ```

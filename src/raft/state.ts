@@ -77,7 +77,7 @@ export interface Leader {
   uncommittedBytes: number;
   /** Whether the driver was told that this node leads. Waiting requests may follow only then. */
   isAnnounced: boolean;
-  /** Whether the next drain tells followers that lack only the commit index. */
+  /** Whether the next drain sends commit hints to followers that lack only the commit index. */
   hintDue: boolean;
 
   // Reads, and the rounds that confirm them; see reads.ts.
@@ -85,7 +85,7 @@ export interface Leader {
   readonly reads: PendingRead[];
   /** Counts rounds. A response to round r shows that this node was leader after r began. */
   round: number;
-  /** Whether the next drain sends a broadcast, because it is time or reads need a new round. */
+  /** Whether the next drain begins a round that asks every follower. */
   broadcastDue: boolean;
   /** When the latest rounds began, oldest first, to measure round trips and leases. */
   readonly roundStarts: RoundStart[];
@@ -155,7 +155,7 @@ export interface CatchUp {
   roundEnd: LogIndex;
   /** Ticks since the round began. */
   roundTicks: number;
-  /** What the voter had received last, and the ticks since it received more. */
+  /** How much the voter has received, and the ticks since that amount last grew. */
   reached: number;
   idleTicks: number;
 }
@@ -194,7 +194,7 @@ export interface Write {
   readonly installs: SnapshotMeta | null;
 }
 
-/** What is on disk and what is being written; see durability.ts. */
+/** The durable state and the writes in flight; see durability.ts. */
 export interface Durability {
   nextToken: WriteToken;
   /** Oldest first. */
@@ -284,7 +284,7 @@ export interface RaftState<Command> {
   electionTimeoutTicks: number;
   /** The campaigns that this node has begun or yielded since it last knew a leader; see backoff.ts. */
   campaigns: number;
-  /** T, the lower bound of the election timeout, adapted to the network; see adaptive-timeout.ts. */
+  /** T, the shortest election timeout, adapted to the network; see adaptive-timeout.ts. */
   electionTicks: number;
   /** The longest recent stall of this process. It fades; see adaptive-timeout.ts. */
   stallTicks: number;
@@ -305,7 +305,7 @@ export interface RaftState<Command> {
   /** This node's own proposals that are not decided yet. */
   proposals: ProposalRun[];
   readonly outbox: Outbox<Command>;
-  /** Why the core stopped for good, or null. */
+  /** Why the core stopped permanently, or null. */
   haltReason: string | null;
 }
 

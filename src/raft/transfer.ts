@@ -120,7 +120,7 @@ export function settleTransfer(
 
 /**
  * Hands leadership to a healthy voter of higher priority, or to any healthy one if this node's disk
- * holds up the clients. The voter must be reachable and have all committed entries, and the leader
+ * delays the clients. The voter must be reachable and have all committed entries, and the leader
  * tries this rarely, so that a preference never costs availability.
  */
 function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
@@ -131,7 +131,7 @@ function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
   if (preferred !== undefined) startTransfer(leader, null, preferred.peer);
 }
 
-/** Whether most of what waits for this node's disk is committed, so that the others are faster. */
+/** Whether most entries that wait for this node's disk are committed: other disks are faster. */
 function isDiskSlowest(state: RaftState<unknown>, leader: Leader): boolean {
   const { maxUncommittedEntries, maxUncommittedBytes } = state.settings;
   return (

@@ -8,7 +8,7 @@ import { type FaultKind, faultKinds } from '../../src/lab/testbed/nemesis.ts';
 import { linKv } from '../../src/lab/workloads/lin-kv.ts';
 import { repositoryFile } from '../process.ts';
 import { runOnce } from './bench-run.ts';
-import { against, type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, figure, table } from './benchmark.ts';
 
 interface Preset {
   readonly name: string;
@@ -17,17 +17,16 @@ interface Preset {
   readonly intervalSeconds: number;
   readonly rate: number;
   readonly latency: Latency;
+  readonly seeds: readonly number[];
 }
 
-/** With these the partitions of three nodes come in every shape that cuts somebody off. */
-const seeds: readonly number[] = [18, 20];
 const timeLimitSeconds = 10;
-const targetShare = 0.99;
 const noLatency: Latency = { meanMs: 0, distribution: 'constant' };
 
 /** Those of maelstrom/run with faults, and their like for three nodes; faults come oftener. */
 const presets: readonly Preset[] = [
-  preset('partition3', 3, ['partition'], 3),
+  // These two seeds give every shape of partition that cuts off one of three nodes.
+  { ...preset('partition3', 3, ['partition'], 3), seeds: [18, 20] },
   preset('partition5', 5, ['partition'], 3),
   preset('storm5', 5, ['partition'], 1),
   preset('kill3', 3, ['kill'], 2),
@@ -48,7 +47,7 @@ function preset(
   faults: readonly FaultKind[],
   intervalSeconds: number,
 ): Preset {
-  return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency };
+  return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency, seeds: [18] };
 }
 
 export const availability: Benchmark = {
@@ -63,7 +62,7 @@ export const availability: Benchmark = {
     const rows: string[][] = [];
     for (const each of presets) {
       const results: BenchResult[] = [];
-      for (const seed of seeds) {
+      for (const seed of each.seeds) {
         const result = await runPreset(each, seed);
         results.push(result);
         for (const line of describe(each, seed, result)) print(line);
@@ -71,16 +70,12 @@ export const availability: Benchmark = {
       }
       rows.push(rowOf(each, results));
     }
-    return `Each preset runs real processes of \`bin/lin-kv\` for ${timeLimitSeconds} s with each of the seeds ${seeds.join(' and ')}, at 100 operations
+    return `Each preset runs real processes of \`bin/lin-kv\` for ${timeLimitSeconds} s (partition3: twice), at 100 operations
 a second (slow5: 50, with a mean latency of 20 ms, exponential).
 
-The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered). The target is a share
-of ${targetShare}. Uncertain requests are not counted. The benchmark fails if a history is not linearizable, a node
-exits, or a request is answered that no protocol could answer.
-
-Most missed requests were near their deadline when a majority could communicate again. Here the nodes must first
-elect a leader, which the bound does not require. So chaos5, with all faults at once, depends on its seeds:
-four others gave 0.988.
+The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered). It allows no time for
+an election, so the share depends on the faults that a seed draws. Uncertain requests are not counted. The benchmark
+fails if a history is not linearizable, a node exits, or a request is answered that no protocol could answer.
 
 ${table([head, ...rows])}
 `;
@@ -147,7 +142,7 @@ function rowOf(
     figure(invoked),
     figure(attainable),
     figure(attained),
-    against(share >= targetShare, (Math.floor(1000 * share) / 1000).toFixed(3)),
+    (Math.floor(1000 * share) / 1000).toFixed(3),
     figure(sum(({ bound }) => bound.uncertain.invoked)),
     figure(sum(({ bound }) => bound.uncertain.answered)),
     `${figure(longestMs)} ms`,

@@ -9,13 +9,6 @@ import { join } from 'node:path';
 import { writeNow } from '../../src/common/write-now.ts';
 import { FrameReader, maxFrameBytes, writeFrames } from '../../src/transport/tcp/frames.ts';
 
-export interface Replication {
-  /** Calls `done` when a majority has the command on disk, and this member has applied it. */
-  write(command: Buffer, done: () => void): void;
-  /** Calls `done` after a round trip between the leader and a follower. */
-  read(done: () => void): void;
-}
-
 /** The first byte of a message. The next four are a member or a count. An entry has its command then. */
 const kinds = { entry: 0, durable: 1, committed: 2, question: 3, answer: 4 } as const;
 const headBytes = 5;
@@ -40,7 +33,7 @@ interface Link {
   durable: number;
 }
 
-export class BareReplication implements Replication {
+export class BareReplication {
   readonly #member: number;
   readonly #apply: (command: Buffer) => void;
   readonly #file: number;
@@ -87,6 +80,7 @@ export class BareReplication implements Replication {
     });
   }
 
+  /** Calls `done` when a majority has the command on disk, and this member has applied it. */
   write(command: Buffer, done: () => void): void {
     this.#writes.push(done);
     const entry = messageOf(kinds.entry, this.#member, command);
@@ -94,6 +88,7 @@ export class BareReplication implements Replication {
     else this.#send(entry);
   }
 
+  /** Calls `done` after a round trip between the leader and a follower. */
   read(done: () => void): void {
     this.#unasked.push(done);
     this.#flushSoon();

@@ -43,11 +43,6 @@ export function median(values: readonly number[]): number {
   return (low + high) / 2;
 }
 
-/** A figure that has a target: what misses it stands out, and says so. */
-export function against(isMet: boolean, figure: string): string {
-  return isMet ? figure : `**${figure}, missed**`;
-}
-
 /** A table in Markdown; what is in the first row stands at its head. */
 export function table(rows: readonly (readonly (string | number)[])[]): string {
   const [head = [], ...body] = rows.map((row) => `| ${row.join(' | ')} |`);

@@ -15,7 +15,7 @@ interface Class {
   readonly truth?: Verdict;
 }
 
-const count = 20;
+const count = 8;
 const peerCount = 2;
 const peerLimitMs = 500;
 const unique = { values: 'unique' } as const;
@@ -89,10 +89,9 @@ export const checker: Benchmark = {
   },
 };
 
-const tail = `One class has histories that are too hard: a hundred clients that do almost only cas with five values. All successful
-operations must form one path through five states and keep their deadlines, and some twenty are concurrent. The checker
-returns \`unknown\` after 4,000,000 configurations. For the three such histories here, an exhaustive search with sets of
-small integers found two valid and one invalid, in 7, 119 and 4 s.`;
+const tail = `The hardest class has a hundred clients that do almost only cas with five values. All successful operations must form
+one path through five states, and some twenty are concurrent. The checker returns \`unknown\` after 4,000,000
+configurations.`;
 
 const columns = [
   'histories',

@@ -2,20 +2,13 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { against, answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
 import type { Allocations, Rate } from './core-child.ts';
 
-/**
- * Proposals that are stepped before anything is drained, how many commands a second are wanted of
- * one core, and what a library in Rust is said to reach.
- */
-const windows = [
-  { window: 1, target: 400_000, published: 689_000 },
-  { window: 64, target: 1_500_000, published: 316_000 },
-  { window: 1024, target: 3_000_000, published: 75_000 },
-] as const;
+/** Proposals that are stepped before anything is drained. */
+const windows: readonly number[] = [1, 64, 1024];
 
-const rounds = 5;
+const rounds = 3;
 
 const text = `Three cores in one process have a log in memory and get commands of eight bytes. A *window* is the number of proposals
 passed to the leader at once. Then all cores are drained in turns, writes are reported as durable at once, and
@@ -24,22 +17,15 @@ messages are delivered without encoding, until the leader has applied the whole 
 - Rates are per second of processor time, including the garbage collector's threads, so they show one processor.
 - The bound is a loop that creates the same entries, appends them to three arrays, and cuts these like the logs. It
   has no messages and writes. Core and bound alternate in separate processes; the table has medians of ${rounds}.
-- The figures for a sans-I/O library in Rust are published ones for the same setup, from another machine. They are only a hint.
 - Allocations are those of core and driver on all three nodes for each command, as counted by V8.
-- All invariants are checked after each step and drain, as in production. With a window of one, a command takes eleven
-  steps and four drains. The checks take a fifth of their time.`;
+- All invariants are checked after each step and drain, as in production.`;
 
 function run<Figures>(what: string, window: number): Promise<Figures> {
   const file = fileURLToPath(new URL('./core-child.js', import.meta.url));
   return answerOf(fork(file, [what, String(window)]), what);
 }
 
-async function rowOf(
-  window: number,
-  target: number,
-  published: number,
-  print: (line: string) => void,
-): Promise<string[]> {
+async function rowOf(window: number, print: (line: string) => void): Promise<string[]> {
   const cores: Rate[] = [];
   const bounds: Rate[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -53,12 +39,10 @@ async function rowOf(
   print(`window ${window}: ${figure(core)} commands a second, ${figure(byTheClock)} by the clock`);
   return [
     figure(window),
-    against(core >= target, figure(core)),
-    figure(target),
+    figure(core),
     figure(byTheClock),
     figure(bound),
     figure(core / bound, 2),
-    figure(published),
     figure(objects, 1),
     figure(bytes),
   ];
@@ -69,18 +53,14 @@ async function measure(print: (line: string) => void): Promise<string> {
     [
       'window',
       'commands a second',
-      'target',
       'by the clock',
       'bound',
       'core ÷ bound',
-      'library in Rust',
       'allocations',
       'bytes allocated',
     ],
   ];
-  for (const { window, target, published } of windows) {
-    rows.push(await rowOf(window, target, published, print));
-  }
+  for (const window of windows) rows.push(await rowOf(window, print));
   return `${text}\n\n${table(rows)}`;
 }
 

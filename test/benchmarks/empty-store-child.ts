@@ -1,14 +1,20 @@
 /**
  * A store without keys, as a bound for real ones. It takes the flags of `raftwright serve`, and answers
- * at once. With `--replicated`, it first waits for the messages and syncs that three members need.
+ * after the messages and syncs that three members need.
  */
 
 import { parseArgs } from 'node:util';
 import type { Method, StreamCall, UnaryMethod } from '../../src/rpc/grpc/server.ts';
-import { putRequest, putResponse, rangeResponse } from '../../src/store/api/kv.ts';
+import {
+  putRequest,
+  putResponse,
+  rangeResponse,
+  txnRequest,
+  txnResponse,
+} from '../../src/store/api/kv.ts';
 import { eventTypes, watchRequest, watchResponse } from '../../src/store/api/watch.ts';
 import { openFront } from '../../src/store/server/net/listener.ts';
-import { BareReplication, type Replication } from './bare-replication.ts';
+import { BareReplication } from './bare-replication.ts';
 
 const text = { type: 'string' } as const;
 const { values: flags } = parseArgs({
@@ -30,12 +36,12 @@ function apply(put: Buffer): void {
   revision++;
   if (watches.size === 0) return;
   const { key, value } = putRequest.decode(put);
-  const events = [{ type: eventTypes.put, kv: pair(key, value), prevKv: undefined }];
+  const events = [{ type: eventTypes.put, kv: pair(key, value), prevKv: pair(key, value) }];
   const encoded = watchResponse.encode({ header: header(), events });
   for (const { call, encodedId } of watches) call.send(encodedId, encoded);
 }
 
-async function replicated(): Promise<Replication> {
+async function replicated(): Promise<BareReplication> {
   const members = String(flags['initial-cluster'])
     .split(',')
     .map((member) => member.split('='));
@@ -45,23 +51,25 @@ async function replicated(): Promise<Replication> {
   return bare;
 }
 
-const alone: Replication = {
-  write(command, done) {
-    apply(command);
-    done();
-  },
-  read: (done) => done(),
-};
-const replication = flags['replicated'] ? await replicated() : alone;
+const replication = await replicated();
 
 const unary = (handle: UnaryMethod['handle']): Method => ({ kind: 'unary', handle });
 const kvs = [pair('key 50000', 'x'.repeat(256))];
 const found = rangeResponse.encode({ header: header(), kvs, more: false, count: 1 });
 const written = putResponse.encode({ header: header() });
+const committed = txnResponse.encode({ header: header(), succeeded: true });
+
+/** The put of a transaction. Its conditions always hold. */
+const putOf = (txn: Uint8Array): Buffer =>
+  putRequest.encode(txnRequest.decode(txn).success[0]?.requestPut ?? {});
 
 const methods = new Map<string, Method>([
   ['/etcdserverpb.KV/Range', unary((_, call) => replication.read(() => call.reply(found)))],
   ['/etcdserverpb.KV/Put', unary((put, call) => replication.write(put, () => call.reply(written)))],
+  [
+    '/etcdserverpb.KV/Txn',
+    unary((txn, call) => replication.write(putOf(txn), () => call.reply(committed))),
+  ],
   [
     '/etcdserverpb.Watch/Watch',
     {

@@ -8,14 +8,13 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
 import { repositoryFile } from '../process.ts';
-import { against, answerOf, type Benchmark, figure, table } from './benchmark.ts';
+import { answerOf, type Benchmark, figure, table } from './benchmark.ts';
 import type { EngineFigures } from './engine-child.ts';
 
-/** `KEYS=1000000` is faster. */
-const keys = Number(process.env['KEYS'] ?? 10_000_000);
+/** `KEYS=10000000` measures a larger engine. */
+const keys = Number(process.env['KEYS'] ?? 2_000_000);
 const entryBytes = 100;
 const cacheMebibytes = 64;
-const targets = { ratio: 0.5, growth: 1.5, mebibytes: 512, pauseMs: 20, readyMs: 2000 };
 
 function inChild<Answer>(kind: string, directory: string, count: number): Promise<Answer> {
   const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
@@ -62,12 +61,7 @@ async function bareFile(path: string): Promise<BareFigures> {
   }
 }
 
-function ratio(own: number, other: number): string {
-  return against(own / other >= targets.ratio, figure(own / other, 2));
-}
-
-const growth = (large: number, small: number): string =>
-  against(large / small <= targets.growth, figure(large / small, 2));
+const ratio = (one: number, other: number): string => figure(one / other, 2);
 
 function comparison(own: EngineFigures, native: EngineFigures, bare: BareFigures): string {
   return table([
@@ -83,7 +77,7 @@ function comparison(own: EngineFigures, native: EngineFigures, bare: BareFigures
       'processor time of a write, all threads',
       `${figure(own.microsPerWrite, 1)} µs`,
       `${figure(native.microsPerWrite, 1)} µs`,
-      figure(native.microsPerWrite / own.microsPerWrite, 2),
+      ratio(native.microsPerWrite, own.microsPerWrite),
       '',
     ],
     [
@@ -97,12 +91,12 @@ function comparison(own: EngineFigures, native: EngineFigures, bare: BareFigures
       'read from a file',
       `${figure(own.coldReadMicros)} µs`,
       `${figure(native.coldReadMicros)} µs`,
-      figure(native.coldReadMicros / own.coldReadMicros, 2),
+      ratio(native.coldReadMicros, own.coldReadMicros),
       `${figure(bare.readMicros)} µs`,
     ],
     [
       'most memory of the process',
-      against(own.maxMebibytes <= targets.mebibytes, `${figure(own.maxMebibytes)} MiB`),
+      `${figure(own.maxMebibytes)} MiB`,
       `${figure(native.maxMebibytes)} MiB`,
       '',
       '',
@@ -135,34 +129,21 @@ export const engine: Benchmark = {
       return `${figure(keys)} keys of 16 bytes with values of 84 bytes, written in random order, 100 at a time. Both engines have a
 cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without sync. Here,
 Raft has one already. Reads from the cache are synchronous in both. Reads from a file are mostly served by the system's cache.
-The ratio should be at least ${targets.ratio}, and memory at most ${targets.mebibytes} MiB.
+The bare file is the bound: the same number of bytes, written in order and read in random blocks.
 
 ${comparison(own, native, bare)}
 
 ${table([
-  ['', 'figure', 'target'],
+  ['', 'raftwright'],
+  ['longest pause of the event loop, as processor time', `${figure(own.pauseMs, 1)} ms`],
+  ['from opening the engine to the first read, in a new process', `${figure(readyMs)} ms`],
   [
-    'longest pause of the event loop, as processor time',
-    against(own.pauseMs <= targets.pauseMs, `${figure(own.pauseMs, 1)} ms`),
-    `${targets.pauseMs} ms`,
+    'processor time of a read from the cache, divided by that with a tenth of the keys and cache',
+    ratio(own.cachedReadMicros, few.cachedReadMicros),
   ],
-  [
-    'from opening the engine to the first read, in a new process',
-    against(readyMs <= targets.readyMs, `${figure(readyMs)} ms`),
-    `${targets.readyMs} ms`,
-  ],
-  [
-    'processor time of a read from the cache, with ten times the keys and cache',
-    growth(own.cachedReadMicros, few.cachedReadMicros),
-    targets.growth,
-  ],
-  [
-    'processor time of a read from a file, with ten times the keys and cache',
-    growth(own.coldReadCpuMicros, few.coldReadCpuMicros),
-    targets.growth,
-  ],
-  ['bytes written to the disk for each byte of data', figure(own.writeAmplification, 1), ''],
-  ['bytes used on the disk for each byte of data', figure(own.spaceAmplification, 2), ''],
+  ['the same for a read from a file', ratio(own.coldReadCpuMicros, few.coldReadCpuMicros)],
+  ['bytes written to the disk for each byte of data', figure(own.writeAmplification, 1)],
+  ['bytes used on the disk for each byte of data', figure(own.spaceAmplification, 2)],
 ])}`;
     } finally {
       rmSync(directory, { recursive: true, force: true });

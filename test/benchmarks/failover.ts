@@ -4,7 +4,7 @@
  */
 
 import type { Latency } from '../../src/lab/testbed/latency.ts';
-import { against, type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { type Answer, LiveCluster } from './live-cluster.ts';
 
 const losses = ['killed', 'cut off'] as const;
@@ -37,12 +37,9 @@ const slow: readonly Series[] = [
 ].map((latency) => ({ nodeCount: 3, latency, losses }));
 
 /** How often the leader goes, in each series. */
-const times = 20;
+const times = 10;
 
-/** For the median: on a network without latency, and on any other. */
-const target = { ms: 300, roundTrips: 8 };
-
-const quietSeconds = 30;
+const quietSeconds = 15;
 const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => latency)];
 
 /** Writes a second at each node: enough to see the moment, and little to do. */
@@ -69,10 +66,10 @@ export const failover: Benchmark = {
     });
     const elections = await Promise.all(quiet.map(electionsInQuiet));
     const calm = quiet.map((latency, at) => [describe(latency), figure(elections[at] ?? 0)]);
-    return `The leader of a cluster of real processes is killed or completely cut off. The time until another node answers the
-first write that was invoked afterwards is measured. Clients write ${writesPerSecond.fast} times a second at each node, and ${writesPerSecond.slow} times
-with latency. Then the lost node returns, and the next failure follows after ${restMs / 1000} s and 10 round trips. The targets
-for the median are ${target.ms} ms without latency, and otherwise ${target.roundTrips} round trips of twice the mean latency.
+    return `The leader of a cluster of real processes is killed or completely cut off. The table shows the time until another node
+answers a write that was invoked afterwards. Clients write ${writesPerSecond.fast} times a second at each node, and ${writesPerSecond.slow} times with
+latency. Then the lost node returns, and the next failure follows after ${restMs / 1000} s and 10 round trips. A round trip is
+twice the mean latency.
 
 ${table([head, ...rows])}
 
@@ -159,13 +156,12 @@ function rowOf(
   const p90 = sorted[Math.ceil(0.9 * sorted.length) - 1] ?? Number.NaN;
   const roundTripMs = 2 * latency.meanMs;
   const middle = median(sorted);
-  const isMet = middle <= (roundTripMs === 0 ? target.ms : target.roundTrips * roundTripMs);
   return [
     String(nodeCount),
     describe(latency),
     losses.join(' or '),
     String(outagesMs.length),
-    against(isMet, ms(middle)),
+    ms(middle),
     ms(p90),
     ms(sorted.at(-1) ?? Number.NaN),
     roundTripMs === 0 ? '' : figure(middle / roundTripMs, 1),

@@ -8,7 +8,7 @@ import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 
 /** Both the time to get warm, and that of the measurement. */
-const roundMs = 3000;
+const roundMs = 2000;
 
 interface Load {
   readonly clients: number;
@@ -128,7 +128,7 @@ function byKeys(print: Print): Promise<string> {
   return withCluster(1, async (cluster) => {
     const rows: string[][] = [];
     let filled = 0;
-    for (const keys of [10_000, 100_000, 1_000_000, 10_000_000]) {
+    for (const keys of [10_000, 100_000, 1_000_000]) {
       const client = connect({ endpoints: [`127.0.0.1:${cluster.ports[0]}`], timeoutMs: 60_000 });
       await fill(client, filled, keys);
       client.close();
@@ -162,13 +162,13 @@ the processors.
 
 ${await byMembers(print)}
 
-Each cluster is a few seconds old, and V8 still compiles.
+Each cluster is a few seconds old, so V8 is still compiling.
 
 Three members, and values of other sizes:
 
 ${await byLoad(print, 'value', ofValues)}
 
-With large values, the state outgrows the memory that it may take, and moves to the disk.
+A state that outgrows \`--keys-in-memory-bytes\` [moves to the disk](store.md#state-on-disk).
 
 Three members, and clients with a connection each:
 
@@ -178,6 +178,6 @@ One member and keys of 100 bytes in all, \`kill -9\` after the puts, and the nex
 
 ${await byKeys(print)}
 
-The start applies up to 32 MiB of the log, which here are a quarter of a million keys.`;
+A start applies the log after the last snapshot.`;
   },
 };

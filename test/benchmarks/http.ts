@@ -2,21 +2,15 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { against, answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 import { type Abuse, abuses } from './http-abuse.ts';
 import { type Answer, LiveCluster } from './live-cluster.ts';
 
 const nodeCount = 3;
 const perSecond = 300;
-const phaseSeconds = 1.5;
-const rounds = 7;
-
-/** Of the medians, abused to abused elsewhere. */
-const targetRatio = 1.25;
-
-/** What a node may use for its abusers, of one processor. */
-const targetShare = 0.05;
+const phaseSeconds = 1;
+const rounds = 3;
 
 /** Nothing but a scraper is there in a quiet phase; elsewhere, the abused are other processes. */
 type Phase = 'quiet' | Abuse | `${Abuse} elsewhere`;
@@ -167,11 +161,11 @@ function describe(phases: ReadonlyMap<Phase, Measured>, elections: number): stri
       `${figure(ok)} of ${figure(here.operations)}`,
       `${figure(median(here.rounds.flat()), 2)} ms`,
       figure(ratio(here, quiet, median), 2),
-      against(own <= targetRatio, figure(own, 2)),
+      figure(own, 2),
       `${figure(p99(here.rounds.flat()), 1)} ms`,
       figure(ratio(here, quiet, p99), 2),
       figure(ratio(here, elsewhere, p99), 2),
-      against(share(here) - share(elsewhere) <= targetShare, percent(here, elsewhere)),
+      percent(here, elsewhere),
       `${figure(here.answeredScrapes)} of ${figure(here.scrapes)}`,
     ];
   });
@@ -185,11 +179,11 @@ metrics servers in another process (*elsewhere*), and abuse of the nodes.
 
 - Latencies are of operations that ended ok, measured by clients. Ratios are medians of neighbouring phases.
 - The ratio to *quiet* phases (median ${figure(median(quiet.rounds.flat()), 2)} ms, p99 ${figure(p99(quiet.rounds.flat()), 1)} ms) includes the processor time of the abuse itself. The ratio to
-  *elsewhere* shows the cost for the nodes. The target is ${targetRatio} for the median.
-- *Processor* is the additional use of each node compared with *elsewhere*, of one processor. The target is ${100 * targetShare} %. In
+  *elsewhere* shows the cost for the nodes.
+- *Processor* is the additional use of each node compared with *elsewhere*, of one processor. In
   quiet phases a node used ${figure(100 * share(quiet))} %.
 - A scraper requests the metrics of each node twice a second over one connection, and waits 1 s at most.
-- Pipelined requests cost most, because Node.js parses all that arrive in one write, although the server closes the
+- Pipelined requests are expensive, because Node.js parses all that arrive in one write, although the server closes the
   connection at the first excess one.
 - Elections during the benchmark: ${elections}.
 

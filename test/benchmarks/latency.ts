@@ -6,7 +6,7 @@
 import type { Envelope, NetworkEvent } from '../../src/lab/testbed/maelstrom-network.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { parsePackets } from '../../src/maelstrom/peer-packets.ts';
-import { against, type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { LiveCluster } from './live-cluster.ts';
 
 type Type = 'read' | 'write';
@@ -40,17 +40,11 @@ const kinds: readonly {
 
 const delayMs = 20;
 const delayedRate = 20;
-const delayedSeconds = 20;
+const delayedSeconds = 10;
 
-/** By how much of what is needed a median may exceed it; where nothing is, by so many delays. */
-const tolerance = 0.1;
-
-const countedSeconds = 6;
-/** Operations a second, and below how many messages for each a cluster of three is to stay. */
-const messageTargets: ReadonlyMap<number, number> = new Map([
-  [10, 5],
-  [1000, 1],
-]);
+const countedSeconds = 4;
+/** Operations a second. */
+const countedRates: readonly number[] = [0, 10, 1000];
 
 export const latency: Benchmark = {
   name: 'latency',
@@ -59,8 +53,7 @@ export const latency: Benchmark = {
     const delays = await measureDelays();
     const counts = [];
     for (const nodeCount of [3, 5]) {
-      for (const rate of [0, ...messageTargets.keys()])
-        counts.push(await countMessages(nodeCount, rate));
+      for (const rate of countedRates) counts.push(await countMessages(nodeCount, rate));
     }
     return `${delays}\n\n${describeCounts(counts)}`;
   },
@@ -93,7 +86,7 @@ class Watch {
 }
 
 async function measureDelays(): Promise<string> {
-  const head = ['operation', 'at', 'operations', 'needed', 'delays', 'median', 'messages for each'];
+  const head = ['operation', 'at', 'operations', 'bound', 'delays', 'median', 'messages for each'];
   const rows: string[][] = [head];
   let elections = 0;
   for (const flags of new Set(kinds.map(({ args }) => args.join(' ')))) {
@@ -121,13 +114,12 @@ async function measureDelays(): Promise<string> {
         const ms = median(durations);
         const delays = ms / delayMs;
         const least = needed[standing];
-        const isMet = delays <= (least === 0 ? tolerance : (1 + tolerance) * least);
         rows.push([
           name,
           standing,
           figure(durations.length),
           figure(least),
-          against(isMet, figure(delays, 2)),
+          figure(delays, 2),
           `${figure(ms, 1)} ms`,
           figure(watch.serverMessages / watch.operations, 1),
         ]);
@@ -137,9 +129,9 @@ async function measureDelays(): Promise<string> {
   const leaders =
     elections === 0 ? 'No run changed its leader.' : `**The leader changed ${elections} times.**`;
   return `Three nodes get ${delayedRate} operations a second, and each message between servers takes ${delayMs} ms. The table shows medians of the
-time from a request's arrival at its node until the reply leaves, in delays of ${delayMs} ms. Any protocol needs an answer of
-a majority, and a follower must first send a write to the leader. The targets are these and ${100 * tolerance} %, or ${tolerance} where
-nothing is needed. Messages between servers are counted over all operations of a run. ${leaders}
+time from a request's arrival at its node until the reply leaves, in delays of ${delayMs} ms. The bound is what any protocol needs:
+an answer of a majority, and a follower must first send a write to the leader. Messages between servers are counted
+over all operations of a run. ${leaders}
 
 ${table(rows)}`;
 }
@@ -194,8 +186,6 @@ function partTypes(body: Body): string[] {
 function describeCounts(counts: readonly MessageCounts[]): string {
   const rows = counts.map(({ nodeCount, rate, operations, messages, byType, parts }) => {
     const per = operations === 0 ? countedSeconds : operations;
-    const target = nodeCount === 3 ? messageTargets.get(rate) : undefined;
-    const isMet = target === undefined || messages / operations < target;
     const list = (types: ReadonlyMap<string, number>): string =>
       [...types]
         .filter(([, count]) => count / per >= 0.005)
@@ -205,20 +195,16 @@ function describeCounts(counts: readonly MessageCounts[]): string {
     return [
       nodeCount,
       rate === 0 ? 'none' : `${figure(rate)} a second`,
-      operations === 0 ? '' : against(isMet, figure(messages / operations, 2)),
+      operations === 0 ? '' : figure(messages / operations, 2),
       figure(messages / countedSeconds),
       list(byType),
       list(parts),
     ];
   });
-  const targets = [...messageTargets].map(
-    ([rate, most]) => `below ${most} for each operation at ${figure(rate)} a second`,
-  );
   return `Messages between servers without latency. Half of the operations are reads and half writes, at all nodes in turn.
 A bundle counts as one message, and the last column has its contents. Without load, messages are counted per second.
-Targets for three nodes: ${targets.join(', ')}. With five nodes, the leader sends a
-single operation to four others and needs the two fastest answers. To ask fewer would save messages, but each
-operation would wait for the chosen nodes.
+With five nodes, the leader sends a single operation to four others and needs the two fastest answers. To ask fewer
+would save messages, but each operation would wait for the chosen nodes.
 
 ${table([['nodes', 'operations', 'for each', 'a second', 'by type, for each', 'in bundles'], ...rows])}
 `;

@@ -13,7 +13,7 @@ const loops = ['bare', 'node', 'promises'] as const;
 type Loop = (typeof loops)[number];
 
 const batchSizes = [1, 10, 100];
-const rounds = 11;
+const rounds = 5;
 const roundMs = 400;
 
 /** So many batches are on their way at a time, so that the child does not wait for this process. */
@@ -161,8 +161,6 @@ get the same requests in turns, ${batchesInFlight} writes at a time. *Async* is 
 - Messages a second are medians of ${rounds} rounds of ${roundMs} ms. Ratios use the child's processor time for each message, kernel
   included, because rates on a busy machine depend on the scheduler.
 - With one request a write, nearly all of the time is the kernel's: a read, a write and a wait.
-- The node compensates for its checks: it reads a pipe into one buffer, reads all lines of a chunk before it answers the
-  first, and quotes each name once.
 
 ${table([[...rates, ...cpu], ...rows])}
 `;

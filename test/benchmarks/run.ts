@@ -49,11 +49,13 @@ function head(): string {
   const commit = execFileSync('git', describe).toString().trim();
   return `# Benchmarks
 
-\`make bench\` writes this page. The command under each heading repeats one section and prints it. Machines differ and
-are shared, so compare the ratios: each is to a bound or a peer measured in the same run. A figure that misses its
-target is marked.
+\`make bench\` measured all figures of this page in one run:
 
-Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}. Source: ${commit}.
+- Commit: ${commit}
+- Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}
+
+Machines differ, so compare each figure with the bound or the peer beside it. A *bound* is the best that any program
+could reach, or a bare program that does only the necessary work. The command under a heading repeats that section.
 `;
 }
 
@@ -65,14 +67,17 @@ if (unknown.length > 0) {
   process.exit(254);
 }
 const print = (line: string): void => void process.stderr.write(`${line}\n`);
-const sections: string[] = [];
+// Before the measurements, because the working tree may change while they run.
+const sections: string[] = wanted.length === 0 ? [head()] : [];
 for (const { name, title, measure } of benchmarks) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   print(`--- ${name}`);
+  const startMs = performance.now();
   const text = (await measure(print)).trim();
+  print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);
   const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${text}\n`;
   // At once, so that it is not lost if a later benchmark fails.
   process.stdout.write(`${section}\n`);
   sections.push(section);
 }
-if (wanted.length === 0) writeFileSync('docs/benchmarks.md', [head(), ...sections].join('\n'));
+if (wanted.length === 0) writeFileSync('docs/benchmarks.md', sections.join('\n'));

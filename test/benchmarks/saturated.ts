@@ -14,7 +14,7 @@ import { type Benchmark, figure, table } from './benchmark.ts';
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const rate = 2000;
 const clientsPerNode = 10;
-const timeLimitSeconds = 20;
+const timeLimitSeconds = 8;
 const messageCostMs = 0.25;
 const turns = 2;
 
@@ -58,7 +58,7 @@ export const saturated: Benchmark = {
     return `The lin-kv workload on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
 \`--message-cost ${messageCostMs}\`: the network uses as much processor time for each message as Maelstrom's. Bench and nodes share
 ${availableParallelism()} processors and fill them, so each message between servers reduces the number of operations. A program
-that answers at once and sends no such messages shows the maximum.
+that answers at once and sends no such messages is the bound.
 
 ${table([head, ...rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''))])}
 `;

@@ -129,7 +129,7 @@ async function byKeys(): Promise<string> {
 
 async function byStoredKeys(): Promise<string> {
   const rows = [['keys', 'µs of CPU for a write, three nodes', 'longest stall of all three, ms']];
-  for (const keys of [1e3, 1e4, 1e5, 1e6]) {
+  for (const keys of [1e3, 1e5, 5e5]) {
     const { micros, stallMs } = await withCluster(3, async (cluster) => {
       await writes(cluster, keys, 1024, (number) => ({ key: number, value: number % 5 }));
       return await writes(cluster, 150_000, 1024, (n) => ({
@@ -256,7 +256,7 @@ caches. Snapshots grow in proportion to the keys.`;
 
 const byStoredKeysText = `Three nodes with this number of keys get 150,000 writes, 1,024 open at once. A node takes a snapshot after each 100,000
 entries, so with more keys each write pays for more than one of them. A snapshot is written in parts between other work. Only
-the list of items and the garbage collection still block the process in proportion to the keys.`;
+the list of items and the garbage collection block the process in proportion to the keys.`;
 
 const byLogText = `### Log
 

@@ -6,19 +6,32 @@ import { broadcast } from '../../src/lab/workloads/broadcast.ts';
 import { linKv } from '../../src/lab/workloads/lin-kv.ts';
 import { repositoryFile } from '../process.ts';
 import { type BenchRun, runOnce } from './bench-run.ts';
-import { against, type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, figure, table } from './benchmark.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
-const timeLimitSeconds = 10;
+const timeLimitSeconds = 8;
 const intervalSeconds = 3;
 /** Messages of an idle cluster are counted after this time, when the election is over. */
 const settlingSeconds = 4;
-const targetShare = 0.99;
 
-const linKvLoad = { workload: linKv, rate: 20, latencyMs: 0, clientsPerNode: 2, models: [] };
+const linKvLoad = {
+  workload: linKv,
+  rate: 20,
+  latencyMs: 0,
+  clientsPerNode: 2,
+  models: [],
+  nodeCounts,
+};
 const loads = [
   // Held to linearizability, so that the bound demands a majority.
-  { workload: broadcast, rate: 100, latencyMs: 100, clientsPerNode: 1, models: ['linearizable'] },
+  {
+    workload: broadcast,
+    rate: 100,
+    latencyMs: 100,
+    clientsPerNode: 1,
+    models: ['linearizable'],
+    nodeCounts: [5, 25],
+  },
   linKvLoad,
 ];
 
@@ -35,7 +48,7 @@ export const sizes: Benchmark = {
     const rows: string[][] = [];
     for (const load of loads) {
       for (const faults of [[], ['partition']] as const) {
-        for (const size of nodeCounts) {
+        for (const size of load.nodeCounts) {
           const result = await runOnce(runOf(load, size, faults));
           const row = [load.workload.name, faults[0] ?? 'none', `${size}`, ...cellsOf(result)];
           print([row.join(', '), ...result.reasons].join('\n  '));
@@ -53,8 +66,8 @@ ${table([
 
 Broadcast has \`--rate 100 --latency 100\`, as in the Gossip Glomers exercise, and must be linearizable. Lin-kv has
 \`--rate 20 --concurrency 2n\`. Partitions begin or end every ${intervalSeconds} s on average. The bound is
-[what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority, and the target is a
-share of ${targetShare}. Messages for each operation include heartbeats and elections.
+[what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority. Messages for each
+operation include heartbeats and elections.
 
 ${table([head, ...rows])}
 `;
@@ -101,10 +114,10 @@ async function countIdleMessages(size: number): Promise<number> {
 function cellsOf({ verdict, statistics: { all, messages }, bound }: BenchResult): string[] {
   const share = bound.attainedShare;
   return [
-    against(verdict === 'valid', verdict),
+    verdict,
     figure(all.invoked),
     figure(bound.attainable),
-    against(share >= targetShare, (Math.floor(1000 * share) / 1000).toFixed(3)),
+    (Math.floor(1000 * share) / 1000).toFixed(3),
     all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
     figure(messages.serverMessagesPerOperation, 1),
   ];

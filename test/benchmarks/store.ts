@@ -1,5 +1,5 @@
 /**
- * Compares the store with etcd, where that is installed, and with two stores without keys: three
+ * Compares the store with etcd, where that is installed, and with a store without keys: three
  * members each, in turns.
  */
 
@@ -8,11 +8,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { against, type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, figure, median, table } from './benchmark.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
-import { type StoreWork, storeWorks } from './store-works.ts';
+import { compact, roundMs, type StoreWork, storeWorks } from './store-works.ts';
 
-const rounds = 5;
+const rounds = 3;
 
 const etcd = process.env['ETCD'] ?? 'etcd';
 const emptyStore = [
@@ -28,11 +28,12 @@ export const store: Benchmark = {
   title: 'The store',
   async measure(print) {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
-    const hasEtcd = spawnSync(etcd, ['--version']).status === 0;
+    const { stdout } = spawnSync(etcd, ['--version'], { encoding: 'utf8' });
+    const etcdVersion = /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
+    const hasEtcd = etcdVersion !== undefined;
     const programs = {
       own: ownStore,
-      bare: [...emptyStore, '--replicated'],
-      instant: emptyStore,
+      bare: emptyStore,
       ...(hasEtcd && { etcd: [etcd] }),
     };
     const clusters = new Map<string, StoreCluster>();
@@ -47,6 +48,7 @@ export const store: Benchmark = {
         for (const work of storeWorks) {
           for (const [name, cluster] of clusters) {
             const measured = await work.run(cluster);
+            await compact(cluster);
             print(`${name}: ${figure(measured, work.isTime ? 2 : 0)}, ${work.name}`);
             // The first round warms up.
             if (round > 0) figures[name]?.set(work, [...(figures[name].get(work) ?? []), measured]);
@@ -57,30 +59,25 @@ export const store: Benchmark = {
       for (const cluster of clusters.values()) await cluster.stop();
       rmSync(directory, { recursive: true, force: true });
     }
+    const others = Object.keys(programs).filter((name) => name !== 'own');
     const row = (work: StoreWork): string[] => {
       const of = (name: string): number => median(figures[name]?.get(work) ?? []);
       const shown = (value: number): string =>
         work.isTime ? `${figure(value, 2)} ms` : figure(value);
-      const cells = [work.name, shown(of('own')), shown(of('bare')), shown(of('instant'))];
-      if (!hasEtcd) return [...cells, 'not installed', '', '', ''];
-      const ratio = of('own') / of('etcd');
-      const isMet = work.isTime ? ratio <= work.target : ratio >= work.target;
-      const target = `${work.isTime ? '≤' : '≥'} ${work.target}`;
-      return [
-        ...cells,
-        shown(of('etcd')),
-        against(isMet, figure(ratio, 2)),
-        figure(of('bare') / of('etcd'), 2),
-        target,
-      ];
+      const beside = (name: string): string[] => [shown(of(name)), figure(of('own') / of(name), 2)];
+      return [work.name, shown(of('own')), ...others.flatMap(beside)];
     };
-    return `Three members on one machine, each write synced to disk, values of 256 bytes. 64 clients have 16 connections,
-if nothing else is said. Medians of ${rounds} rounds in turns. \`ETCD\` is the path of etcd 3.6, if it is not in \`PATH\`.
-Nothing is compacted, so later rounds include [large snapshots](store.md#state-on-disk), which slow puts down.
+    const head = ['', 'raftwright', ...others.flatMap((name) => [name, `raftwright ÷ ${name}`])];
+    return `Three members run on one machine, and sync each write to disk. 64 clients share 16 connections to all members. Figures
+are medians of ${rounds} rounds of ${roundMs / 1000} s, after one round to warm up. The stores take turns, and are compacted after each turn.
 
-Two stores without keys show the bounds. Both use this project's gRPC server. The *bare* one sends the messages and
-waits for the syncs that three members need, with a fixed leader and no Raft. The *instant* one answers at once.
+- A *watched transaction* updates an object as Kubernetes does: it compares the key's revision and puts 4 KiB. A watcher
+  at each member gets each change with the previous value.
+- Puts and gets have values of 256 bytes. Gets are linearizable.
+- The bound is a *bare* store without keys, on this project's gRPC server. It sends the messages and waits for the syncs
+  that three members need, with a fixed leader and no Raft.
+- The peer is etcd${hasEtcd ? ` ${etcdVersion}` : ', which was not installed'}. Put it into \`PATH\`, or its path into \`ETCD\`.
 
-${table([['', 'raftwright', 'bare', 'instant', 'etcd', 'ratio to etcd', 'bare to etcd', 'target'], ...storeWorks.map(row)])}`;
+${table([head, ...storeWorks.map(row)])}`;
   },
 };

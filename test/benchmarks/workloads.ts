@@ -10,8 +10,8 @@ import { type Benchmark, figure, table } from './benchmark.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const faults: readonly FaultKind[] = ['partition', 'kill'];
-const intervalSeconds = 3;
-const timeLimitSeconds = 20;
+const intervalSeconds = 2;
+const timeLimitSeconds = 8;
 const rate = 100;
 const seed = 18;
 /** Each workload is held to those of them that it knows. */
@@ -36,8 +36,8 @@ export const workloads: Benchmark = {
 ${timeLimitSeconds} s, with independent partitions and kills every ${intervalSeconds} s. Histories must be linearizable or strictly
 serializable, if the workload has such a check. The benchmark fails if a history is invalid.
 
-The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority, and
-for ids and echoes, alone. Here ids come from the log, so a node that is cut off has none.
+The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority. For
+ids and echoes, one node is enough for the bound. Here ids come from the log, so a node that is cut off has none.
 
 ${table([head, ...rows])}
 `;
@@ -56,7 +56,7 @@ function runWorkload(workload: BenchWorkload): Promise<BenchResult> {
     latency: { meanMs: 0, distribution: 'constant' },
     faults,
     nemesisIntervalSeconds: intervalSeconds,
-    quietSeconds: 10,
+    quietSeconds: 3,
     seed,
   });
 }

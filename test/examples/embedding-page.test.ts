@@ -1,14 +1,17 @@
-/** The programs in docs/embedding.md compile and run without changes. */
+/** The programs in docs/embedding.md and its sub-pages compile and run without changes. */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Child, hangMs, repositoryFile, run } from '../process.ts';
 import { freeAddresses } from '../transport/tcp-world.ts';
 
-const page = readFileSync(repositoryFile('docs/embedding.md'), 'utf8');
+const page = readdirSync(repositoryFile('docs'))
+  .filter((name) => name.startsWith('embedding'))
+  .map((name) => readFileSync(repositoryFile(`docs/${name}`), 'utf8'))
+  .join('\n');
 
 const blocks = [...page.matchAll(/```ts(?: (\S+))?\n([\s\S]*?)```/g)].map(
   ([, name, text = '']) => ({

@@ -1,11 +1,14 @@
-/** docs/protocol.md describes every message. */
+/** docs/protocol.md and its sub-pages describe every message. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { repositoryFile } from '../process.ts';
 
-const page = readFileSync(repositoryFile('docs/protocol.md'), 'utf8');
+const page = readdirSync(repositoryFile('docs'))
+  .filter((name) => name.startsWith('protocol'))
+  .map((name) => readFileSync(repositoryFile(`docs/${name}`), 'utf8'))
+  .join('\n');
 const messages = readFileSync(repositoryFile('src/raft/messages.ts'), 'utf8');
 
 /** The interfaces of messages, each up to its end. */
@@ -14,9 +17,9 @@ const interfaces = messages.split(/^export interface /m).slice(1);
 for (const text of interfaces) {
   const [, kind] = /readonly kind: '(\w+)'/.exec(text) ?? [];
   if (kind === undefined) continue;
-  test(`docs/protocol.md has a section about ${kind}, with all fields`, () => {
-    const section = new RegExp(`^### ${kind}\\n([^#]*)`, 'm').exec(page)?.[1];
-    assert.ok(section !== undefined, `no section "### ${kind}"`);
+  test(`the protocol's pages have a section about ${kind}, with all fields`, () => {
+    const section = new RegExp(`^###? ${kind}\\n([\\s\\S]*?)^#`, 'm').exec(`${page}#`)?.[1];
+    assert.ok(section !== undefined, `no section "${kind}"`);
     const [body = ''] = text.split(/^}/m);
     const fields = [...body.matchAll(/^ {2}readonly (\w+):/gm)].map(([, name]) => name);
     const unsaid = fields.filter((name) => name !== 'kind' && name !== 'term');

@@ -141,7 +141,7 @@ function renderSource(source: string): string {
   const [, name, address] = /^report of (.*), (https?:\S+)$/.exec(source) ?? [];
   if (name !== undefined) return `[${name}](${address})`;
   const [, page] = /^docs\/(\S+\.md)$/.exec(source) ?? [];
-  return page === undefined ? source : `[${page}](../../docs/${page}#differences-from-the-paper)`;
+  return page === undefined ? source : `[${page}](../../docs/${page})`;
 }
 
 function renderCode(code: readonly CodeReference[]): string {

@@ -19,6 +19,13 @@ test('docs/stability.md says of each entry how stable it is, and of no other', (
   assert.deepEqual(promised.map(([, entry]) => entry).sort(), entries.sort());
 });
 
+test('docs/stability.md names every command', () => {
+  const commands = [...read('src/main.ts').matchAll(/^ {2}\['(\w+)', async/gm)];
+  assert.ok(commands.length > 10, 'the commands were found');
+  const [, section = ''] = promise.split('## Commands');
+  for (const [, name] of commands) assert.match(section, RegExp(`[\` ]${name}\``));
+});
+
 test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
   const oldest = manifest.engines.node.replace('>=', '');
   assert.ok(promise.includes(`Node.js ${oldest} or newer`));

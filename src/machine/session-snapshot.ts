@@ -5,6 +5,7 @@
  * Numbers use as few bytes as possible: seven bits in each, the lowest first (LEB128).
  */
 
+import { readLeb128, writeLeb128 } from '../common/leb128.ts';
 import { TransientMap } from '../common/transient-map.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
@@ -136,12 +137,7 @@ class Writer {
 
   number(value: number): void {
     this.#makeRoom(8);
-    let rest = value;
-    while (rest >= 128) {
-      this.#data[this.#length++] = (rest % 128) + 128;
-      rest = Math.floor(rest / 128);
-    }
-    this.#data[this.#length++] = rest;
+    this.#length = writeLeb128(this.#data, this.#length, value);
   }
 
   bytes(bytes: Uint8Array): void {
@@ -173,13 +169,12 @@ class Reader {
   }
 
   number(): number {
-    let value = 0;
-    for (let factor = 1; ; factor *= 128) {
-      const [byte = 0] = this.bytes(1);
-      value += (byte % 128) * factor;
-      if (!Number.isSafeInteger(value)) throw new TypeError('a number in the snapshot is too long');
-      if (byte < 128) return value;
-    }
+    const cursor = { bytes: this.#data, at: this.#at };
+    const value = readLeb128(cursor);
+    if (Number.isNaN(value)) throw new EndsInTheMiddle('the snapshot ends in the middle');
+    if (!Number.isSafeInteger(value)) throw new TypeError('a number in the snapshot is too long');
+    this.#at = cursor.at;
+    return value;
   }
 
   bytes(length: number): Uint8Array {

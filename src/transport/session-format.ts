@@ -9,6 +9,7 @@
  * Unknown fields are refused, because the command of a newer version may depend on them.
  */
 
+import { readLeb128, writeLeb128 } from '../common/leb128.ts';
 import type { SessionCommand, SessionResult } from '../replica/index.ts';
 import type { BinaryFormat } from './packets.ts';
 
@@ -96,12 +97,7 @@ function encodeCommand<Command>(
 
 function addField(header: number[], field: number, value: number): void {
   header.push(field);
-  let rest = value;
-  while (rest > 127) {
-    header.push((rest % 128) | 128);
-    rest = Math.floor(rest / 128);
-  }
-  header.push(rest);
+  writeLeb128(header, header.length, value);
 }
 
 const wrong = (what: string): TypeError => new TypeError(`a command ${what}`);
@@ -112,20 +108,17 @@ function decodeCommand<Command>(
 ): SessionCommand<Command> {
   if (!isBinaryCommand(bytes)) throw wrong('is of an unknown form');
   const values: number[] = [];
-  let at = 1;
-  for (let field = bytes[at++]; field !== 0; field = bytes[at++]) {
+  const cursor = { bytes, at: 1 };
+  for (let field = bytes[cursor.at++]; field !== 0; field = bytes[cursor.at++]) {
     if (field === undefined) throw wrong('is cut off');
     if (field > fields.node)
       throw wrong(`has the unknown field ${field}: a newer version wrote it`);
-    let value = 0;
-    for (let factor = 1, byte = 128; byte > 127; factor *= 128) {
-      byte = bytes[at++] ?? 0;
-      value += (byte & 127) * factor;
-    }
+    const value = readLeb128(cursor);
+    if (Number.isNaN(value)) throw wrong('is cut off');
     if (!Number.isSafeInteger(value)) throw wrong('has a number that is too large');
     values[field] = value;
   }
-  const rest = bytes.subarray(at);
+  const rest = bytes.subarray(cursor.at);
   const life = values[fields.life];
   if (life !== undefined) {
     const node = Buffer.from(rest.buffer, rest.byteOffset, rest.length).toString();

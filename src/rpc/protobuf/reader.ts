@@ -1,6 +1,7 @@
 /** Reads the parts of a protobuf message from bytes. */
 
 import { latin1 } from '../../common/latin1.ts';
+import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
 
 /** The bytes are not a protobuf message. */
 export class ProtobufFault extends Error {
@@ -19,9 +20,6 @@ export const wireTypes = {
 export class Reader {
   readonly bytes: Buffer;
   at: number;
-  /** The last varint: its lower and its upper 32 bits, both without a sign. */
-  #low = 0;
-  #high = 0;
 
   constructor(bytes: Uint8Array) {
     this.bytes =
@@ -31,39 +29,23 @@ export class Reader {
     this.at = 0;
   }
 
-  /** @throws ProtobufFault when the number is longer than 64 bits or goes past `end` */
-  #varint(end: number): void {
-    const { bytes } = this;
-    let low = 0;
-    let high = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      if (this.at >= end) throw new ProtobufFault('a number is cut off');
-      const byte = bytes[this.at++] as number;
-      const bits = byte & 127;
-      if (shift < 28) low |= bits << shift;
-      else if (shift === 28) {
-        low |= bits << 28;
-        high = bits >>> 4;
-      } else if (shift < 63) high |= bits << (shift - 32);
-      else high |= (bits & 1) << 31;
-      if (byte < 128) {
-        this.#low = low >>> 0;
-        this.#high = high >>> 0;
-        return;
-      }
-    }
-    throw new ProtobufFault('a number is too long');
+  /**
+   * A number that is too large to be exact comes as a bigint.
+   *
+   * @throws ProtobufFault when it is longer than 64 bits or goes past `end`
+   */
+  #varint(end: number): number | bigint {
+    const start = this.at;
+    const value = readLeb128(this, end);
+    if (value <= Number.MAX_SAFE_INTEGER) return value;
+    if (Number.isFinite(value)) return BigInt.asUintN(64, bigLeb128At(this.bytes, start, this.at));
+    throw new ProtobufFault(Number.isNaN(value) ? 'a number is cut off' : 'a number is too long');
   }
 
   /** A tag, a length, or another number of 32 bits. Higher bits are dropped. */
   uint32(end: number): number {
-    const byte = this.bytes[this.at];
-    if (byte !== undefined && byte < 128 && this.at < end) {
-      this.at++;
-      return byte;
-    }
-    this.#varint(end);
-    return this.#low;
+    const value = this.#varint(end);
+    return typeof value === 'number' ? value >>> 0 : Number(BigInt.asUintN(32, value));
   }
 
   /** The length of what follows. */
@@ -85,14 +67,8 @@ export class Reader {
 
   /** An int64 as a number. Beyond 2 ** 53 it is the nearest number. */
   int53(end: number): number {
-    const byte = this.bytes[this.at];
-    if (byte !== undefined && byte < 128 && this.at < end) {
-      this.at++;
-      return byte;
-    }
-    this.#varint(end);
-    const high = this.#high | 0;
-    return high * 2 ** 32 + this.#low;
+    const value = this.#varint(end);
+    return typeof value === 'number' ? value : Number(BigInt.asIntN(64, value));
   }
 
   int64(end: number): bigint {
@@ -100,16 +76,14 @@ export class Reader {
   }
 
   uint64(end: number): bigint {
-    this.#varint(end);
-    if (this.#high === 0) return BigInt(this.#low);
-    return (BigInt(this.#high) << 32n) | BigInt(this.#low);
+    return BigInt(this.#varint(end));
   }
 
   /** Skips a field that is not known, as the format demands. */
   skip(tag: number, end: number, depth = 0): void {
     switch (tag & 7) {
       case wireTypes.varint:
-        return this.#varint(end);
+        return void this.#varint(end);
       case wireTypes.fixed64:
         return this.#advance(8, end);
       case wireTypes.bytes:

@@ -1,5 +1,7 @@
 /** Writes the parts of a protobuf message into memory that grows as needed. */
 
+import { maxLeb128Bytes, writeBigLeb128, writeLeb128 } from '../../common/leb128.ts';
+
 const maxSafe = BigInt(Number.MAX_SAFE_INTEGER);
 
 export class Writer {
@@ -32,19 +34,9 @@ export class Writer {
 
   /** A whole number. A negative one takes ten bytes, as an int64 does. */
   varint(value: number): void {
-    this.#reserve(10);
-    const buffer = this.#buffer;
-    let rest = value;
-    if (rest < 0) return this.bigVarint(BigInt(value));
-    while (rest >= 2 ** 31) {
-      buffer[this.#at++] = (rest % 128) | 128;
-      rest = Math.floor(rest / 128);
-    }
-    while (rest > 127) {
-      buffer[this.#at++] = (rest & 127) | 128;
-      rest >>>= 7;
-    }
-    buffer[this.#at++] = rest;
+    if (value < 0) return this.bigVarint(BigInt(value));
+    this.#reserve(maxLeb128Bytes);
+    this.#at = writeLeb128(this.#buffer, this.#at, value);
   }
 
   /** A tag and its number. */
@@ -55,13 +47,8 @@ export class Writer {
 
   bigVarint(value: bigint): void {
     if (value >= 0n && value <= maxSafe) return this.varint(Number(value));
-    this.#reserve(10);
-    let rest = BigInt.asUintN(64, value);
-    while (rest > 127n) {
-      this.#buffer[this.#at++] = Number(rest & 127n) | 128;
-      rest >>= 7n;
-    }
-    this.#buffer[this.#at++] = Number(rest);
+    this.#reserve(maxLeb128Bytes);
+    this.#at = writeBigLeb128(this.#buffer, this.#at, BigInt.asUintN(64, value));
   }
 
   /** The characters of a byte string, one byte each, after their number. */

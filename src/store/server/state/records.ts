@@ -1,10 +1,11 @@
 /**
- * How versions stand in the storage engine. Numbers have seven bits in a byte, the lowest first.
+ * How versions stand in the storage engine. Numbers are in LEB128.
  *
  *     version   flags, created, modified, version, the lease if there is one (8 bytes), the value
  *     change    flags, replaced revision, length of the key, the key, the hidden version if there is one
  */
 
+import { type Cursor, leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import type { ChangeRecord } from '../../mvcc/versions.ts';
 
@@ -39,13 +40,13 @@ export const oldFormat: RecordFormat<KeyValue> = {
 
 export const changeFormat: RecordFormat<ChangeRecord> = {
   bytesOf({ key, replaced, hidden }) {
-    const headBytes = 1 + numberBytes(replaced) + numberBytes(key.length);
+    const headBytes = 1 + leb128Bytes(replaced) + leb128Bytes(key.length);
     return headBytes + key.length + (hidden === undefined ? 0 : versionBytes(hidden));
   },
   write(bytes, { key, replaced, isDeletion, hidden }) {
     bytes[0] = (isDeletion ? isDeleted : 0) + (hidden === undefined ? 0 : hasHidden);
-    let at = writeNumber(bytes, 1, replaced);
-    at = writeNumber(bytes, at, key.length);
+    let at = writeLeb128(bytes, 1, replaced);
+    at = writeLeb128(bytes, at, key.length);
     writeLatin1(bytes, at, key);
     if (hidden !== undefined) writeVersion(bytes, hidden, at + key.length);
   },
@@ -64,16 +65,16 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
 };
 
 function versionBytes({ value, createRevision, modRevision, version, lease }: KeyValue): number {
-  const numbers = numberBytes(createRevision) + numberBytes(modRevision) + numberBytes(version);
+  const numbers = leb128Bytes(createRevision) + leb128Bytes(modRevision) + leb128Bytes(version);
   return 1 + numbers + (lease === 0n ? 0 : 8) + value.length;
 }
 
 function writeVersion(bytes: Buffer, kv: KeyValue, start = 0): void {
   const { value, createRevision, modRevision, version, lease } = kv;
   bytes[start] = lease === 0n ? 0 : hasLease;
-  let at = writeNumber(bytes, start + 1, createRevision);
-  at = writeNumber(bytes, at, modRevision);
-  at = writeNumber(bytes, at, version);
+  let at = writeLeb128(bytes, start + 1, createRevision);
+  at = writeLeb128(bytes, at, modRevision);
+  at = writeLeb128(bytes, at, version);
   if (lease !== 0n) at = bytes.writeBigInt64LE(lease, at);
   writeLatin1(bytes, at, value);
 }
@@ -92,30 +93,10 @@ function decodeVersion(key: string, bytes: Buffer, start: number): KeyValue {
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** Returns where the next field begins. */
-function writeNumber(bytes: Buffer, start: number, number: number): number {
-  let at = start;
-  let rest = number;
-  for (; rest > 127; rest = Math.floor(rest / 128)) bytes[at++] = (rest % 128) + 128;
-  bytes[at++] = rest;
-  return at;
-}
-
-function readNumber(reader: { readonly bytes: Buffer; at: number }): number {
-  let number = 0;
-  for (let factor = 1; ; factor *= 128) {
-    const byte = reader.bytes[reader.at++];
-    if (byte === undefined) throw new Error('a stored record is cut off');
-    number += (byte & 127) * factor;
-    if (byte < 128) return number;
-  }
-}
-
-/** How many bytes `writeNumber` writes. */
-function numberBytes(number: number): number {
-  let bytes = 1;
-  for (let rest = number; rest > 127; rest = Math.floor(rest / 128)) bytes++;
-  return bytes;
+function readNumber(cursor: Cursor): number {
+  const number = readLeb128(cursor);
+  if (!Number.isSafeInteger(number)) throw new Error('a stored record has a damaged number');
+  return number;
 }
 
 /** For short texts, a loop is faster than the call into Node.js. */

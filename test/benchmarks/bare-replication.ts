@@ -6,8 +6,7 @@
 import fs from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { writeNow } from '../../src/common/write-now.ts';
-import { FrameReader, maxFrameBytes, writeFrames } from '../../src/transport/tcp/frames.ts';
+import { FrameReader, frames, maxFrameBytes } from '../../src/transport/tcp/frames.ts';
 
 /** The first byte of a message. The next four are a member or a count. An entry has its command then. */
 const kinds = { entry: 0, durable: 1, committed: 2, question: 3, answer: 4 } as const;
@@ -23,9 +22,6 @@ function messageOf(kind: number, number: number, command?: Buffer): Buffer {
 
 /** The log is overwritten again and again, so that no sync has to allocate blocks. */
 const logBytes = 8 * 1024 * 1024;
-
-/** The messages of a turn to one member. */
-const joined = Buffer.alloc(1024 * 1024);
 
 interface Link {
   readonly socket: Socket;
@@ -150,8 +146,7 @@ export class BareReplication {
       }
       this.#isFlushDue = false;
       for (const { socket, unsent } of this.#links) {
-        const length = writeFrames(joined, 'message', unsent.splice(0));
-        if (length > 0) writeNow(socket, joined, length);
+        if (unsent.length > 0) socket.write(frames('message', unsent.splice(0)));
       }
       this.#persist();
     });

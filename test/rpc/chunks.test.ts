@@ -47,8 +47,7 @@ function messagesIn(chunks: readonly Buffer[]): string[] {
     isServer: true,
     onStream: (stream, headers) => serveCall(stream, headers, options),
   });
-  const memory = Buffer.alloc(1000);
-  for (const chunk of chunks) connection.receive(memory, chunk.copy(memory.fill(0xff)));
+  for (const chunk of chunks) connection.receive(chunk);
   return seen;
 }
 

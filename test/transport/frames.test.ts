@@ -18,16 +18,7 @@ const stream = Buffer.concat(bodies.map((body) => frame('message', body)));
 function read(chunks: readonly Buffer[], maxBodyBytes = 100): Frame[] {
   const reader = new FrameReader(maxBodyBytes);
   const frames: Frame[] = [];
-  for (const chunk of chunks) {
-    // As from a socket, which reads into longer memory and uses it again.
-    const memory = Buffer.concat([chunk, Buffer.alloc(20, 0xff)]);
-    reader.push(
-      memory,
-      ({ kind, body }) => frames.push({ kind, body: Buffer.from(body) }),
-      chunk.length,
-    );
-    memory.fill(0xff);
-  }
+  for (const chunk of chunks) reader.push(chunk, (frame) => frames.push(frame));
   return frames;
 }
 

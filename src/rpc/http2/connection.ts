@@ -6,7 +6,6 @@
  */
 
 import type { Socket } from 'node:net';
-import { onData } from '../../common/on-data.ts';
 import { TransientMap } from '../../common/transient-map.ts';
 import { after } from '../timers.ts';
 import { FloodMeter } from './flood-meter.ts';
@@ -89,7 +88,7 @@ export class Connection implements StreamConnection {
     ]);
     this.output.windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
-    onData(socket, (chunk, length) => this.receive(chunk, length));
+    socket.on('data', (chunk: Buffer) => this.receive(chunk));
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
     socket.on('close', () => this.#ended());
@@ -121,16 +120,16 @@ export class Connection implements StreamConnection {
   }
 
   /** Handles the first `length` bytes of a chunk from the other side. */
-  receive(chunk: Buffer, length: number = chunk.length): void {
+  receive(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
-      this.#reader.push(chunk, (frame) => this.#frame(frame), length);
+      this.#reader.push(chunk, (frame) => this.#frame(frame));
     } catch (error) {
       const isFault = error instanceof ConnectionFault;
       this.#fail(isFault ? error.code : errors.internalError, (error as Error).message);
       if (!isFault) throw error;
     }
-    this.#intake.handled(length);
+    this.#intake.handled(chunk.length);
   }
 
   #frame(frame: Frame): void {
@@ -176,7 +175,7 @@ export class Connection implements StreamConnection {
         throw new ConnectionFault(errors.protocolError, 'nothing can be pushed');
       case frames.ping:
         if (frame.flags & flags.ack) return this.#onPong?.();
-        return this.output.answerPing(bytes, from);
+        return this.output.ping(bytes.subarray(from, from + 8), true);
       case frames.goAway:
         return this.#goneAway(uint31At(bytes, from));
       case frames.windowUpdate:

@@ -37,16 +37,15 @@ export class FrameReader {
    *
    * @throws ConnectionFault when these are no frames
    */
-  push(chunk: Buffer, onFrame: (frame: Frame) => void, chunkBytes: number = chunk.length): void {
+  push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     let bytes = chunk;
-    let end = chunkBytes;
     if (this.#kept.length > 0) {
-      this.#kept.add(chunk.subarray(0, chunkBytes));
+      this.#kept.add(chunk);
       if (this.#kept.length < this.#needs) return;
       bytes = this.#kept.take();
-      end = bytes.length;
     }
-    let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes.subarray(0, end));
+    const end = bytes.length;
+    let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes);
     this.#needs = frameHeaderBytes;
     while (end - at >= frameHeaderBytes) {
       const length =

@@ -1,27 +1,10 @@
 /** Writes frames. Those of one turn of the event loop go to the socket together. */
 
-import { ifStillRunning } from '../timers.ts';
 import { Output } from './output.ts';
 import { flags, frames, maxFrameBytes } from './protocol.ts';
 
-/** The payload of the pings by which grpc-go measures the bandwidth. (Its bdp_estimator.go) */
-const probe = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
-
-/**
- * The answer to a probe waits until this much data has been sent. grpc-go only widens its windows when it
- * gets two thirds of one between a probe and its answer, and they begin with 64 KiB.
- */
-const probeBytes = 32 * 1024;
-
-/** Without that data, it waits once or twice this long, in milliseconds. */
-const probeMs = 250;
-
 export class FrameWriter extends Output {
   #hasNewData = false;
-  /** How much data the answer to a probe still waits for; null without a probe. */
-  #probeLeft: number | null = null;
-  /** The probes since the timer was set, and the one before; 0 without a timer. */
-  #probes = 0;
 
   /** Whether there was data since the last call. */
   hasNewData(): boolean {
@@ -33,7 +16,6 @@ export class FrameWriter extends Output {
   /** Exactly `length` bytes of data must follow. */
   data(id: number, length: number, isEnd: boolean): void {
     this.#hasNewData = true;
-    if (this.#probeLeft !== null) this.#probeLeft -= length;
     const end = isEnd ? flags.endStream : 0;
     if (!this.extendFrame(frames.data, end, id, length)) this.frame(frames.data, end, id, length);
   }
@@ -76,38 +58,6 @@ export class FrameWriter extends Output {
   ping(bytes: Uint8Array, isAnswer: boolean): void {
     this.frame(frames.ping, isAnswer ? flags.ack : 0, 0, 8);
     this.bytes(bytes);
-  }
-
-  /**
-   * Answers a ping. grpc-go sends a probe with the first message after each answer to one. No call waits for
-   * that answer, so it leaves later and with other frames, which saves both sides work.
-   */
-  answerPing(bytes: Buffer, at: number): void {
-    const isProbe =
-      bytes.readInt32BE(at) === probe.readInt32BE(0) &&
-      bytes.readInt32BE(at + 4) === probe.readInt32BE(4);
-    if (!isProbe || this.#probeLeft !== null) return this.ping(bytes.subarray(at, at + 8), true);
-    this.#probeLeft = probeBytes;
-    if (this.#probes++ === 0) this.#watchProbe();
-  }
-
-  /** Sends a waiting answer when no probe has come for a while. On a busy connection, other frames take it along. */
-  #watchProbe(): void {
-    this.#probes = 1;
-    ifStillRunning(probeMs, () => {
-      if (this.#probes > 1) return this.#watchProbe();
-      this.#probes = 0;
-      if (this.#probeLeft !== null) this.#probeLeft = 0;
-      this.flush();
-    });
-  }
-
-  override flush(): void {
-    if (this.#probeLeft !== null && this.#probeLeft <= 0) {
-      this.#probeLeft = null;
-      this.ping(probe, true);
-    }
-    super.flush();
   }
 
   /** @param last the last stream that was or will be handled */

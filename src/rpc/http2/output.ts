@@ -2,7 +2,6 @@
 
 import type { Socket } from 'node:net';
 import { writing } from '../../common/end-of-turn.ts';
-import { writeNow } from '../../common/write-now.ts';
 import { blockBytes, giveBack, takeBlock } from '../blocks.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
@@ -129,7 +128,7 @@ export class Output {
     this.#at = 0;
     this.#frameAt = null;
     if (this.#socket.destroyed || !this.#socket.writable) return;
-    if (!isBlock) return writeNow(this.#socket, buffer, length);
+    if (!isBlock) return void this.#socket.write(Buffer.from(buffer.subarray(0, length)));
     this.#socket.write(buffer.subarray(0, length), (error) => {
       if (!error) giveBack(buffer);
     });

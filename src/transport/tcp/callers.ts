@@ -4,7 +4,6 @@ import { createServer as createTcpServer, type Server, type Socket } from 'node:
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { onData } from '../../common/on-data.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
 import { type Frame, FrameFault, FrameReader, frame } from './frames.ts';
@@ -188,10 +187,10 @@ export class Callers {
       this.#strangers--;
       reader.maxBodyBytes = this.#options.maxMessageBytes;
     };
-    onData(socket, (chunk, length) => {
+    socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       try {
-        reader.push(chunk, take, length);
+        reader.push(chunk, take);
         if (caller !== null) this.#heard(caller);
       } catch (error) {
         turnAway(messageOf(error));

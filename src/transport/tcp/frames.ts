@@ -69,21 +69,21 @@ function writeHeader(bytes: Buffer, at: number, kind: FrameKind, bodyBytes: numb
   bytes[at + lengthBytes] = letters[kind].charCodeAt(0);
 }
 
-/** Writes a frame for each body, one after the other. Returns how many bytes they take. */
-export function writeFrames(bytes: Buffer, kind: FrameKind, bodies: readonly Uint8Array[]): number {
+/** A frame for each body, one after the other. */
+export function frames(kind: FrameKind, bodies: readonly Uint8Array[]): Buffer {
+  const total = bodies.reduce((sum, { length }) => sum + headerBytes + length, 0);
+  const bytes = Buffer.allocUnsafe(total);
   let at = 0;
   for (const body of bodies) {
     writeHeader(bytes, at, kind, body.length);
     bytes.set(body, at + headerBytes);
     at += headerBytes + body.length;
   }
-  return at;
+  return bytes;
 }
 
 export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Uint8Array {
-  const bytes = Buffer.allocUnsafe(headerBytes + body.length);
-  writeFrames(bytes, kind, [body]);
-  return bytes;
+  return frames(kind, [body]);
 }
 
 /** The other side has broken the protocol, so the connection cannot be used any more. */
@@ -116,7 +116,8 @@ export class FrameReader {
    *
    * @throws FrameFault when the data is not a valid frame, or too long
    */
-  push(chunk: Buffer, onFrame: (frame: Frame) => void, end: number = chunk.length): void {
+  push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
+    const end = chunk.length;
     for (let at = 0; at < end; ) {
       const left = end - at;
       const length = this.#bytes > 0 || left < headerBytes ? null : this.#lengthOf(chunk, at);
@@ -124,7 +125,7 @@ export class FrameReader {
         at += length;
         onFrame(frameIn(chunk, at - length, at));
       } else {
-        at += this.#add(chunk.subarray(at, end));
+        at += this.#add(chunk.subarray(at));
         if (this.#bytes === headerBytes) this.#wholeBytes = this.#lengthOf(this.#begun, 0);
         if (this.#bytes === this.#wholeBytes) onFrame(this.#finish());
       }

@@ -9,11 +9,10 @@
 import type { Socket } from 'node:net';
 import { withOtherWrites } from '../../common/end-of-turn.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { writeNow } from '../../common/write-now.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { type Frame, FrameReader, frame, frameHeader, headerBytes, writeFrames } from './frames.ts';
+import { type Frame, FrameReader, frame, frameHeader, frames, headerBytes } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import {
   closingMs,
@@ -48,8 +47,8 @@ export interface OutgoingLinkOptions {
   readonly onLost: () => void;
 }
 
-/** Messages that fit are copied here for one write, which costs less than several. */
-const joined = Buffer.allocUnsafeSlow(64 * 1024);
+/** Messages up to this many bytes in all are copied into one buffer. Longer ones are not copied. */
+const maxJoinedBytes = 64 * 1024;
 
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
@@ -104,9 +103,9 @@ export class OutgoingLink {
     if (this.#socket !== socket || this.#unsent.length === 0) return;
     const messages = this.#unsent;
     this.#unsent = [];
-    const isShort = this.#unsentBytes <= joined.length;
+    const isShort = this.#unsentBytes <= maxJoinedBytes;
     this.#unsentBytes = 0;
-    if (isShort) writeNow(socket, joined, writeFrames(joined, 'message', messages));
+    if (isShort) socket.write(frames('message', messages));
     else {
       socket.cork();
       for (const message of messages) {

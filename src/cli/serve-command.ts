@@ -3,7 +3,6 @@
 import { messageOf } from '../common/message-of.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import { compileEarly } from '../store/server/config/compiler.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { logAbove } from '../store/server/config/logger.ts';
@@ -89,7 +88,6 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   }
   if (flags.local > 0) return await runLocal(flags);
   letSmallHeapGrow();
-  compileEarly();
   const running = await serve(flags, log, version).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: messageOf(withAdvice(error, dataDir)), 'data-dir': dataDir };

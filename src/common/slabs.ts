@@ -19,6 +19,11 @@ export class Slabs {
     return this.#slab.subarray(this.#used - bytes, this.#used);
   }
 
+  /** The bytes themselves if they share their memory with nothing else, otherwise a copy. */
+  keep(bytes: Uint8Array): Uint8Array {
+    return bytes.length === bytes.buffer.byteLength ? bytes : this.copy(bytes);
+  }
+
   copy(bytes: Uint8Array): Buffer {
     const copy = this.take(bytes.length);
     copy.set(bytes);

@@ -10,8 +10,9 @@ import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 
-/** How many commands are prepared together. What a long log needs may not fit into memory. */
+/** How many entries and bytes are prepared together. The data that a long log reads may not fit into memory. */
 const preparedEntries = 50;
+const preparedBytes = 256 * 1024;
 
 /** How long such a machine works without a pause, in milliseconds. */
 const longestMs = 5;
@@ -67,16 +68,13 @@ export class Applier<Command, Query, Result> {
     onResult: (entry: CommandEntry<Command>, result: Result) => void,
     done: () => void,
   ): void {
-    if (entries.length <= preparedEntries || this.#machine.prepare === undefined) {
-      return this.#applyPrepared(entries, onResult, done);
-    }
+    const parts = this.#machine.prepare === undefined ? [entries] : partsOf(entries);
+    if (parts.length <= 1) return this.#applyPrepared(entries, onResult, done);
     this.#run(() => {
       this.#restedMs = this.#clock.now();
     });
-    for (let at = 0; at < entries.length; at += preparedEntries) {
-      const isLast = at + preparedEntries >= entries.length;
-      const part = entries.slice(at, at + preparedEntries);
-      this.#applyPrepared(part, onResult, isLast ? done : () => this.#rest());
+    for (const part of parts) {
+      this.#applyPrepared(part, onResult, part === parts.at(-1) ? done : () => this.#rest());
     }
   }
 
@@ -183,7 +181,7 @@ export class Applier<Command, Query, Result> {
   /** Saves a snapshot part by part. The store asks for each part when it has written the last. */
   #saveParts(taking: Taking, first: IteratorResult<Uint8Array>): void {
     let bytes = 0;
-    const partsOf = function* (this: Applier<Command, Query, Result>): Iterable<Uint8Array> {
+    const allParts = function* (this: Applier<Command, Query, Result>): Iterable<Uint8Array> {
       // A store may begin later.
       this.#checkWanted(taking);
       for (let part = first; part.done !== true; part = this.#nextPart(taking)) {
@@ -191,7 +189,7 @@ export class Applier<Command, Query, Result> {
         yield part.value;
       }
     };
-    this.#store.saveSnapshotParts?.(taking.meta, partsOf.call(this), (failure) => {
+    this.#store.saveSnapshotParts?.(taking.meta, allParts.call(this), (failure) => {
       if (this.#taking !== taking) return;
       this.#taking = null;
       this.#noteSaved(taking, bytes, failure);
@@ -310,6 +308,21 @@ export class Applier<Command, Query, Result> {
       this.#onFailure(error);
     }
   }
+}
+
+/** Cuts entries into the parts that are prepared together. */
+function partsOf<Command>(entries: readonly Entry<Command>[]): Entry<Command>[][] {
+  const parts: Entry<Command>[][] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    const part = parts.at(-1);
+    if (part === undefined || part.length === preparedEntries || bytes >= preparedBytes) {
+      parts.push([entry]);
+      bytes = 0;
+    } else part.push(entry);
+    bytes += entry.bytes;
+  }
+  return parts;
 }
 
 /** The reason why a replica stops, with a stack trace if there is one. */

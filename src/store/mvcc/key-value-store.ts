@@ -11,7 +11,6 @@ import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
 import { type Entries, everything, type KeyRange, restOf, type View } from './ordered-map.ts';
 import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
-import { type PlainPut, writePuts } from './plain-puts.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
   type DeleteRequest,
@@ -40,11 +39,6 @@ export class KeyValueStore {
   #bytes = 0;
   #revision = 1;
   #compactRevision = 0;
-  /**
-   * If one revision has deleted a key and put it again, a store from a backup keeps the mark of the deletion
-   * in `old`, under the key that this version gets when it is replaced. After this revision, no such mark stays.
-   */
-  #restoredRevision = 0;
   readonly #collector = new Collector(
     () => this.#versions,
     (version) => {
@@ -105,7 +99,6 @@ export class KeyValueStore {
   /** For `KeyValueStore` from a snapshot. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
-    this.#restoredRevision = revision;
     this.#compactRevision = compactRevision;
   }
 
@@ -172,19 +165,6 @@ export class KeyValueStore {
     const result = this.#put(request);
     this.#endRevision();
     return result;
-  }
-
-  /** The same as `put` for each. The maps may get them later, but before anything reads them. */
-  putAll(puts: readonly PlainPut[]): void {
-    const { leases } = this;
-    const versions = this.#versions;
-    const plain = { puts, first: this.#revision + 1, restoredRevision: this.#restoredRevision };
-    this.#revision += puts.length;
-    for (const put of puts) this.#bytes += bytesOf(put);
-    const write = (): void => writePuts(versions, leases, plain);
-    // A put takes its key off a lease, and leases are read without the maps.
-    if (versions.postpone === undefined || leases.size > 0) write();
-    else versions.postpone(write, puts.length);
   }
 
   /** For `inSteps`, like the other functions with such a name; or for `atOnce`. */
@@ -359,11 +339,7 @@ export class KeyValueStore {
     // A version of this same revision was never to be seen.
     const isHidden = before !== undefined && replaced === revision;
     if (isHidden) this.#bytes -= bytesOf(before);
-    else if (before !== undefined) {
-      const at = oldKey(key, replaced);
-      if (replaced > this.#restoredRevision) old.add(at, before);
-      else old.set(at, before);
-    }
+    else if (before !== undefined) old.set(oldKey(key, replaced), before);
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: before } : change;
     changes.set(changeKey(revision, this.#changes++), record);
@@ -389,6 +365,6 @@ export class KeyValueStore {
 }
 
 /** The size of a version, with what the maps need for it. */
-export function bytesOf({ key, value }: PlainPut): number {
+export function bytesOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): number {
   return 2 * key.length + value.length + 200;
 }

@@ -10,7 +10,7 @@ import {
   type KeyRange,
   type OrderedMap,
 } from './ordered-map.ts';
-import { firstFrom, insertAt, sorted, type Tree } from './tree.ts';
+import { firstFrom, insertAt, type Tree } from './tree.ts';
 
 const maxItems = 64;
 
@@ -46,11 +46,6 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
 
   get size(): number {
     return this.#root.size;
-  }
-
-  /** Becomes another object whenever the tree is shared. */
-  get owner(): object {
-    return this.#owner;
   }
 
   get(key: string): Value | undefined {
@@ -100,41 +95,21 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       leaf.values[this.#foundAt] = value;
       return;
     }
-    this.#put(key, value, false);
-  }
-
-  add(key: string, value: Value): void {
-    this.#put(key, value, true);
-  }
-
-  #put(key: string, value: Value, isNew: boolean): void {
     this.#root = this.#owned(this.#root);
     const isLast = key > this.#greatest;
     if (isLast) this.#greatest = key;
-    const added = this.#insert(this.#root, key, value, isLast, isNew);
+    const added = this.#insert(this.#root, key, value, isLast);
     if (added === null) return;
     const children = [this.#root, added];
     const keys = [this.#root.keys[0] as string, added.keys[0] as string];
     const size = this.#root.size + added.size;
-    this.#root = { owner: this.#owner, keys, values: null, children, size, unsorted: 0 };
+    this.#root = { owner: this.#owner, keys, values: null, children, size };
   }
 
   /** Returns the second half of the node, if it had to be split. */
-  #insert(
-    node: Node<Value>,
-    key: string,
-    value: Value,
-    isLast: boolean,
-    isNew: boolean,
-  ): Node<Value> | null {
+  #insert(node: Node<Value>, key: string, value: Value, isLast: boolean): Node<Value> | null {
     const { keys, values, children } = node;
-    if (children === null && isNew) {
-      keys.push(key);
-      (values as Value[]).push(value);
-      node.size++;
-      node.unsorted++;
-    } else if (children === null) {
-      sorted(node);
+    if (children === null) {
       const at = isLast ? keys.length : firstFrom(keys, key);
       if (at < keys.length && keys[at] === key) {
         (values as Value[])[at] = value;
@@ -148,7 +123,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       const child = this.#owned(children[at] as Node<Value>);
       children[at] = child;
       const sizeBefore = child.size;
-      const added = this.#insert(child, key, value, isLast, isNew);
+      const added = this.#insert(child, key, value, isLast);
       if (at === 0 && key < (keys[0] as string)) keys[0] = key;
       node.size += child.size - sizeBefore + (added?.size ?? 0);
       if (added !== null) {
@@ -157,7 +132,6 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
       }
     }
     if (keys.length <= maxItems) return null;
-    sorted(node);
     // Ascending keys would leave all nodes half empty.
     const isAppended = key >= (keys[maxItems] as string);
     return this.#split(node, isAppended ? maxItems : keys.length >>> 1);
@@ -170,7 +144,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     const children = node.children?.splice(middle) ?? null;
     const size = sizeOf(keys, children);
     node.size -= size;
-    return { owner: this.#owner, keys, values, children, size, unsorted: 0 };
+    return { owner: this.#owner, keys, values, children, size };
   }
 
   delete(key: string): void {
@@ -184,7 +158,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     else if (children?.length === 0) this.#root = emptyLeaf(this.#owner);
   }
 
-  /** Removes a key that `get` has found, and whose leaf is therefore sorted. */
+  /** Removes a key that `get` has found. */
   #remove(node: Node<Value>, key: string): void {
     const { keys, values, children } = node;
     node.size--;
@@ -210,8 +184,8 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     const second = children?.[at + 1];
     if (!children || !first || !second) return;
     if (first.keys.length + second.keys.length > maxItems) return;
-    const merged = sorted(this.#owned(first));
-    merged.keys.push(...sorted(second).keys);
+    const merged = this.#owned(first);
+    merged.keys.push(...second.keys);
     merged.values?.push(...(second.values ?? []));
     merged.children?.push(...(second.children ?? []));
     merged.size += second.size;
@@ -222,20 +196,19 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   /** The node itself, or a copy if others share it. */
   #owned(node: Node<Value>): Node<Value> {
     if (node.owner === this.#owner) return node;
-    const { keys, values, children, size, unsorted } = node;
+    const { keys, values, children, size } = node;
     return {
       owner: this.#owner,
       keys: keys.slice(),
       values: values?.slice() ?? null,
       children: children?.slice() ?? null,
       size,
-      unsorted,
     };
   }
 }
 
 function emptyLeaf<Value>(owner: object): Node<Value> {
-  return { owner, keys: noItems(), values: noItems(), children: null, size: 0, unsorted: 0 };
+  return { owner, keys: noItems(), values: noItems(), children: null, size: 0 };
 }
 
 /** `[]` would be an array of numbers to V8, and the first text in it would drop compiled code. */
@@ -262,7 +235,7 @@ function childAt(keys: readonly string[], key: string): number {
 function leafFor<Value>(root: Node<Value>, key: string): Leaf<Value> {
   let node = root;
   while (node.children !== null) node = node.children[childAt(node.keys, key)] as Node<Value>;
-  return sorted(node as Leaf<Value>);
+  return node as Leaf<Value>;
 }
 
 function get<Value>(root: Node<Value>, key: string): Value | undefined {
@@ -289,7 +262,7 @@ function collect<Value>(
   isReverse: boolean,
   found: (readonly [string, Value])[],
 ): void {
-  const { keys, values, children } = sorted(node);
+  const { keys, values, children } = node;
   const { from, to } = range;
   const first = children === null ? firstFrom(keys, from) : childAt(keys, from);
   const end = to === null ? keys.length : firstFrom(keys, to);
@@ -317,5 +290,5 @@ function countBefore(root: Node<unknown>, key: string): number {
     if (next === undefined) return before;
     node = next;
   }
-  return before + firstFrom(sorted(node).keys, key);
+  return before + firstFrom(node.keys, key);
 }

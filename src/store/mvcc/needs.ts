@@ -2,7 +2,7 @@
 
 import type { KeyRange, Needs } from './ordered-map.ts';
 import { hasFilter } from './ranges.ts';
-import { type Operation, type RangeRequest, rangeOf } from './requests.ts';
+import { type Keys, type RangeRequest, rangeOf } from './requests.ts';
 import { oldRange, type VersionNeeds } from './versions.ts';
 
 /** Whether this is the newest version of a single key, with nothing else to look at. */
@@ -12,6 +12,20 @@ export const isOneNewest = (request: RangeRequest): boolean =>
   !hasFilter(request) &&
   !request.countOnly &&
   !request.keysOnly;
+
+/** The part of an operation that tells which keys it touches. */
+export interface Touched {
+  readonly requestRange?: RangeRequest | undefined;
+  readonly requestPut?: { readonly key: string } | undefined;
+  readonly requestDeleteRange?: Keys | undefined;
+  readonly requestTxn?: TouchedByTxn | undefined;
+}
+
+export interface TouchedByTxn {
+  readonly compare: readonly Keys[];
+  readonly success: readonly Touched[];
+  readonly failure: readonly Touched[];
+}
 
 interface Found extends Needs {
   readonly keys: Set<string>;
@@ -23,17 +37,17 @@ interface Found extends Needs {
  * @param long operations that will be carried out in steps, and read their ranges in each
  */
 export function needsOf(
-  operations: readonly Operation[],
+  operations: readonly Touched[],
   keys: Iterable<string>,
-  long: readonly Operation[] = [],
+  long: readonly Touched[] = [],
 ): VersionNeeds {
   const live: Found = { keys: new Set(keys), ranges: [] };
   const old: Found = { keys: new Set(), ranges: [] };
-  const add = (request: { readonly key: string; readonly rangeEnd: string }): void => {
+  const add = (request: Keys): void => {
     if (request.rangeEnd === '') live.keys.add(request.key);
     else live.ranges.push(rangeOf(request));
   };
-  const visit = (operation: Operation, isLong: boolean): void => {
+  const visit = (operation: Touched, isLong: boolean): void => {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     if (requestPut !== undefined) live.keys.add(requestPut.key);
     if (requestDeleteRange !== undefined && !isLong) add(requestDeleteRange);

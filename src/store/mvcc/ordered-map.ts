@@ -47,8 +47,6 @@ export interface OrderedMap<Value> {
   read(range: KeyRange, limit: number, isReverse?: boolean): Entries<Value>;
   count(range: KeyRange): number;
   set(key: string, value: Value): void;
-  /** The same as `set` for a key that is not there. It is quicker if the key is not read soon. */
-  add(key: string, value: Value): void;
   /** Makes these changes together. */
   write(changes: readonly Change<Value>[]): void;
   view(): View<Value>;

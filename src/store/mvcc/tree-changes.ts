@@ -1,6 +1,6 @@
 /** Compares two B+ trees. It skips the nodes that they share, so it is quick if little has changed. */
 
-import { sorted, type Tree } from './tree.ts';
+import type { Tree } from './tree.ts';
 
 /** Some keys in their order, and the new value of each. Undefined removes it. */
 export interface ChangeBatch<Value> {
@@ -100,7 +100,7 @@ class Walk<Value> {
 
   /** Goes down into the next node. */
   enter(): void {
-    const { keys, values, children } = sorted(this.ahead.pop() as Tree<Value>);
+    const { keys, values, children } = this.ahead.pop() as Tree<Value>;
     if (children !== null) return void this.ahead.push(...children.toReversed());
     this.#keys = keys;
     this.#values = values as readonly Value[];

@@ -7,7 +7,6 @@
  * - `changes` has what each revision has changed, so that a compaction finds what it makes useless.
  */
 
-import { HashedMap } from './hashed-map.ts';
 import { MemoryMap } from './memory-map.ts';
 import type { KeyRange, Needs, OrderedMap, View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
@@ -32,10 +31,6 @@ export interface Versions {
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** A key now ends with another lease than before. 0 stands for none. */
   noteLease?(key: string, before: bigint, after: bigint): void;
-  /** Calls `write`, which makes so many changes, later: at the latest when a map is asked for. */
-  postpone?(write: () => void, changes: number): void;
-  /** Probably nobody waits for this member in the next moment, so it is a good time for postponed changes. */
-  noteLull?(): void;
   /**
    * Only there if the maps are partly on disk. They cannot wait for it, so they only answer what was
    * loaded. Their views answer everything, by a promise if necessary.
@@ -46,7 +41,7 @@ export interface Versions {
 }
 
 export function versionsInMemory(): Versions {
-  return { live: new HashedMap(), old: new MemoryMap(), changes: new MemoryMap() };
+  return { live: new MemoryMap(), old: new MemoryMap(), changes: new MemoryMap() };
 }
 
 /** What commands read. */

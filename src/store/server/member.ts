@@ -1,25 +1,20 @@
 /** This node, as its services see it. */
 
 import { createHash } from 'node:crypto';
+import { grouping } from '../../common/end-of-turn.ts';
 import { bindingOf, type ClusterRecord, type Standing } from '../../identity/index.ts';
-import type { Outcome, Replica } from '../../replica/index.ts';
+import { type Clock, type Outcome, type Replica, realClock } from '../../replica/index.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
 import type { GrpcError } from '../../rpc/grpc/status.ts';
 import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
 import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
+import { WriteBatches } from './batching/write-batches.ts';
 import { encodeHeader } from './machine/answers.ts';
-import { countPuts, leastPutBytes } from './machine/plain-puts.ts';
+import { type CommandKind, commandKinds, commandOf, neededLevels } from './machine/commands.ts';
 import { decodeResult } from './machine/results.ts';
-import {
-  type CommandKind,
-  commandKinds,
-  commandOf,
-  neededLevels,
-  type StoreMachine,
-  type StoreQuery,
-} from './machine/store-machine.ts';
+import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { encodeUserCommand } from './machine/user-command.ts';
 import { attempt, grpcErrorOf } from './net/unary.ts';
 
@@ -39,6 +34,8 @@ export interface MemberOptions {
   readonly machine: StoreMachine;
   /** Where the first members listen, until they tell it themselves. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
+  /** Default: real time, and batches begin at the end of the event loop's turn. */
+  readonly clock?: Pick<Clock, 'now' | 'defer'>;
   /** Only tests set it. */
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
@@ -74,8 +71,7 @@ export class Member {
   readonly #ownReads = new Set<() => void>();
   /** The beginning of each header. */
   #ids: Uint8Array = new Uint8Array(0);
-  /** The last header. */
-  #header = { revision: -1, raftTerm: -1, bytes: new Uint8Array(0) as Uint8Array };
+  readonly #writes: WriteBatches;
 
   constructor(options: MemberOptions) {
     const { node, cluster, replica, machine } = options;
@@ -87,6 +83,12 @@ export class Member {
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
     this.firstPeerURLs = options.firstPeerURLs ?? new Map();
+    this.#writes = new WriteBatches({
+      submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
+      isSupported: () => this.supports(commandKinds.batch),
+      maxTimeoutMs: requestTimeoutMs,
+      clock: options.clock ?? { now: realClock.now, defer: grouping.add },
+    });
   }
 
   /** Notes who leads. The owner tells each change. */
@@ -102,7 +104,6 @@ export class Member {
     // Clients take another id for another store, so a member without a cluster tells none.
     const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
-    this.#header = { ...this.#header, revision: -1 };
   }
 
   /** What ids are made from. A cluster that has run without an identity keeps those that clients know. */
@@ -132,13 +133,7 @@ export class Member {
 
   /** An answer's first field. What follows it is added behind. */
   header(revision: number = this.machine.store.revision): Uint8Array {
-    const { raftTerm } = this;
-    const known = this.#header;
-    // Many answers tell the same revision.
-    if (known.revision === revision && known.raftTerm === raftTerm) return known.bytes;
-    const bytes = encodeHeader(this.#ids, revision, raftTerm);
-    this.#header = { revision, raftTerm, bytes };
-    return bytes;
+    return encodeHeader(this.#ids, revision, this.raftTerm);
   }
 
   /** Whether all members understand such commands: see cluster/levels.ts. */
@@ -147,8 +142,8 @@ export class Member {
   }
 
   /**
-   * Carries out a command on all members, and hands over its answer without the header, and its log
-   * index. Refuses it while an older member would not understand it.
+   * Applies a command on all members, and hands over its answer without the header, and the log index
+   * of its batch. Refuses it while an older member would not understand it.
    */
   command(
     kind: CommandKind,
@@ -166,20 +161,16 @@ export class Member {
             encodeUserCommand({ identity: call.identity, command: sent }),
           )
         : sent;
-    const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
-    const leastBytes = kind === commandKinds.puts ? leastPutBytes * countPuts(sent) : 0;
-    void this.replica
-      .submit({ kind: 'command', command }, timeoutMs, Math.max(command.length, leastBytes))
-      .then((outcome) => {
-        if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
-        this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
-        attempt(call, () => {
-          const { refusal, revision, body } = decodeResult(outcome.result);
-          this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
-          if (refusal !== null) throw apiError(refusal);
-          done(body, revision, outcome.index);
-        });
+    this.#writes.add(command, call.timeoutMs, (outcome) => {
+      if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
+      this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
+      attempt(call, () => {
+        const { refusal, revision, body } = decodeResult(outcome.result);
+        this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
+        if (refusal !== null) throw apiError(refusal);
+        done(body, revision, outcome.index);
       });
+    });
   }
 
   /** Carries out a client's command, and replies with its answer. */

@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
-import { working, writing } from '../../common/end-of-turn.ts';
+import { working } from '../../common/end-of-turn.ts';
 import { Ending } from '../../common/ending.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { Registry } from '../../observe/metrics/index.ts';
@@ -12,7 +12,6 @@ import {
   type Clock,
   joinObservers,
   Replica,
-  type ReplicaMessage,
   realClock,
   type SessionCommand,
   type SessionResult,
@@ -20,9 +19,6 @@ import {
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../../storage/index.ts';
 import { withLoading } from '../../storage/with-loading.ts';
 import { type Connection, connect } from '../../transport/index.ts';
-import { Gathering } from './batching/gathering.ts';
-import { HeldMessages } from './batching/held-messages.ts';
-import { measureShortage } from './batching/processor-shortage.ts';
 import { findPlace, type Place } from './cluster/bootstrap.ts';
 import { caughtUp } from './cluster/caught-up.ts';
 import { discardStore } from './cluster/discard.ts';
@@ -34,15 +30,14 @@ import type { MemberFlags } from './config/flags.ts';
 import type { Log } from './config/logger.ts';
 import { raftSettings } from './config/raft-settings.ts';
 import { answerHttp } from './http/http-routes.ts';
-import { checkCommand } from './machine/commands.ts';
+import { checkCommand } from './machine/check-command.ts';
 import { storedFormat, withSessions } from './machine/sessions.ts';
-import { operationsIn, type StoreMachine, type StoreQuery } from './machine/store-machine.ts';
+import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { registerStoreMetrics, type StoreMetrics } from './maintenance/metrics.ts';
 import { Member } from './member.ts';
 import { type Front, openFront } from './net/listener.ts';
 import { Services } from './services.ts';
 import { StateOnDisk } from './state/member-state.ts';
-import { SnapshotPolicy } from './state/snapshot-policy.ts';
 import { stateDirectory } from './state/state-directory.ts';
 import { withoutSync } from './state/without-sync.ts';
 import { type Certificates, followCertificates } from './tls/certificates.ts';
@@ -107,7 +102,6 @@ class Running implements RunningMember {
   readonly #store: FileStore<SessionCommand<Uint8Array>>;
   readonly #peers: Peers;
   readonly #ending = new Ending();
-  readonly #isShort = measureShortage(clock);
   readonly #seed = randomInt(2 ** 32);
   readonly #fronts: Front[] = [];
   readonly #timers: Cancel[] = [];
@@ -189,18 +183,6 @@ class Running implements RunningMember {
     const { flags, place } = this.#setup;
     const store = this.#store;
     const { guard } = this.#peers;
-    const gathering = new Gathering(clock, this.#isShort);
-    const held = new HeldMessages<ReplicaMessage<Uint8Array, Uint8Array>>({
-      send: (message) => this.#links?.transport.send(message),
-      clock,
-      isShort: this.#isShort,
-      isGathering: () => gathering.isBusy,
-    });
-    const snapshots = new SnapshotPolicy(this.#machine, flags.keysInMemoryBytes);
-    // Writes that are ready begin first, so that the disk and the others work meanwhile.
-    this.#machine.onApplying = () => {
-      if (this.#isShort()) writing.run();
-    };
     return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
       id: asNodeId(place.node),
       membership: membershipOf(place.first.map(asNodeId)),
@@ -209,8 +191,6 @@ class Running implements RunningMember {
       machine: withSessions(this.#machine),
       sizeOf: ({ length }) => length,
       isLargeResult: ({ length }) => length > largeResultBytes,
-      gather: (command, propose) => gathering.add(operationsIn(command), propose),
-      wantsSnapshot: snapshots.wants,
       isHeld: guard.isHeld,
       store: withLoading(store, {
         load: () => store.load(),
@@ -223,21 +203,15 @@ class Running implements RunningMember {
         },
       }),
       transport: {
-        send: (message) => held.send(message),
+        send: (message) => this.#links?.transport.send(message),
         reaches: (peer) => this.#links?.transport.reaches(peer) ?? false,
         stop: () => void this.#end(),
       },
       clock,
-      observer: joinObservers(
-        this.#metrics.observer,
-        held.observer,
-        snapshots.observer,
-        guard.observer,
-        {
-          onRoleChange: (change) => this.#noteRole(change),
-          onHalted: (reason) => this.#noteFailure(reason),
-        },
-      ),
+      observer: joinObservers(this.#metrics.observer, guard.observer, {
+        onRoleChange: (change) => this.#noteRole(change),
+        onHalted: (reason) => this.#noteFailure(reason),
+      }),
     });
   }
 
@@ -290,7 +264,6 @@ class Running implements RunningMember {
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
       guard: this.#peers.guard,
-      isShort: this.#isShort,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
       drain: () => this.#drain(),

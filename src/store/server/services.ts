@@ -10,7 +10,6 @@ import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
 import { withUsers } from './auth/users.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
-import { Gathering } from './batching/gathering.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { watchDisk } from './cluster/disk-watch.ts';
 import { keepMembers } from './cluster/membership-sync.ts';
@@ -24,8 +23,8 @@ import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
 import { Candidates } from './locks/locks.ts';
+import { commandKinds } from './machine/commands.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
-import { commandKinds } from './machine/store-machine.ts';
 import { Comparing } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
@@ -42,8 +41,6 @@ export interface ServicesOptions {
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
-  /** Whether the machine is short of processors. */
-  readonly isShort: () => boolean;
   /** The size of the member's files, in bytes. */
   readonly storedBytes: () => number;
   /** Sends bytes to `receive` of another member. They may be lost. */
@@ -73,7 +70,6 @@ export class Services {
     guard,
     maxMessageBytes,
     clock: given,
-    isShort,
     storedBytes,
     tell,
     log,
@@ -137,7 +133,7 @@ export class Services {
     };
     const isolation = new Isolation(member, clock);
     const methods = [
-      ...kvService(member, flags, new Gathering(given, isShort)),
+      ...kvService(member, flags),
       rangeStream(member, clock),
       ...watchService(member, {
         hub,

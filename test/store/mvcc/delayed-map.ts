@@ -51,11 +51,6 @@ export class DelayedMap<Value> implements OrderedMap<Value> {
     this.#map.set(key, value);
   }
 
-  add(key: string, value: Value): void {
-    if (this.#map.get(key) !== undefined) throw new Error(`${JSON.stringify(key)} is not new`);
-    this.#map.add(key, value);
-  }
-
   write(changes: readonly Change<Value>[]): void {
     this.#map.write(changes);
   }

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
-import { type Cell, HashedMap } from '../../../src/store/mvcc/hashed-map.ts';
 import { MemoryMap } from '../../../src/store/mvcc/memory-map.ts';
 import type { KeyRange, OrderedMap, View } from '../../../src/store/mvcc/ordered-map.ts';
 import { changesBetween } from '../../../src/store/mvcc/tree-changes.ts';
@@ -65,44 +64,10 @@ function compareWithPlain(create: () => OrderedMap<number>): void {
   }
 }
 
-for (const [name, create] of Object.entries({
-  'a tree': () => new MemoryMap<number>(),
-  'a hashed map': () => new HashedMap<number>(),
-  // The smaller set of keys goes above and below this limit again and again.
-  'a map that hashes only some keys': () => new HashedMap<number>({ maxHashed: 12 }),
-})) {
-  test(`${name} has what a plain map has, and a view what was there`, () =>
-    compareWithPlain(create));
-}
+test('a tree has what a plain map has, and a view what was there', () =>
+  compareWithPlain(() => new MemoryMap<number>()));
 
-test('a hashed map searches its tree only for a new key, or once after a view', (t) => {
-  const tree = new MemoryMap<Cell<number>>();
-  const methods = (['get', 'set', 'add'] as const).map((name) => t.mock.method(tree, name).mock);
-  const searches = (): number => methods.reduce((sum, mock) => sum + mock.callCount(), 0);
-  const map = new HashedMap({ tree });
-  const addFive = (): void => {
-    for (let left = 5; left > 0; left--) map.set('key', (map.get('key') ?? 0) + 1);
-  };
-  addFive();
-  assert.equal(searches(), 1);
-  const view = map.view();
-  addFive();
-  assert.equal(searches(), 2);
-  assert.deepEqual([view.get?.('key'), map.get('key')], [5, 10]);
-});
-
-test('a hashed map finds keys that are too long for its table, and the others', () => {
-  const map = new HashedMap<number>();
-  const keys = ['a'.repeat(20_000), 'b', 'c'.repeat(20_000), 'd'];
-  for (const value of [1, 2]) for (const key of keys) map.set(key, value);
-  assert.deepEqual(
-    keys.map((key) => map.get(key)),
-    [2, 2, 2, 2],
-  );
-  assertSame(map, new Map(keys.map((key) => [key, 2])), { from: '', to: null });
-});
-
-test('added keys are in their place for each kind of reader, whichever comes first', () => {
+test('each kind of reader finds new keys in their place', () => {
   const random = createRandom(2);
   const map = new MemoryMap<number>();
   const plain = new Map<string, number>();
@@ -143,7 +108,7 @@ test('added keys are in their place for each kind of reader, whichever comes fir
     for (let left = nextInteger(random, 0, 150); left > 0; left--) {
       const key = someKey(random, 20_000);
       if (plain.has(key)) continue;
-      map.add(key, round);
+      map.set(key, round);
       plain.set(key, round);
     }
     readers[nextInteger(random, 0, readers.length)]?.();

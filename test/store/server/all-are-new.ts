@@ -1,5 +1,5 @@
 import { ownLevel } from '../../../src/store/server/config/version.ts';
-import { commandKinds, commandOf } from '../../../src/store/server/machine/store-machine.ts';
+import { commandKinds, commandOf } from '../../../src/store/server/machine/commands.ts';
 
 /** The command after which a store may use all that this version knows: see levels.ts. */
 export const allAreNew: Uint8Array = commandOf(

@@ -17,13 +17,10 @@ import {
 } from '../../../src/store/api/kv.ts';
 import { type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
-import { joinPuts } from '../../../src/store/server/machine/plain-puts.ts';
+import { batchOf, resultsIn } from '../../../src/store/server/machine/batch.ts';
+import { commandKinds, commandOf } from '../../../src/store/server/machine/commands.ts';
 import { decodeResult } from '../../../src/store/server/machine/results.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../src/store/server/machine/store-machine.ts';
+import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { isDeep } from '../../deep.ts';
 import { PlainStore } from '../mvcc/plain-store.ts';
 import { createHub, turn, WatchingClient } from './watching-client.ts';
@@ -33,16 +30,25 @@ interface Change {
   readonly key: string;
   readonly value?: string;
   readonly end?: string;
-  /** Another client puts the same value at this key, in the same command. */
-  readonly other?: string;
 }
+
+/** The writes of several clients. */
+type Batch = readonly Change[];
 
 interface Answer {
   readonly revision: number;
   readonly values: readonly string[];
 }
 
-class JudgedStore implements StateMachine<Change, { readonly from: string }, Answer, string> {
+const commandFor = ({ key, value, end = '' }: Change): Uint8Array =>
+  value === undefined
+    ? commandOf(
+        commandKinds.delete,
+        deleteRangeRequest.encode({ key, rangeEnd: end, prevKv: true }),
+      )
+    : commandOf(commandKinds.put, putRequest.encode({ key, value, prevKv: true }));
+
+class JudgedStore implements StateMachine<Batch, { readonly from: string }, Answer, string> {
   readonly #machine = new StoreMachine();
   readonly hub = createHub(this.#machine);
   readonly #watching: Watching;
@@ -60,35 +66,26 @@ class JudgedStore implements StateMachine<Change, { readonly from: string }, Ans
     return revisions.flatMap(({ events }) => events);
   }
 
-  apply(change: Change): Answer {
-    const { key, value, end = '', other } = change;
-    if (other !== undefined) return this.#putBoth([key, other], value ?? '');
-    const request =
-      value === undefined
-        ? deleteRangeRequest.encode({ key, rangeEnd: end, prevKv: true })
-        : putRequest.encode({ key, value, prevKv: true });
-    const kind = value === undefined ? commandKinds.delete : commandKinds.put;
-    const { revision, body, refusal } = decodeResult(this.#machine.apply(commandOf(kind, request)));
+  apply(batch: Batch): Answer {
+    const results = resultsIn(this.#machine.apply(batchOf(batch.map(commandFor))), batch.length);
+    const values = batch.flatMap((change, at) => this.#judge(change, results[at]));
+    this.#watching.applied(this);
+    return { revision: this.#plain.revision, values };
+  }
+
+  /** Returns the values that a change has replaced. */
+  #judge(change: Change, result: Uint8Array | null | undefined): string[] {
+    assert.ok(result);
+    const { revision, body, refusal } = decodeResult(result);
     assert.equal(refusal, null);
     const before = this.#changePlain(change);
     assert.equal(revision, this.#plain.revision);
     const answered =
-      value === undefined
+      change.value === undefined
         ? deleteRangeResponse.decode(body).prevKvs
         : [putResponse.decode(body).prevKv].filter((kv) => kv !== undefined);
     assert.deepEqual(answered, before);
-    this.#watching.applied(this);
-    return { revision, values: before.map((kv) => kv.value) };
-  }
-
-  #putBoth(keys: readonly string[], value: string): Answer {
-    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value }) }));
-    const command = commandOf(commandKinds.puts, joinPuts(puts));
-    const { revision } = decodeResult(this.#machine.apply(command));
-    for (const key of keys) this.#changePlain({ key, value });
-    assert.equal(revision, this.#plain.revision);
-    this.#watching.applied(this);
-    return { revision, values: [] };
+    return before.map((kv) => kv.value);
   }
 
   #changePlain(change: Change) {
@@ -173,14 +170,12 @@ test('through crashes, partitions and snapshots, every answer is right', async (
       seed,
       machine: () => new JudgedStore(watching),
       workload(random) {
-        const key = keys[Math.floor(random() * keys.length)] ?? 'a';
-        if (random() < 0.3) return { kind: 'query', query: { from: key } };
-        if (random() < 0.2) return { kind: 'command', command: { key, end: 'd' } };
-        const value = String(random());
-        return {
-          kind: 'command',
-          command: random() < 0.3 ? { key, value, other: 'b' } : { key, value },
-        };
+        const anyKey = (): string => keys[Math.floor(random() * keys.length)] ?? 'a';
+        if (random() < 0.3) return { kind: 'query', query: { from: anyKey() } };
+        const change = (): Change =>
+          random() < 0.2 ? { key: anyKey(), end: 'd' } : { key: anyKey(), value: String(random()) };
+        const length = random() < 0.3 ? 3 : 1;
+        return { kind: 'command', command: Array.from({ length }, change) };
       },
       plan: {
         faultyMs: 2500,

@@ -11,27 +11,25 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { readHistory } from '../../../src/store/mvcc/history.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../src/store/mvcc/steps.ts';
-import { joinPuts } from '../../../src/store/server/machine/plain-puts.ts';
-import {
-  commandKinds,
-  commandOf,
-  type StoreMachine,
-} from '../../../src/store/server/machine/store-machine.ts';
+import { batchOf } from '../../../src/store/server/machine/batch.ts';
+import { commandKinds, commandOf } from '../../../src/store/server/machine/commands.ts';
+import type { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../mvcc/requests.ts';
 
-/** @param machine has some of the keys and leases that are named */
+/** A command of the log: one write, or a batch. */
 export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
+  const length = nextInteger(random, 0, 5) === 0 ? nextInteger(random, 2, 6) : 1;
+  return batchOf(Array.from({ length }, () => drawWrite(random, machine)));
+}
+
+/** @param machine has some of the keys and leases that are named */
+export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
   const draw = (below: number): number => nextInteger(random, 0, below);
   const key = `k${draw(200)}`;
   const ids = [...machine.store.leases.all()].map(({ id }) => id);
   const lease = draw(3) === 0 ? (ids[draw(ids.length + 1)] ?? 0n) : 0n;
   const put = putOf(key, 'v'.repeat(draw(100)), { prevKv: true, lease });
   const kind = draw(20);
-  if (kind < 2) {
-    const keys = [key, `k${draw(200)}`, key];
-    const puts = keys.map((key) => ({ bytes: putRequest.encode({ key, value: put.value }) }));
-    return commandOf(commandKinds.puts, joinPuts(puts));
-  }
   if (kind < 12) return commandOf(commandKinds.put, putRequest.encode(put));
   if (kind < 14) {
     const rangeEnd = draw(2) === 0 ? '' : `${key}\xff`;

@@ -16,7 +16,7 @@ import {
 import { apiError } from '../../api/errors.ts';
 import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
 import { accessChanges, toMessage } from '../machine/access-changes.ts';
-import { commandKinds } from '../machine/store-machine.ts';
+import { commandKinds } from '../machine/commands.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { isBcrypt } from './bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';

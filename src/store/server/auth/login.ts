@@ -7,13 +7,14 @@ import { apiError } from '../../api/errors.ts';
 import { root } from '../../mvcc/access.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
 import { hasOwnCopy, noOwnCopy } from '../backup/snapshot-service.ts';
-import { commandKinds } from '../machine/store-machine.ts';
+import { commandKinds } from '../machine/commands.ts';
+import { tokenNote } from '../machine/token-note.ts';
 import type { Member } from '../member.ts';
 import type { Isolation } from '../net/isolation.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import { isPassword } from './passwords.ts';
 import type { SignedTokens } from './signed-tokens.ts';
-import { newSecret, type Tokens, tokenNote } from './tokens.ts';
+import { newSecret, type Tokens } from './tokens.ts';
 
 export interface LoginOptions {
   readonly member: Member;

@@ -8,23 +8,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
-import { int, text } from '../../../rpc/protobuf/fields.ts';
-import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Identity } from '../../mvcc/access.ts';
-
-/** What the members learn of a token. */
-export interface TokenNote {
-  readonly user: string;
-  /** See `Identity`. The token ends when the user gets another password. */
-  readonly since: number;
-  readonly digest: string;
-}
-
-export const tokenNote: MessageType<TokenNote> = new MessageType({
-  user: text(1),
-  since: int(2),
-  digest: text(3),
-});
+import type { TokenNote } from '../machine/token-note.ts';
 
 const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
 

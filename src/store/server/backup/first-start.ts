@@ -4,8 +4,8 @@
  */
 
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import { commandKinds } from '../machine/commands.ts';
 import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
-import { commandKinds } from '../machine/store-machine.ts';
 import type { Answering, Member } from '../member.ts';
 
 /** Like `Member.query`, but finishes a pending restore before it calls `read`. */

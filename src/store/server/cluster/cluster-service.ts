@@ -14,8 +14,8 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
+import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
-import { commandKinds } from '../machine/store-machine.ts';
 import type { Answering, Member } from '../member.ts';
 import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';

@@ -14,8 +14,8 @@
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { ownLevel } from '../config/version.ts';
+import { commandKinds } from '../machine/commands.ts';
 import type { LevelRise } from '../machine/roster.ts';
-import { commandKinds } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
 
 /** What members tell each other. */

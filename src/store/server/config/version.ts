@@ -8,7 +8,7 @@ export const clusterVersion = (level: number): string => `3.6.${level}`;
  * The level of commands and snapshots that this version understands: see cluster/levels.ts. Raise it
  * with the first new kind of command, or the first new entry of snapshots, of each version.
  */
-export const ownLevel = 3;
+export const ownLevel = 4;
 
 /** @throws Error when the members already use what this version does not know */
 export function checkLevel(level: number): void {

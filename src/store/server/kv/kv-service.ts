@@ -18,12 +18,9 @@ import { readTransaction } from '../../mvcc/paths.ts';
 import { takeAnswer } from '../../mvcc/ranges.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
-import type { Gathering } from '../batching/gathering.ts';
-import { SharedReads } from '../batching/read-batches.ts';
-import { SharedPuts } from '../batching/shared-puts.ts';
+import { ReadBatches } from '../batching/read-batches.ts';
 import { encodeKvs, encodeRange, encodeTxn } from '../machine/answers.ts';
-import { isPlainPut } from '../machine/plain-puts.ts';
-import { type CommandKind, commandKinds } from '../machine/store-machine.ts';
+import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { collecting } from '../state/garbage-collection.ts';
@@ -41,19 +38,11 @@ const overheadBytes = 20;
 /** Longer ranges are read in steps. */
 const shortRange = 1000;
 
-export function kvService(
-  member: Member,
-  limits: KvLimits,
-  gathering: Gathering,
-): [path: string, method: Method][] {
+export function kvService(member: Member, limits: KvLimits): [path: string, method: Method][] {
   const { machine } = member;
-  const reads = new SharedReads(member);
-  const puts = new SharedPuts(member, gathering);
-  const checkSize = ({ length }: Buffer): void => {
-    if (length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
-  };
+  const reads = new ReadBatches(member);
   const write = (kind: CommandKind, request: Buffer, call: UnaryCall): void => {
-    checkSize(request);
+    if (request.length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
     member.answer(kind, request, call);
   };
   return [
@@ -70,10 +59,9 @@ export function kvService(
     [
       '/etcdserverpb.KV/Put',
       unary((bytes, call) => {
-        if (!isPlainPut(bytes)) checkPut(putRequest.decode(bytes));
+        checkPut(putRequest.decode(bytes));
         member.checkSpace(limits.quotaBytes);
-        checkSize(bytes);
-        puts.add(bytes, call);
+        write(commandKinds.put, bytes, call);
       }),
     ],
     [

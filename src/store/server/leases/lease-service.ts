@@ -10,7 +10,7 @@ import {
   leaseTimeToLiveRequest,
   leaseTimeToLiveResponse,
 } from '../../api/lease.ts';
-import { commandKinds } from '../machine/store-machine.ts';
+import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, unary } from '../net/unary.ts';
 import { type LeaseTimes, newLeaseId } from './lease-times.ts';

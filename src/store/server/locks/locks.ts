@@ -29,7 +29,7 @@ import { readRange } from '../../mvcc/ranges.ts';
 import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/requests.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { type LeaseTimes, newLeaseId } from '../leases/lease-times.ts';
-import { type CommandKind, commandKinds } from '../machine/store-machine.ts';
+import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { pauses } from '../state/pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';

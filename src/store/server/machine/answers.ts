@@ -69,19 +69,9 @@ export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number
   return bytes;
 }
 
-/** The last short answer with a single pair. Often many clients read the same key. */
-let last: { readonly kv: KeyValue; readonly parts: Parts } | null = null;
-
 /** A range's answer without its header. Its memory may be used again as soon as it is sent. */
 export function encodeRange({ kvs, more, count }: RangeResult): Parts {
-  if (kvs.length > 1) return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
-  const kv = kvs[0];
-  const isAlone = kv !== undefined && count === 1 && !more;
-  if (isAlone && last?.kv === kv) return last.parts;
-  const memory = memoryOf(otherBytes + (kv === undefined ? 0 : mostBytes(kv)));
-  const parts = [rangeResponse.encode({ kvs, more, count }, memory)];
-  if (isAlone && memory.length < blockBytes) last = { kv, parts };
-  return parts;
+  return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
 }
 
 /** What a pair takes besides its key and value is less: five numbers, and seven tags and lengths. */

@@ -1,66 +1,60 @@
-/** What is in commands, for those who do not carry them out. */
+/** The commands of the store's log. A command is a byte for its kind, and the client's own request. */
 
-import { compactionRequest, deleteRangeRequest, putRequest, txnRequest } from '../../api/kv.ts';
-import { leaseGrantRequest, leaseRequest } from '../../api/lease.ts';
-import type { Operation } from '../../mvcc/requests.ts';
-import { tokenNote } from '../auth/tokens.ts';
-import { accessChangeOf } from './access-changes.ts';
-import { leaseExpiry } from './lease-expiry.ts';
-import { countPuts, putsIn } from './plain-puts.ts';
-import { restoreEnd } from './restored-revision.ts';
-import { parseLevelRise, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
-import { clientKinds, commandKinds } from './store-machine.ts';
-import { decodeUserCommand } from './user-command.ts';
+/** The kinds of commands. They stand in logs, so they must not change. */
+export const commandKinds = {
+  put: 1,
+  delete: 2,
+  txn: 3,
+  compact: 4,
+  member: 5,
+  leaseGrant: 6,
+  leaseRevoke: 7,
+  leaseExpire: 8,
+  /** A change of users or roles: see access-changes.ts. */
+  access: 9,
+  /** A user has given the password: see token-note.ts. */
+  token: 10,
+  /** Any command of a client, with its user: see user-command.ts. */
+  asUser: 11,
+  /** A compaction that the store has decided by itself. */
+  ownCompact: 12,
+  memberChange: 13,
+  /** The name of a member whose keys differ from those of the others. */
+  corrupt: 14,
+  /** All members understand more than before: see cluster/levels.ts. */
+  level: 15,
+  /** Only earlier versions write it: see earlier-commands.ts. */
+  puts: 16,
+  /** The first start of a restored cluster: see restored-revision.ts. */
+  finishRestore: 17,
+  /** A member has a new address, or has replaced its former self: see cluster/publish.ts. */
+  renewal: 18,
+  /** The commands of several writes: see batch.ts. */
+  batch: 19,
+} as const;
 
-const knownKinds: ReadonlySet<unknown> = new Set(Object.values(commandKinds));
+export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
 
 /**
- * Checks a command that another member has forwarded.
- *
- * @throws Error when it would stop every member that applies it
+ * The level of the cluster that each newer kind needs, because older members stop at it. They would
+ * overlook a new field of a request, so a request that has one needs a kind of its own.
  */
-export function checkCommand(command: Uint8Array): void {
-  if (command[0] === commandKinds.asUser) {
-    const { command: inner } = decodeUserCommand(command.subarray(1));
-    if (!clientKinds.includes(inner[0] ?? 0)) throw new Error('this is no command of a client');
-    return checkCommand(inner);
-  }
-  if (!knownKinds.has(command[0])) throw new Error(`a command has the unknown kind ${command[0]}`);
-  // Counting checks them, and copies no keys or values.
-  if (command[0] === commandKinds.puts) return void countPuts(command);
-  operationOf(command);
-  if (command[0] === commandKinds.access)
-    accessChangeOf(command.subarray(1)).check(command.subarray(2));
-  if (command[0] === commandKinds.finishRestore) restoreEnd.decode(command.subarray(1));
-  if (command[0] === commandKinds.token) tokenNote.decode(command.subarray(1));
-  if (command[0] === commandKinds.compact || command[0] === commandKinds.ownCompact)
-    compactionRequest.decode(command.subarray(1));
-  if (command[0] === commandKinds.member) parsePublication(command.subarray(1));
-  if (command[0] === commandKinds.memberChange) parseMemberChange(command.subarray(1));
-  if (command[0] === commandKinds.renewal) parseRenewal(command.subarray(1));
-  if (command[0] === commandKinds.level) parseLevelRise(command.subarray(1));
-  if (command[0] === commandKinds.leaseGrant) leaseGrantRequest.decode(command.subarray(1));
-  if (command[0] === commandKinds.leaseRevoke) leaseRequest.decode(command.subarray(1));
-  if (command[0] === commandKinds.leaseExpire) leaseExpiry.decode(command.subarray(1));
-}
+export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
+  [commandKinds.finishRestore, 3],
+  [commandKinds.renewal, 3],
+  [commandKinds.batch, 4],
+]);
 
-/** The operations in a command; none for commands that read nothing. */
-export function operationOf(command: Uint8Array): Operation[] {
-  const kind = command[0];
-  const request = command.subarray(1);
-  if (kind === commandKinds.asUser) return operationOf(decodeUserCommand(request).command);
-  if (kind === commandKinds.puts) {
-    return putsIn(command).map(({ key, value }) => ({
-      requestRange: undefined,
-      requestPut: { key, value, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false },
-      requestDeleteRange: undefined,
-      requestTxn: undefined,
-    }));
-  }
-  const requestPut = kind === commandKinds.put ? putRequest.decode(request) : undefined;
-  const requestDeleteRange =
-    kind === commandKinds.delete ? deleteRangeRequest.decode(request) : undefined;
-  const requestTxn = kind === commandKinds.txn ? txnRequest.decode(request) : undefined;
-  if (!requestPut && !requestDeleteRange && !requestTxn) return [];
-  return [{ requestRange: undefined, requestPut, requestDeleteRange, requestTxn }];
+/** The commands of clients, for which a user needs rights. */
+export const clientKinds: readonly number[] = [
+  ...[commandKinds.put, commandKinds.delete, commandKinds.txn, commandKinds.compact],
+  ...[commandKinds.leaseGrant, commandKinds.leaseRevoke, commandKinds.access],
+  commandKinds.memberChange,
+];
+
+export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
+  const command = Buffer.allocUnsafe(1 + request.length);
+  command[0] = kind;
+  command.set(request, 1);
+  return command;
 }

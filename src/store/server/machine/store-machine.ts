@@ -1,9 +1,8 @@
 /**
- * The state machine of the store: a key-value store with the members' addresses. A command is a byte
- * for its kind and the client's own request. A result is the answer without its header.
+ * The state machine of the store: the keyspace, the users and the members. It applies the commands of
+ * commands.ts. A result is the answer without its header.
  */
 
-import { Slabs } from '../../../common/slabs.ts';
 import type { Assembler, MachineFiles, SteppingMachine } from '../../../machine/machine.ts';
 import {
   compactionRequest,
@@ -19,13 +18,13 @@ import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
-import { type TokenNote, tokenNote } from '../auth/tokens.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
+import { BatchResult, commandsIn } from './batch.ts';
+import { clientKinds, commandKinds, neededLevels } from './commands.ts';
 import type { KeysOnDisk } from './key-storage.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
-import { countPuts, putsIn } from './plain-puts.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import {
@@ -37,71 +36,8 @@ import {
 } from './roster.ts';
 import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
 import { decodeBeginning, encodeBeginning } from './snapshot-header.ts';
+import { type TokenNote, tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
-
-/** The kinds of commands. They stand in logs, so they must not change. */
-export const commandKinds = {
-  put: 1,
-  delete: 2,
-  txn: 3,
-  compact: 4,
-  member: 5,
-  leaseGrant: 6,
-  leaseRevoke: 7,
-  leaseExpire: 8,
-  /** A change of users or roles: see access-changes.ts. */
-  access: 9,
-  /** A user has given the password: see tokens.ts. */
-  token: 10,
-  /** Any command of a client, with its user: see user-command.ts. */
-  asUser: 11,
-  /** A compaction that the store has decided by itself. */
-  ownCompact: 12,
-  memberChange: 13,
-  /** The name of a member whose keys differ from those of the others. */
-  corrupt: 14,
-  /** All members understand more than before: see cluster/levels.ts. */
-  level: 15,
-  /** The puts of several clients: see plain-puts.ts. The result has the revision of the last. */
-  puts: 16,
-  /** The first start of a restored cluster: see backup/revisions.ts. */
-  finishRestore: 17,
-  /** A member has a new address, or has replaced its former self: see cluster/publish.ts. */
-  renewal: 18,
-} as const;
-
-export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
-
-/**
- * The level of the cluster that each newer kind needs, because older members stop at it. They would
- * overlook a new field of a request, so a request that has one needs a kind of its own.
- */
-export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
-  [commandKinds.puts, 2],
-  [commandKinds.finishRestore, 3],
-  [commandKinds.renewal, 3],
-]);
-
-/** The commands of clients, for which a user needs rights. */
-export const clientKinds: readonly number[] = [
-  ...[commandKinds.put, commandKinds.delete, commandKinds.txn, commandKinds.compact],
-  ...[commandKinds.leaseGrant, commandKinds.leaseRevoke, commandKinds.access],
-  ...[commandKinds.memberChange, commandKinds.puts],
-];
-
-/** Commands stay in the log until a snapshot covers them. */
-const commandMemory = new Slabs();
-
-export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
-  const command = commandMemory.take(1 + request.length);
-  command[0] = kind;
-  command.set(request, 1);
-  return command;
-}
-
-/** How many operations of clients a command stands for. */
-export const operationsIn = (command: Uint8Array): number =>
-  command[0] === commandKinds.puts ? countPuts(command) : 1;
 
 /** Reads from this node's copy, when that is linearizable. */
 export type StoreQuery = (machine: StoreMachine) => void;
@@ -118,8 +54,6 @@ export class StoreMachine
   onCompacted: () => void = () => {};
   /** Called after a command, and after another state was restored. */
   onChanged: () => void = () => {};
-  /** Called before a command, unless it is carried out in steps. */
-  onApplying: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
   onToken: (note: TokenNote) => void = () => {};
   /** The roster may have changed. */
@@ -143,7 +77,7 @@ export class StoreMachine
     if (disk === null) return;
     this.prepare = (commands) => disk.prepare(this.#store, commands);
     this.applyInSteps = (command) =>
-      disk.beginLong(this.#store, command) ? this.#applyLong(disk, command) : this.apply(command);
+      this.#applyAll(disk, commandsIn(command), new BatchResult(command));
     if (disk.files !== undefined) this.files = disk.files;
   }
 
@@ -172,13 +106,36 @@ export class StoreMachine
   }
 
   apply(command: Uint8Array): Uint8Array {
-    this.onApplying();
+    const results = new BatchResult(command);
+    for (const write of commandsIn(command)) results.add(this.#applyShort(write));
+    return results.encode();
+  }
+
+  /** Like `apply`, but it lets other work run during a long command. */
+  #applyAll(
+    disk: KeysOnDisk,
+    commands: readonly Uint8Array[],
+    results: BatchResult,
+  ): Uint8Array | Promise<Uint8Array> {
+    for (const [at, command] of commands.entries()) {
+      if (!disk.beginLong(this.#store, command)) {
+        results.add(this.#applyShort(command));
+        continue;
+      }
+      return this.#applyLong(disk, command).then(async (result) => {
+        results.add(result);
+        const rest = commands.slice(at + 1);
+        if (rest.length > 0) await disk.prepare(this.#store, rest);
+        return this.#applyAll(disk, rest, results);
+      });
+    }
+    return results.encode();
+  }
+
+  #applyShort(command: Uint8Array): Uint8Array {
     this.#disk?.enter();
     try {
-      const permitted = this.#permitted(command);
-      // The most frequent commands need no steps.
-      const isPut = permitted[0] === commandKinds.put || permitted[0] === commandKinds.puts;
-      const result = isPut ? this.#put(permitted) : atOnce(this.#carryOut(permitted));
+      const result = atOnce(this.#carryOut(this.#permitted(command)));
       this.onChanged();
       return result;
     } catch (error) {
@@ -200,18 +157,6 @@ export class StoreMachine
     } catch (error) {
       return this.#refusalOf(error);
     }
-  }
-
-  #put(command: Uint8Array): Uint8Array {
-    if (command[0] === commandKinds.puts) {
-      const puts = putsIn(command);
-      this.#store.putAll(puts);
-      this.counts.puts += puts.length;
-      return encodeResult(this.#store.revision, nothing);
-    }
-    const { revision, prevKv } = this.#store.put(putRequest.decode(command, 1));
-    this.counts.puts++;
-    return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
   }
 
   /** @throws the error itself, if it is no refusal */
@@ -242,9 +187,11 @@ export class StoreMachine
     const store = this.#store;
     const request = command.subarray(1);
     switch (command[0]) {
-      case commandKinds.put:
-      case commandKinds.puts:
-        return this.#put(command);
+      case commandKinds.put: {
+        const { revision, prevKv } = store.put(putRequest.decode(request));
+        this.counts.puts++;
+        return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
+      }
       case commandKinds.delete: {
         const result = yield* store.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;

@@ -83,10 +83,6 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     this.write([[key, value]]);
   }
 
-  add(key: string, value: Value): void {
-    this.set(key, value);
-  }
-
   write(changes: readonly Change<Value>[]): void {
     this.#engine.write(changes.map((change) => this.#stored(change)));
   }

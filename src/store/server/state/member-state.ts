@@ -15,7 +15,7 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
 import { type Pace, pauses } from './pauses.ts';
-import { Loading } from './prefetch.ts';
+import { Prefetch } from './prefetch.ts';
 import { storedChanges } from './stored-changes.ts';
 
 /** So many bytes of changes can be written to the engine without a pause. */
@@ -54,7 +54,7 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   readonly #files: MachineEngine;
   readonly #maxBytes: number;
   readonly #onMoved: (() => void) | undefined;
-  readonly #loading: Loading;
+  readonly #prefetch: Prefetch;
   readonly files: this = this;
   #machine: StoreMachine | null = null;
   /** What the engine has; null before it is open. */
@@ -76,7 +76,7 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     const pause = pauses(() => this.#pace);
     this.#files = new MachineEngine(disk, { pause: async () => void (await pause()), ...options });
     this.#onMoved = onMoved;
-    this.#loading = new Loading(shortKeys);
+    this.#prefetch = new Prefetch(shortKeys);
     this.#maxBytes = memoryBytes;
     this.#memoryBytes = memoryBytes;
   }
@@ -213,8 +213,8 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
       if (!this.#move(store, this.#memory)) return this.#slowDown(store, this.#memory, commands);
     }
     const room = this.#room();
-    if (room === null) return this.#loading.prepare(store, commands);
-    return room.then(() => this.#loading.prepare(store, commands) ?? undefined);
+    if (room === null) return this.#prefetch.prepare(store, commands);
+    return room.then(() => this.#prefetch.prepare(store, commands) ?? undefined);
   }
 
   /**
@@ -268,15 +268,15 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   }
 
   enter(): void {
-    this.#loading.enter();
+    this.#prefetch.enter();
   }
 
   beginLong(store: KeyValueStore, command: Uint8Array): boolean {
-    return this.#loading.beginLong(store, command);
+    return this.#prefetch.beginLong(store, command);
   }
 
   pause(): Promise<void> | null {
-    return (this.#memory === null ? this.#room() : null) ?? this.#loading.pause();
+    return (this.#memory === null ? this.#room() : null) ?? this.#prefetch.pause();
   }
 
   async close(): Promise<void> {

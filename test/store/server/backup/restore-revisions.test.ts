@@ -8,13 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
-import { checkCommand } from '../../../../src/store/server/machine/commands.ts';
+import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Child, hangMs, repositoryFile } from '../../../process.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, post } from '../members.ts';

@@ -14,10 +14,9 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
 import {
-  commandKinds,
-  commandOf,
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
-import { SharedReads } from '../../../../src/store/server/batching/read-batches.ts';
+import { ReadBatches } from '../../../../src/store/server/batching/read-batches.ts';
 import type { Answering } from '../../../../src/store/server/member.ts';
 
 function setUp() {
   const queries: (Answering & { readonly confirm: () => void })[] = [];
-  const reads = new SharedReads({
+  const reads = new ReadBatches({
     query: (read, call) => queries.push({ ...call, confirm: read as () => void }),
   });
   const ended: string[] = [];

@@ -10,12 +10,9 @@ import { findPlace } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { ownLevel } from '../../../../src/store/server/config/version.ts';
+import { commandKinds, neededLevels } from '../../../../src/store/server/machine/commands.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
-import {
-  commandKinds,
-  neededLevels,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member.ts';
 import { freeAddresses, openStation, turningClock } from '../../../transport/tcp-world.ts';
 import { Members } from '../members.ts';

@@ -13,14 +13,10 @@ import { type AccessControl, permissionTypes } from '../../../../src/store/mvcc/
 import { isInOrder } from '../../../../src/store/mvcc/ranges.ts';
 import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/requests.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import { Gathering } from '../../../../src/store/server/batching/gathering.ts';
 import { kvService } from '../../../../src/store/server/kv/kv-service.ts';
 import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
 import { Member } from '../../../../src/store/server/member.ts';
 import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
@@ -57,7 +53,7 @@ class Service {
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
     const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9 };
-    const methods = kvService(member, limits, new Gathering(realClock, () => false));
+    const methods = kvService(member, limits);
     this.#methods = new Map([...methods, rangeStream(member, realClock)]);
   }
 

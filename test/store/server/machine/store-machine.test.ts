@@ -19,17 +19,16 @@ import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
 import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Versions } from '../../../../src/store/mvcc/versions.ts';
-import { checkCommand } from '../../../../src/store/server/machine/commands.ts';
-import { joinPuts } from '../../../../src/store/server/machine/plain-puts.ts';
+import { batchOf } from '../../../../src/store/server/machine/batch.ts';
+import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { decodeResult } from '../../../../src/store/server/machine/results.ts';
 import {
-  commandKinds,
-  commandOf,
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { collecting } from '../../../../src/store/server/state/garbage-collection.ts';
-import { Loading } from '../../../../src/store/server/state/prefetch.ts';
+import { Prefetch } from '../../../../src/store/server/state/prefetch.ts';
 import { DelayedMap } from '../../mvcc/delayed-map.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
@@ -44,7 +43,7 @@ test('commands wait until the map has what they read', async () => {
       return { enter() {}, release() {} };
     },
   };
-  const machine = new StoreMachine(() => new KeyValueStore(versions), new Loading());
+  const machine = new StoreMachine(() => new KeyValueStore(versions), new Prefetch());
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
@@ -113,13 +112,18 @@ test('a command of another member is refused if, and only if, it would stop the 
   assertSameRefusals(commands.filter(([kind]) => kind !== commandKinds.asUser));
 });
 
-test('shared puts with a changed byte are refused if, and only if, they would stop the node', () => {
-  const bytes = putRequest.encode({ key: 'a', value: 'bc' });
-  const valid = commandOf(commandKinds.puts, joinPuts([{ bytes }, { bytes }]));
-  const changedAt = (at: number): Uint8Array[] =>
-    Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
-  assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
-});
+const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: 'bc' }));
+
+for (const [name, valid] of Object.entries({
+  'a batch': batchOf([put, put]),
+  'the earlier command for puts': Buffer.from(`10${'0a070a016112026263'.repeat(2)}`, 'hex'),
+})) {
+  test(`${name} with a changed byte is refused if, and only if, it would stop the node`, () => {
+    const changedAt = (at: number): Uint8Array[] =>
+      Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
+    assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
+  });
+}
 
 function randomCommand(random: Random, at: number): Uint8Array {
   const key = `k${nextInteger(random, 0, 6)}`;
@@ -211,7 +215,7 @@ test('commands in the log do not keep the memory of answers alive', () => {
   const requests = Array.from({ length: 1000 }, (_, at) => Buffer.alloc(100, at));
   const commands = requests.map((request) => {
     for (let answer = 0; answer < 20; answer++) Buffer.allocUnsafe(400);
-    return commandOf(commandKinds.put, request);
+    return batchOf([commandOf(commandKinds.put, request)]);
   });
   assert.deepEqual(
     commands.map((command) => command.subarray(1)),

@@ -9,11 +9,8 @@ import { deleteRangeRequest, putRequest, txnRequest } from '../../../../src/stor
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { changesBetween } from '../../../../src/store/mvcc/tree-changes.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';

@@ -1,6 +1,6 @@
 /**
  * Three members with their state on disk, on virtual time. Messages are lost, disks are slow and full, and
- * members restart. In the end, all have the same state, and have it again after another restart.
+ * members restart. Writes go through the members' batches. In the end, all have the same state, and have it again after another restart.
  */
 
 import assert from 'node:assert/strict';
@@ -20,17 +20,19 @@ import {
 import { Replica } from '../../../../src/replica/index.ts';
 import type { Disk, DiskFile } from '../../../../src/storage/disk.ts';
 import { FileStore } from '../../../../src/storage/index.ts';
+import { type CommandKind, commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { storedFormat, withSessions } from '../../../../src/store/server/machine/sessions.ts';
 import type {
   StoreMachine,
   StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
+import { Member } from '../../../../src/store/server/member.ts';
 import { collecting } from '../../../../src/store/server/state/garbage-collection.ts';
 import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { allAreNew } from '../all-are-new.ts';
-import { drawCommand, visible } from '../store-commands.ts';
+import { drawWrite, visible } from '../store-commands.ts';
 
 const names = ['n1', 'n2', 'n3'] as const;
 
@@ -63,25 +65,32 @@ interface Disks {
   readonly state: MemoryDisk;
 }
 
-interface Member {
+interface Node {
   readonly disks: Disks;
   readonly machine: StoreMachine;
   readonly state: StateOnDisk;
   readonly clock: NodeClock;
   replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null;
+  /** Null until the replica has started. */
+  writer: Member | null;
   /** Why it has stopped by itself; null if it has not. */
   reason: string | null;
 }
 
 /** What has happened in all runs. */
-const seen = { applied: 0, restarts: 0, stops: 0, received: 0 };
+const seen = { applied: 0, restarts: 0, stops: 0, received: 0, batches: 0 };
+
+/** A failed assertion in an answer ends its call with an internal error. */
+const failures = new Set<string>();
 
 class Cluster {
   readonly #random: Random;
   readonly #clock = new VirtualClock();
-  readonly #members = new Map<string, Member>();
+  readonly #members = new Map<string, Node>();
   readonly #settings: typeof defaultSettings;
   readonly #slowShare: number;
+  /** The revision of each acknowledged put, and the log index of its batch. */
+  readonly #puts = new Map<number, number>();
   /** The share of messages that are lost. */
   loss = 0;
 
@@ -100,11 +109,11 @@ class Cluster {
     return items[nextInteger(this.#random, 0, items.length)] as Item;
   }
 
-  get any(): Member {
-    return this.#members.get(this.#oneOf(names)) as Member;
+  get any(): Node {
+    return this.#members.get(this.#oneOf(names)) as Node;
   }
 
-  get all(): readonly Member[] {
+  get all(): readonly Node[] {
     return [...this.#members.values()];
   }
 
@@ -117,7 +126,15 @@ class Cluster {
     });
     const machine = state.createMachine();
     machine.onCompacted = () => void collecting(machine);
-    const member: Member = { disks, machine, state, clock, replica: null, reason: null };
+    const member: Node = {
+      disks,
+      machine,
+      state,
+      clock,
+      replica: null,
+      writer: null,
+      reason: null,
+    };
     this.#members.set(name, member);
     member.replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
       id: asNodeId(name),
@@ -145,11 +162,18 @@ class Cluster {
         },
       },
     });
+    member.writer = new Member({
+      node: name,
+      cluster: 'x',
+      replica: member.replica,
+      machine,
+      clock,
+    });
   }
 
   /** What was written is there again, as after the end of the process. */
   async restart(name: string): Promise<void> {
-    const { disks, state, clock, replica, reason } = this.#members.get(name) as Member;
+    const { disks, state, clock, replica, reason } = this.#members.get(name) as Node;
     clock.end();
     if (reason === null) replica?.stop();
     else seen.stops++;
@@ -165,9 +189,19 @@ class Cluster {
     }
   }
 
-  async submit(command: Uint8Array, timeoutMs: number): Promise<void> {
-    const outcome = await this.any.replica?.submit({ kind: 'command', command }, timeoutMs);
-    if (outcome?.kind === 'done') seen.applied++;
+  submit(command: Uint8Array, timeoutMs: number): void {
+    const kind = command[0] as CommandKind;
+    const call = {
+      timeoutMs,
+      fail: ({ message }: { message: string }) => void failures.add(message),
+    };
+    this.any.writer?.command(kind, command.subarray(1), call, (_, revision, index) => {
+      seen.applied++;
+      if (kind !== commandKinds.put) return;
+      assert.ok(!this.#puts.has(revision), 'each put has a revision of its own');
+      if ([...this.#puts.values()].includes(index)) seen.batches++;
+      this.#puts.set(revision, index);
+    });
   }
 
   /** Waits until all have applied everything, and compares them. */
@@ -206,14 +240,15 @@ async function run(seed: number): Promise<void> {
     await cluster.start(name, { log: new MemoryDisk(), state: new MemoryDisk() });
   }
   await cluster.advance(1500);
-  await Promise.all([cluster.submit(allAreNew, 5000), cluster.advance(500)]);
+  cluster.submit(allAreNew, 5000);
+  await cluster.advance(500);
   const repair = (): void => {
     for (const { disks } of cluster.all) disks.state.onChange = () => {};
   };
   for (let step = 0; step < 60; step++) {
     if (happens(3)) cluster.loss = happens(2) ? 0 : nextFraction(random) / 2;
     for (let count = nextInteger(random, 0, 20); count > 0; count--) {
-      void cluster.submit(drawCommand(random, cluster.any.machine), happens(2) ? 300 : 5000);
+      cluster.submit(drawWrite(random, cluster.any.machine), happens(2) ? 300 : 5000);
     }
     await cluster.advance(nextInteger(random, 0, 300));
     if (happens(6)) {
@@ -232,6 +267,7 @@ async function run(seed: number): Promise<void> {
   for (const [at, name] of names.entries()) {
     if (cluster.all[at]?.reason !== null) await cluster.restart(name);
   }
+  for (const message of failures) assert.match(message, /^etcdserver: /);
   await cluster.compare();
   for (const name of names) await cluster.restart(name);
   await cluster.compare();

@@ -17,11 +17,8 @@ import type { SnapshotPart, Store, StoreWrite } from '../../../../src/storage/st
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { readRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
 import { disksAfter } from '../../../storage/crash-harness.ts';

@@ -9,11 +9,8 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';
 import { type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
-import {
-  commandKinds,
-  commandOf,
-  StoreMachine,
-} from '../../../../src/store/server/machine/store-machine.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { isDeep } from '../../../deep.ts';
 import { createHub, turn, WatchingClient } from '../watching-client.ts';

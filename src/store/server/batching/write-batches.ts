@@ -1,0 +1,129 @@
+/**
+ * Lets the writes of a member share commands of the log. A command costs a session's entry, messages, a record
+ * and a sync, however many writes it holds.
+ *
+ * The rule is that of LevelDB's `BuildBatchGroup`: the writes that arrive while a batch is under way are the
+ * next batch. A full batch cannot grow, so it leaves at once, and other writes do not wait for it.
+ */
+
+import type { Clock, Outcome } from '../../../replica/index.ts';
+import { defaultMaxOpenRequests } from '../../../replica/replica-options.ts';
+import { mediumBytes } from '../../../replica/turns.ts';
+import { batchOf, resultsIn } from '../machine/batch.ts';
+
+/** The limit of a batch. Commands up to this size pass larger ones on their way to the leader. */
+export const maxBatchBytes: number = mediumBytes;
+
+/**
+ * A write counts as its length and this many bytes, for the work of applying it. That limits the writes in a
+ * batch, and in the log behind a snapshot.
+ */
+export const writeOverheadBytes = 256;
+
+export interface WriteBatchesOptions {
+  /** Replicates a command that counts as `bytes`. */
+  readonly submit: (
+    command: Uint8Array,
+    timeoutMs: number,
+    bytes: number,
+  ) => Promise<Outcome<Uint8Array>>;
+  /** Whether all members understand batches. Until then, each write is a full one. */
+  readonly isSupported: () => boolean;
+  /** No write waits longer for its outcome, in milliseconds. */
+  readonly maxTimeoutMs: number;
+  /** A batch begins by `defer`, so that it has all requests that were read together. */
+  readonly clock: Pick<Clock, 'now' | 'defer'>;
+}
+
+interface Write {
+  readonly command: Uint8Array;
+  readonly arrivalMs: number;
+  readonly deadlineMs: number;
+  readonly done: (outcome: Outcome<Uint8Array>) => void;
+}
+
+const sizeOf = ({ command }: Write): number => command.length + writeOverheadBytes;
+
+export class WriteBatches {
+  readonly #options: WriteBatchesOptions;
+  #next: Write[] = [];
+  #nextBytes = 0;
+  /** Whether a batch that is not full is under way, or about to begin. */
+  #isBusy = false;
+  #openWrites = 0;
+
+  constructor(options: WriteBatchesOptions) {
+    this.#options = options;
+  }
+
+  /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
+  add(command: Uint8Array, timeoutMs: number, done: Write['done']): void {
+    if (this.#openWrites >= defaultMaxOpenRequests) {
+      return done({ kind: 'refused', reason: 'overloaded' });
+    }
+    this.#openWrites++;
+    const { clock, isSupported } = this.#options;
+    const arrivalMs = clock.now();
+    const write = { command, arrivalMs, deadlineMs: arrivalMs + timeoutMs, done };
+    const bytes = sizeOf(write);
+    if (bytes >= maxBatchBytes || !isSupported()) return void this.#send([write]);
+    if (this.#nextBytes + bytes > maxBatchBytes) void this.#send(this.#takeNext());
+    this.#next.push(write);
+    this.#nextBytes += bytes;
+    if (!this.#isBusy) this.#beginNext();
+  }
+
+  #beginNext(): void {
+    this.#isBusy = this.#next.length > 0;
+    if (!this.#isBusy) return;
+    this.#options.clock.defer(async () => {
+      await this.#send(this.#takeNext());
+      this.#beginNext();
+    });
+  }
+
+  #takeNext(): readonly Write[] {
+    const writes = this.#next;
+    this.#next = [];
+    this.#nextBytes = 0;
+    return writes;
+  }
+
+  /** Resolves when all these writes have their outcome. */
+  async #send(waiting: readonly Write[]): Promise<void> {
+    const { clock, submit, maxTimeoutMs } = this.#options;
+    const nowMs = clock.now();
+    const writes: Write[] = [];
+    let bytes = 0;
+    let deadlineMs = nowMs;
+    for (const write of waiting) {
+      if (Math.min(write.deadlineMs, write.arrivalMs + maxTimeoutMs) <= nowMs) {
+        this.#end(write, { kind: 'refused', reason: 'timedOut' });
+        continue;
+      }
+      writes.push(write);
+      bytes += sizeOf(write);
+      // One impatient client must not end the wait of the others.
+      deadlineMs = Math.max(deadlineMs, write.deadlineMs);
+    }
+    const [oldest] = writes;
+    if (oldest === undefined) return;
+    const timeoutMs = Math.min(deadlineMs, oldest.arrivalMs + maxTimeoutMs) - nowMs;
+    const outcome = await submit(batchOf(writes.map(({ command }) => command)), timeoutMs, bytes);
+    if (outcome.kind !== 'done') {
+      for (const write of writes) this.#end(write, outcome);
+      return;
+    }
+    const results = resultsIn(outcome.result, writes.length);
+    for (const [at, write] of writes.entries()) {
+      const result = results[at];
+      if (result) this.#end(write, { kind: 'done', result, index: outcome.index });
+      else this.#end(write, { kind: 'unknown', reason: 'timedOut' });
+    }
+  }
+
+  #end(write: Write, outcome: Outcome<Uint8Array>): void {
+    this.#openWrites--;
+    write.done(outcome);
+  }
+}

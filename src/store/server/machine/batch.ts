@@ -1,0 +1,99 @@
+/**
+ * A batch is one command of the log that holds the commands of several writes. The machine applies them in
+ * their order, each as if it stood alone. Its result holds their results.
+ *
+ *     command   the kind `batch`, and for each write its length in LEB128 and its command
+ *     result    for each write, the length in LEB128 and the result
+ *
+ * A batch of one write is that write's command, and has that write's result.
+ */
+
+import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
+import { Slabs } from '../../../common/slabs.ts';
+import { commandKinds } from './commands.ts';
+import { putsIn } from './earlier-commands.ts';
+
+/**
+ * Small commands can have huge results, and a buffer has a limit. Later results of a batch are left out
+ * when the earlier ones have this many bytes. Their commands are still applied.
+ */
+const maxResultBytes = 512 * 1024 * 1024;
+
+/** Commands stay in the log until a snapshot covers them. */
+const logMemory = new Slabs();
+
+const leftOut = new Uint8Array(0);
+
+/** @param commands at least one, and no batch */
+export function batchOf(commands: readonly Uint8Array[]): Uint8Array {
+  if (commands.length === 1) return logMemory.keep(commands[0] as Uint8Array);
+  const batch = logMemory.take(1 + joinedBytes(commands));
+  batch[0] = commandKinds.batch;
+  return join(commands, batch, 1);
+}
+
+/**
+ * The commands of the writes in a command of the log.
+ *
+ * @throws Error when it is malformed
+ */
+export function commandsIn(command: Uint8Array): readonly Uint8Array[] {
+  if (command[0] === commandKinds.batch) return split(command, 1);
+  return command[0] === commandKinds.puts ? putsIn(command) : [command];
+}
+
+/** Collects the results of the writes in a command of the log. */
+export class BatchResult {
+  readonly #isBatch: boolean;
+  readonly #maxBytes: number;
+  readonly #results: Uint8Array[] = [];
+  #bytes = 0;
+
+  constructor(command: Uint8Array, maxBytes: number = maxResultBytes) {
+    this.#isBatch = command[0] === commandKinds.batch;
+    this.#maxBytes = maxBytes;
+  }
+
+  add(result: Uint8Array): void {
+    this.#results.push(this.#bytes < this.#maxBytes ? result : leftOut);
+    this.#bytes += result.length;
+  }
+
+  /** The earlier command `puts` has the result of its last put. */
+  encode(): Uint8Array {
+    const results = this.#results;
+    if (!this.#isBatch) return results.at(-1) ?? leftOut;
+    return join(results, Buffer.allocUnsafe(joinedBytes(results)), 0);
+  }
+}
+
+/** The result of each write in the result of `batchOf`. Null for one that was left out. */
+export function resultsIn(result: Uint8Array, writes: number): readonly (Uint8Array | null)[] {
+  if (writes === 1) return [result];
+  return split(result, 0).map((each) => (each.length === 0 ? null : each));
+}
+
+const joinedBytes = (parts: readonly Uint8Array[]): number =>
+  parts.reduce((sum, { length }) => sum + leb128Bytes(length) + length, 0);
+
+function join(parts: readonly Uint8Array[], bytes: Buffer, start: number): Buffer {
+  let at = start;
+  for (const part of parts) {
+    at = writeLeb128(bytes, at, part.length);
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}
+
+function split(bytes: Uint8Array, start: number): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  const cursor = { bytes, at: start };
+  while (cursor.at < bytes.length) {
+    const length = readLeb128(cursor);
+    if (!(length <= bytes.length - cursor.at)) throw new Error('a batch is cut off');
+    parts.push(bytes.subarray(cursor.at, cursor.at + length));
+    cursor.at += length;
+  }
+  return parts;
+}

@@ -1,0 +1,30 @@
+/**
+ * Reads commands that only earlier versions write. They stand in those versions' logs, and come from
+ * their members during an upgrade. Each becomes commands of today.
+ */
+
+import { bytes, message, repeated } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { commandKinds, commandOf } from './commands.ts';
+
+interface PlainPut {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** A `PutRequest` without a lease or options. */
+const plainPut: MessageType<PlainPut> = new MessageType({ key: bytes(1), value: bytes(2) });
+
+const plainPuts: MessageType<{ readonly puts: readonly PlainPut[] }> = new MessageType({
+  puts: repeated(message(1, () => plainPut)),
+});
+
+/**
+ * The puts of several clients in a command of the kind `puts`, from level 2.
+ *
+ * @throws ProtobufFault when it is malformed
+ */
+export function putsIn(command: Uint8Array): Uint8Array[] {
+  const { puts } = plainPuts.decode(command, 1);
+  return puts.map((put) => commandOf(commandKinds.put, plainPut.encode(put)));
+}

@@ -1,0 +1,270 @@
+/** Writes that share a command of the log. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
+import {
+  deleteRangeRequest,
+  type PutRequest,
+  putRequest,
+  putResponse,
+  txnRequest,
+} from '../../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { maxBatchBytes } from '../../../../src/store/server/batching/write-batches.ts';
+import {
+  BatchResult,
+  batchOf,
+  commandsIn,
+  resultsIn,
+} from '../../../../src/store/server/machine/batch.ts';
+import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
+import {
+  type CommandKind,
+  commandKinds,
+  commandOf,
+} from '../../../../src/store/server/machine/commands.ts';
+import { decodeResult } from '../../../../src/store/server/machine/results.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { type Answering, Member, requestTimeoutMs } from '../../../../src/store/server/member.ts';
+import { repositoryFile } from '../../../process.ts';
+import { operationOf, putOf } from '../../mvcc/requests.ts';
+import { allAreNew } from '../all-are-new.ts';
+import { StoreClient } from '../backups.ts';
+import { Members } from '../members.ts';
+
+const timedOut = 'etcdserver: request timed out';
+
+interface Submitted {
+  readonly writes: number;
+  readonly timeoutMs: number;
+  readonly bytes: number;
+  /** Applies the command, and answers. */
+  commit(): void;
+  lose(): void;
+}
+
+/** A member whose commands are under way until the test ends them. */
+function setUp({ isNew = true } = {}) {
+  const machine = new StoreMachine();
+  if (isNew) machine.apply(allAreNew);
+  const log: Submitted[] = [];
+  const replica = {
+    status: () => ({ currentTerm: 1 }),
+    submit: ({ command }: { command: Uint8Array }, timeoutMs: number, bytes: number) =>
+      new Promise((resolve) => {
+        checkCommand(command);
+        log.push({
+          ...{ writes: commandsIn(command).length, timeoutMs, bytes },
+          commit: () => resolve({ kind: 'done', index: 1, result: machine.apply(command) }),
+          lose: () => resolve({ kind: 'unknown', reason: 'timedOut' }),
+        });
+      }),
+  } as unknown as Member['replica'];
+  const time = { ms: 0 };
+  const clock = { now: () => time.ms, defer: queueMicrotask };
+  const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock });
+  /** Resolves to the revision, or to the text of the error. */
+  const write = (kind: CommandKind, request: Uint8Array, from: Partial<Answering> = {}) =>
+    new Promise<unknown>((resolve) => {
+      const call: Answering = { timeoutMs: 5000, fail: ({ message }) => resolve(message), ...from };
+      member.command(kind, request, call, (_, revision) => resolve(revision));
+      // The bytes of a request are only lent.
+      request.fill(0);
+    });
+  const put = (fields: Partial<PutRequest>, from?: Partial<Answering>) =>
+    write(commandKinds.put, putRequest.encode(fields), from);
+  /** The number of writes in each command so far. */
+  const sizes = async (): Promise<number[]> => {
+    await setImmediate();
+    return log.map(({ writes }) => writes);
+  };
+  let committed = 0;
+  const commitAll = async (): Promise<void> => {
+    while ((await sizes()).length > committed) log[committed++]?.commit();
+  };
+  return { machine, log, time, write, put, sizes, commitAll };
+}
+
+test('writes of all kinds share a command, and each has its own result', async () => {
+  const { machine, write, put, sizes, commitAll } = setUp();
+  const success = [operationOf({ requestPut: putOf('c', '3') })];
+  const answers = Promise.all([
+    put({ key: 'a', value: '1' }),
+    put({ key: 'b', lease: 7n }),
+    write(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })),
+    put({ key: 'b', lease: 7n }),
+    write(commandKinds.txn, txnRequest.encode({ success } as never)),
+    write(commandKinds.delete, deleteRangeRequest.encode({ key: 'a' })),
+    write(commandKinds.leaseRevoke, leaseRequest.encode({ ID: 7n })),
+  ]);
+  await commitAll();
+  assert.deepEqual(await answers, [2, 'etcdserver: requested lease not found', 2, 3, 4, 5, 6]);
+  assert.deepEqual(await sizes(), [7]);
+  assert.equal(machine.store.keyCount, 1);
+});
+
+test('each write of a batch is checked for its own user', async () => {
+  const { machine, put, sizes, commitAll } = setUp();
+  const { access } = machine;
+  for (const user of ['root', 'anna']) access.addUser(user, '');
+  access.addRole('root');
+  access.grantRole('root', 'root');
+  access.enable();
+  const as = (user: string) => ({ identity: { user, since: null } });
+  const answers = Promise.all([
+    put({ key: 'a' }, as('root')),
+    put({ key: 'b' }, as('anna')),
+    put({ key: 'c' }),
+    put({ key: 'd' }, as('root')),
+  ]);
+  await commitAll();
+  const refused = ['etcdserver: permission denied', 'etcdserver: user name is empty'];
+  assert.deepEqual(await answers, [2, ...refused, 3]);
+  assert.deepEqual(await sizes(), [4]);
+});
+
+test('writes that arrive while a batch is under way are the next batch', async () => {
+  const { log, put, sizes } = setUp();
+  for (const key of 'abc') {
+    void put({ key });
+    assert.deepEqual(await sizes(), [1]);
+  }
+  log[0]?.commit();
+  assert.deepEqual(await sizes(), [1, 2]);
+  log[1]?.lose();
+  assert.deepEqual(await sizes(), [1, 2]);
+  void put({ key: 'd' });
+  assert.deepEqual(await sizes(), [1, 2, 1]);
+});
+
+test('a full batch leaves at once, and other writes do not wait for it', async () => {
+  const { put, sizes } = setUp();
+  void put({ key: 'large', value: 'x'.repeat(maxBatchBytes) });
+  assert.deepEqual(await sizes(), [1]);
+  void put({ key: 'small' });
+  assert.deepEqual(await sizes(), [1, 1]);
+  for (const key of 'abc') void put({ key, value: 'x'.repeat(0.4 * maxBatchBytes) });
+  assert.deepEqual(await sizes(), [1, 1, 2]);
+});
+
+test('any number of writes make batches within the limit', async () => {
+  for (const value of ['', 'x'.repeat(2000)]) {
+    const { log, put, commitAll } = setUp();
+    const revisions = Array.from({ length: 200 }, (_, at) => 2 + at);
+    const answers = Promise.all(revisions.map((revision) => put({ key: `${revision}`, value })));
+    await commitAll();
+    assert.deepEqual(await answers, revisions);
+    assert.ok(log.length < 40 && log.every(({ bytes }) => bytes <= maxBatchBytes));
+  }
+});
+
+test('too many open writes are refused, until some have ended', async () => {
+  const { put, commitAll } = setUp();
+  for (let left = defaultMaxOpenRequests; left > 0; left--) void put({ key: 'a' });
+  assert.equal(await put({ key: 'b' }), 'etcdserver: too many requests');
+  await commitAll();
+  const [revision] = await Promise.all([put({ key: 'b' }), commitAll()]);
+  assert.equal(revision, defaultMaxOpenRequests + 2);
+});
+
+test('while a member is older, each write has its own command, and waits for no other', async () => {
+  const { put, sizes } = setUp({ isNew: false });
+  for (const key of 'ab') void put({ key });
+  assert.deepEqual(await sizes(), [1, 1]);
+});
+
+test('if the outcome of a batch is unknown, so is that of all its writes', async () => {
+  const { log, put, sizes } = setUp();
+  const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
+  assert.deepEqual(await sizes(), [2]);
+  log[0]?.lose();
+  assert.deepEqual(await answers, [timedOut, timedOut]);
+});
+
+test('a batch has the time of its most patient write, and leaves out those without time', async () => {
+  const { log, time, put, sizes } = setUp();
+  void put({ key: 'a' });
+  await sizes();
+  const late = put({ key: 'b' }, { timeoutMs: 100 });
+  for (const timeoutMs of [300, 2000, 400]) void put({ key: 'c' }, { timeoutMs });
+  time.ms = 200;
+  log[0]?.commit();
+  assert.equal(await late, timedOut);
+  assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 3], 1800]);
+});
+
+test('no write waits longer than the limit for all requests', async () => {
+  const { log, time, put, sizes } = setUp();
+  for (const key of 'abc') {
+    void put({ key }, { timeoutMs: Number.POSITIVE_INFINITY });
+    await sizes();
+    time.ms += 1000;
+  }
+  log[0]?.lose();
+  assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 2], requestTimeoutMs - 2000]);
+});
+
+test('results beyond the limit are left out, and the first never is', () => {
+  const results = new BatchResult(Uint8Array.of(commandKinds.batch), 3);
+  for (const text of ['long', 'a']) results.add(Buffer.from(text));
+  assert.deepEqual(resultsIn(results.encode(), 2), [Buffer.from('long'), null]);
+});
+
+test('a batch and its result keep their form', () => {
+  const put = (key: string) => commandOf(commandKinds.put, putRequest.encode({ key }));
+  const batch = Buffer.from(batchOf([put('a'), put('b')]));
+  assert.equal(batch.toString('hex'), '1304010a016104010a0162');
+  const result = Buffer.from(new StoreMachine().apply(batch));
+  assert.equal(result.toString('hex'), '0900400000000000000009004008000000000000');
+  assert.throws(() => checkCommand(batchOf([batch, batch])), /unknown kind 19/);
+});
+
+test('the earlier command for puts has the result of its last put, or is refused whole', (context) => {
+  const puts = Buffer.from('100a030a01610a030a0162', 'hex');
+  const machine = new StoreMachine();
+  assert.equal(Buffer.from(machine.apply(puts)).toString('hex'), '004008000000000000');
+  context.mock.getter(machine.access, 'isEnabled', () => true);
+  assert.equal(decodeResult(machine.apply(puts)).refusal, 'userEmpty');
+  assert.equal(machine.store.revision, 3);
+});
+
+test('each member tells its clients the revisions that their puts keep after a crash', async () => {
+  const members = await Members.start(3);
+  const all = [0, 1, 2];
+  const told = new Map<string, number | undefined>();
+  const write = async (at: number): Promise<void> => {
+    const client = await StoreClient.of(members, at);
+    const put = async (key: string): Promise<void> => {
+      told.set(key, putResponse.decode(await client.put(key, key)).header?.revision);
+    };
+    for (let round = 0; round < 20; round++) {
+      await Promise.all(Array.from({ length: 25 }, (_, number) => put(`${at}/${round}/${number}`)));
+    }
+    client.close();
+  };
+  await Promise.all(all.map(write));
+  await Promise.all(all.map((at) => members.kill(at)));
+  await Promise.all(all.map((at) => members.restart(at)));
+  const client = await StoreClient.of(members);
+  const { kvs } = await client.all();
+  client.close();
+  assert.deepEqual(new Map(kvs.map(({ value, modRevision }) => [value, modRevision])), told);
+});
+
+test('a log with the earlier command for puts opens', async () => {
+  const members = await Members.continued(repositoryFile('test/store/server/member-of-level-2'));
+  const client = await StoreClient.of(members);
+  const { kvs, revision } = await client.all();
+  client.close();
+  assert.equal(revision, 6);
+  assert.deepEqual(
+    kvs.map(({ key, value, modRevision, version }) => [key, value, modRevision, version]),
+    [
+      ['key 0', 'value 3', 5, 2],
+      ['key 1', 'value 4', 6, 2],
+      ['key 2', 'value 2', 4, 1],
+    ],
+  );
+});

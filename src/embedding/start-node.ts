@@ -11,6 +11,7 @@ import { Controls, type ControlsOptions } from './controls.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { createInstruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
+import { type ClosableStore, createStore, networkAfterLoading } from './log-store.ts';
 import {
   inSessions,
   type LoggedCommand,
@@ -28,7 +29,6 @@ import {
   type NodeObserver,
   type NodeOptions,
 } from './node-options.ts';
-import { type ClosableStore, createStore, networkAfterLoading } from './node-store.ts';
 import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
 import { withStartingState } from './starting-state.ts';

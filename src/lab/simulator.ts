@@ -34,7 +34,7 @@ export {
 } from './shrinking/explain-failure.ts';
 export type { RunPlan, ShrinkOptions } from './shrinking/shrink-plan.ts';
 export { type Faults, noFaults } from './simulation/faults.ts';
-export type { FileFaults } from './simulation/node-store.ts';
+export type { FileFaults } from './simulation/node-log-store.ts';
 export { drawPlan, type Plan, type PlanChanges } from './simulation/plan.ts';
 export { runPlan, type SimulateOptions, simulate } from './simulation/simulate.ts';
 export type { SimulatedDiskFaults } from './simulation/simulated-disk.ts';

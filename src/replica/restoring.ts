@@ -3,8 +3,8 @@
 import type { StateMachine } from '../machine/machine.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Store, StoredLog } from '../storage/store.ts';
+import { type RestorableSnapshot, StoreWithFiles } from './log-store-with-files.ts';
 import type { Observer } from './observer.ts';
-import { type RestorableSnapshot, StoreWithFiles } from './store-with-files.ts';
 
 /** The number of bytes to restore before other work may run. */
 const partBytes = 1024 * 1024;

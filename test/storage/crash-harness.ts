@@ -6,12 +6,12 @@
  */
 
 import assert from 'node:assert/strict';
+import { StoreModel } from '../../src/lab/simulation/log-store-model.ts';
 import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
 import {
   SimulatedDisk,
   type SimulatedDiskFaults,
 } from '../../src/lab/simulation/simulated-disk.ts';
-import { StoreModel } from '../../src/lab/simulation/store-model.ts';
 import {
   allSurvives,
   drawSurvival,

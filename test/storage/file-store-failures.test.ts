@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noFaults } from '../../src/lab/simulation/faults.ts';
-import type { FileFaults } from '../../src/lab/simulation/node-store.ts';
+import type { FileFaults } from '../../src/lab/simulation/node-log-store.ts';
 import { SimulatedFileStore } from '../../src/lab/simulation/simulated-file-store.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import {

@@ -19,10 +19,10 @@ import { simulationHeader } from '../simulation/trace.ts';
 import { allNets } from '../simulation/violation.ts';
 import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
+import { demandStore } from './results-directory.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
-import { demandStore } from './store-directory.ts';
 
 export const simulateHelp: string = `Usage: raftwright simulate [--seed N | --seeds FROM..TO] [flags]
 

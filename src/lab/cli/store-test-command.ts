@@ -10,7 +10,7 @@ import { ownStoreFaults, storeFaults } from '../store/fault-kinds.ts';
 import { MembersFailure, runStoreTest, type StoreTestResult } from '../store/run.ts';
 import { startFaultOf } from '../testbed/start-fault.ts';
 import { interruptible } from './interruptible.ts';
-import { demandStore } from './store-directory.ts';
+import { demandStore } from './results-directory.ts';
 
 export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
 

@@ -20,7 +20,7 @@ import { type FaultKind, faultKinds } from '../testbed/nemesis.ts';
 import { workloads } from '../workloads/index.ts';
 import { topologyNames } from '../workloads/topology.ts';
 import { interruptible } from './interruptible.ts';
-import { demandStore } from './store-directory.ts';
+import { demandStore } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
 import { figuresLines, parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 

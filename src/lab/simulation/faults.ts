@@ -5,7 +5,7 @@
 
 import { nextFraction, nextInteger, type Random } from '../../raft/index.ts';
 import type { Disturbance } from '../testbed/maelstrom-network.ts';
-import type { FileFaults } from './node-store.ts';
+import type { FileFaults } from './node-log-store.ts';
 
 /** Chances are from 0 to 1. Names with `EveryMs` are the mean time between two such events. */
 export interface Faults extends FileFaults {

@@ -9,11 +9,11 @@ import type { Clock } from '../../replica/index.ts';
 import { FileStore } from '../../storage/file-store.ts';
 import type { FileStoreOptions } from '../../storage/opening.ts';
 import type { SnapshotPart, StoredState, StoreWrite } from '../../storage/store.ts';
+import { StoreModel } from './log-store-model.ts';
 import { mountDisk } from './mounted-disk.ts';
-import type { FileFaults, NodeStore } from './node-store.ts';
+import type { FileFaults, NodeStore } from './node-log-store.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
-import { type DiskWitness, writeFailure } from './simulated-store.ts';
-import { StoreModel } from './store-model.ts';
+import { type DiskWitness, writeFailure } from './simulated-log-store.ts';
 
 /** Avoids an endless loop of failed starts without any passing time. */
 const failedStartMs = 10;

@@ -10,10 +10,10 @@ import type { Store } from '../../storage/store.ts';
 import type { AnyBody, NetworkMessage } from '../testbed/maelstrom-network.ts';
 import type { Faults } from './faults.ts';
 import { NodeClock } from './node-clock.ts';
-import type { FileFaults, NodeStore } from './node-store.ts';
+import type { FileFaults, NodeStore } from './node-log-store.ts';
 import type { Plan } from './plan.ts';
 import { SimulatedFileStore, type SimulatedFileStoreOptions } from './simulated-file-store.ts';
-import { SimulatedStore } from './simulated-store.ts';
+import { SimulatedStore } from './simulated-log-store.ts';
 import type { NodeContext, NodeProcess } from './system.ts';
 
 /** Receives the events of a node while it is alive. */

@@ -7,7 +7,7 @@
  */
 
 import { type HistoryState, type KeyEvent, valueAt, versionAt } from './history.ts';
-import type { KeyValueStore } from './key-value-store.ts';
+import type { KeyValueStore } from './keyspace.ts';
 import { type Entries, everything, type KeyRange, restOf } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noFaults } from '../../../src/lab/simulation/faults.ts';
-import type { FileFaults } from '../../../src/lab/simulation/node-store.ts';
+import { StoreModel } from '../../../src/lab/simulation/log-store-model.ts';
+import type { FileFaults } from '../../../src/lab/simulation/node-log-store.ts';
 import { SimulatedFileStore } from '../../../src/lab/simulation/simulated-file-store.ts';
-import { StoreModel } from '../../../src/lab/simulation/store-model.ts';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { asLogIndex, asTerm, createRandom, type Entry } from '../../../src/raft/index.ts';
 import type { StoredState, StoreWrite } from '../../../src/storage/store.ts';

@@ -27,7 +27,7 @@ export const store: readonly Exhibit[] = [
     title: 'a leader that was deposed ends a lease',
     note: 'The new leader has renewed the lease since then.',
     seen: 'https://github.com/etcd-io/etcd/issues/12528',
-    file: 'store/mvcc/key-value-store.ts',
+    file: 'store/mvcc/keyspace.ts',
     find: '    if (term < this.leases.term) return this.#revision;\n',
     replace: '',
     caughtBy: {

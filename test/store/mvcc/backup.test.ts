@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
 import { HistoryLoader, oldestVersions, versionsOf } from '../../../src/store/mvcc/backup.ts';
 import { type History, type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
 import type { KeyValue } from '../../../src/store/mvcc/requests.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import type { ChangeRecord } from '../../../src/store/mvcc/versions.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { type History, type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
 import {
   SnapshotReader,

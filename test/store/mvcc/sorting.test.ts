@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { sortTargets } from '../../../src/store/mvcc/requests.ts';
 import { sortSteps } from '../../../src/store/mvcc/sorting.ts';

@@ -17,7 +17,7 @@ import {
   type Refusal,
   RefusedRequest,
 } from '../../../src/store/mvcc/requests.ts';
-import { type PlainChange, type PlainState, PlainStore, pairsIn } from '../mvcc/plain-store.ts';
+import { type PlainChange, type PlainState, PlainStore, pairsIn } from '../mvcc/plain-keyspace.ts';
 
 /** By the numbers of the API. */
 export const compareFields = [

@@ -22,7 +22,7 @@ import { commandKinds, commandOf } from '../../../src/store/server/machine/comma
 import { decodeResult } from '../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { isDeep } from '../../deep.ts';
-import { PlainStore } from '../mvcc/plain-store.ts';
+import { PlainStore } from '../mvcc/plain-keyspace.ts';
 import { createHub, turn, WatchingClient } from './watching-client.ts';
 
 /** Puts or deletes; `value` is absent for a deletion up to `end`. */

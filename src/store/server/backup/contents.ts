@@ -6,7 +6,7 @@ import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import { oldestVersions, versionsOf } from '../../mvcc/backup.ts';
 import { type History, type HistoryState, readHistory } from '../../mvcc/history.ts';
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { sortSteps } from '../../mvcc/sorting.ts';

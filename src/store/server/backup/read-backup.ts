@@ -8,7 +8,7 @@ import { BoltFault, BoltReader, type BoltSource } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import { HistoryLoader } from '../../mvcc/backup.ts';
 import { deleted } from '../../mvcc/history.ts';
-import { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../mvcc/keyspace.ts';
 import { metaKeys, parseRevisionKey, storedLease } from './schema.ts';
 import { readUsers } from './users.ts';
 

@@ -1,5 +1,5 @@
 import type { MachineFiles } from '../../../machine/machine.ts';
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 
 /** What a machine needs whose keys are on disk. */
 export interface KeysOnDisk {

@@ -7,7 +7,7 @@
 import { int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { AccessControl } from '../../mvcc/access.ts';
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 
 /** What the first start of a restored cluster must do. Snapshots have it. */
 export interface PendingRestore {

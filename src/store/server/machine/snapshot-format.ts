@@ -5,7 +5,7 @@
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 import {
   type Entries,
   everything,

@@ -13,7 +13,7 @@ import {
 } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
-import { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';

@@ -3,7 +3,7 @@
  * member for seconds.
  */
 
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 import type { Touched } from '../../mvcc/needs.ts';
 import { type Keys, rangeOf } from '../../mvcc/requests.ts';
 import type { Outline } from './outline.ts';

@@ -9,7 +9,7 @@
 
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
-import { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../mvcc/keyspace.ts';
 import type { KeysOnDisk } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';

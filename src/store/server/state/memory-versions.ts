@@ -1,6 +1,6 @@
 /** The versions of a small store's keys: all in memory, and written to the engine for snapshots. */
 
-import { bytesOf } from '../../mvcc/key-value-store.ts';
+import { bytesOf } from '../../mvcc/keyspace.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';

@@ -2,7 +2,7 @@
  * Loads what the next commands read, if the keys are on disk. Each is then applied in one step, as in memory.
  */
 
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
 import { commandsIn } from '../machine/batch.ts';

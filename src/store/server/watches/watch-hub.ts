@@ -11,7 +11,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { type History, type HistoryState, type KeyEvent, readHistory } from '../../mvcc/history.ts';
-import type { KeyValueStore } from '../../mvcc/key-value-store.ts';
+import type { KeyValueStore } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';

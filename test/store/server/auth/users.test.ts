@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
 import { withUsers } from '../../../../src/store/server/auth/users.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';

@@ -7,7 +7,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';

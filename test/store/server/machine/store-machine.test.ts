@@ -15,7 +15,7 @@ import {
   txnResponse,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
 import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Versions } from '../../../../src/store/mvcc/versions.ts';

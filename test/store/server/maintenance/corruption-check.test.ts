@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
   Comparing,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
 import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';

@@ -2,7 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DiskFaults, SimulatedStore } from '../../../src/lab/simulation/simulated-store.ts';
+import {
+  type DiskFaults,
+  SimulatedStore,
+} from '../../../src/lab/simulation/simulated-log-store.ts';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { asLogIndex, asNodeId, asTerm, createRandom, type Entry } from '../../../src/raft/index.ts';
 import type { StoreWrite } from '../../../src/storage/store.ts';

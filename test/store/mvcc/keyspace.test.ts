@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkTxn } from '../../../src/store/mvcc/checks.ts';
 import { Collector } from '../../../src/store/mvcc/collector.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/key-value-store.ts';
+import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { RefusedRequest, type TxnRequest } from '../../../src/store/mvcc/requests.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';

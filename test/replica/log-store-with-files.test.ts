@@ -4,7 +4,7 @@ import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
 import { ArrivingFiles } from '../../src/replica/arriving-files.ts';
 import { headBytes, headOf, tailOf } from '../../src/replica/files-format.ts';
-import { StoreWithFiles } from '../../src/replica/store-with-files.ts';
+import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
 import type { SnapshotPart, Store, StoreWrite } from '../../src/storage/store.ts';
 
 type Done = (failure: Error | null) => void;

@@ -16,13 +16,13 @@ import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
 import type { NodeOptions, Storage } from './node-options.ts';
 
 /** A store, with a function to close it if it needs one. */
-export type ClosableStore = Store<LoggedCommand> & { close?(): Promise<void> };
+export type ClosableLogStore = Store<LoggedCommand> & { close?(): Promise<void> };
 
-export function createStore<C, Q, R, S>(
+export function createLogStore<C, Q, R, S>(
   { id, storage, observer }: NodeOptions<C, Q, R, S>,
   cluster: string,
   wal: Instruments['wal'],
-): ClosableStore {
+): ClosableLogStore {
   if (storage === 'memory') return new MemoryStore();
   if ('store' in storage) return storage.store;
   const { directory, segmentBytes } = storage;

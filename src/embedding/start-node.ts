@@ -11,7 +11,7 @@ import { Controls, type ControlsOptions } from './controls.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { createInstruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
-import { type ClosableStore, createStore, networkAfterLoading } from './log-store.ts';
+import { type ClosableLogStore, createLogStore, networkAfterLoading } from './log-store.ts';
 import {
   inSessions,
   type LoggedCommand,
@@ -59,7 +59,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
   const { storage } = options;
   const hasLog = typeof storage === 'object' && 'directory' in storage;
   const instruments = createInstruments(options.metrics, clock, hasLog);
-  let store: ClosableStore | null = null;
+  let store: ClosableLogStore | null = null;
   const ending = new Ending();
   let replica: Replica<Text, Question<Query>, Text> | null = null;
   let connection: Connection<LoggedCommand, LoggedResult> | null = null;
@@ -102,7 +102,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
       async () => instruments.end(),
     ]);
   try {
-    store = createStore(options, cluster, instruments.wal);
+    store = createLogStore(options, cluster, instruments.wal);
     const { backup = null, nodes, machineVersion = 0 } = options;
     const starting = { id, backup, nodes, machineVersion, machine, ledger };
     replica = await Replica.start<Text, Question<Query>, Text>({

@@ -13,7 +13,7 @@ import {
   txnResponse,
 } from '../../src/store/api/kv.ts';
 import { eventTypes, watchRequest, watchResponse } from '../../src/store/api/watch.ts';
-import { openFront } from '../../src/store/server/net/listener.ts';
+import { listen } from '../../src/store/server/net/listener.ts';
 import { BareReplication } from './bare-replication.ts';
 
 const text = { type: 'string' } as const;
@@ -95,7 +95,7 @@ const methods = new Map<string, Method>([
 ]);
 
 const { hostname, port } = new URL(String(flags['listen-client-urls']));
-await openFront({
+await listen({
   host: hostname,
   port: Number(port),
   methods,

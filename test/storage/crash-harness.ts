@@ -6,7 +6,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { StoreModel } from '../../src/lab/simulation/log-store-model.ts';
+import { LogStoreModel } from '../../src/lab/simulation/log-store-model.ts';
 import { mountDisk } from '../../src/lab/simulation/mounted-disk.ts';
 import {
   SimulatedDisk,
@@ -46,7 +46,7 @@ export type StoreScript = (user: StoreUser) => Promise<void>;
 
 /** A point at which the store may crash, and what it must hold then. */
 export interface StorePoint extends CrashPoint {
-  readonly model: StoreModel<string>;
+  readonly model: LogStoreModel<string>;
 }
 
 const sound: SimulatedDiskFaults = {
@@ -70,7 +70,7 @@ export async function recordScript(open: OpenStore, script: StoreScript): Promis
   // What comes while the disk is busy is written together.
   const faults = { ...sound, diskMs: 1 };
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults });
-  const model = new StoreModel<string>();
+  const model = new LogStoreModel<string>();
   const points: StorePoint[] = [];
   const store = open(recordDisk(disk, (point) => points.push({ ...point, model: model.copy() })));
   const rest = (): Promise<void> => clock.advance(1000);
@@ -105,7 +105,7 @@ export async function recordScript(open: OpenStore, script: StoreScript): Promis
 /** Loads what a crash has left, goes on with it, and says what is wrong with it, or null. */
 async function problemAfter(
   open: OpenStore,
-  model: StoreModel<string>,
+  model: LogStoreModel<string>,
   disk: SimulatedDisk,
   goesOn: boolean,
 ): Promise<string | null> {
@@ -128,7 +128,7 @@ async function problemAfter(
 async function problemOfGoingOn(
   open: OpenStore,
   store: Store<string>,
-  model: StoreModel<string>,
+  model: LogStoreModel<string>,
   loaded: StoredState<string>,
   disk: SimulatedDisk,
 ): Promise<string | null> {
@@ -250,7 +250,7 @@ export async function crashAtEveryByte(
 /** Crashes while a store is opened that has crashed; to open it is a script like any other. */
 async function crashAgain(
   open: OpenStore,
-  model: StoreModel<string>,
+  model: LogStoreModel<string>,
   disk: SimulatedDisk,
   before: string,
 ): Promise<number> {
@@ -299,7 +299,7 @@ export async function killAtEveryPoint(
 /** The power fails while the next process starts. */
 async function problemInStartAfterKill(
   open: OpenStore,
-  model: StoreModel<string>,
+  model: LogStoreModel<string>,
   disk: SimulatedDisk,
 ): Promise<string | null> {
   const points: CrashPoint[] = [];
@@ -315,7 +315,7 @@ async function problemInStartAfterKill(
 /** The power fails when the next process has started, and has written nothing. */
 async function problemOfRestingOn(
   open: OpenStore,
-  model: StoreModel<string>,
+  model: LogStoreModel<string>,
   disk: SimulatedDisk,
 ): Promise<string | null> {
   const loaded = await open(mountDisk(disk)).load();

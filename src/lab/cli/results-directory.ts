@@ -7,7 +7,7 @@ import { makeDirectories } from '../../storage/make-directories.ts';
  *
  * @throws UsageError when it cannot be made or written
  */
-export function demandStore(path: string): void {
+export function demandResultsDirectory(path: string): void {
   try {
     makeDirectories(path);
     accessSync(path, constants.W_OK | constants.X_OK);

@@ -19,7 +19,7 @@ import { simulationHeader } from '../simulation/trace.ts';
 import { allNets } from '../simulation/violation.ts';
 import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
-import { demandStore } from './results-directory.ts';
+import { demandResultsDirectory } from './results-directory.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
@@ -82,7 +82,7 @@ export async function simulateCommand(args: readonly string[]): Promise<number> 
     process.stdout.write(simulateHelp);
     return exitStatus.valid;
   }
-  if (flags.hasPages) demandStore(flags.store);
+  if (flags.hasPages) demandResultsDirectory(flags.store);
   // Much of the processor time goes into compiling. Functions that include fewer others compile faster,
   // and run about as fast.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=300');

@@ -10,7 +10,7 @@ import { ownStoreFaults, storeFaults } from '../store/fault-kinds.ts';
 import { MembersFailure, runStoreTest, type StoreTestResult } from '../store/run.ts';
 import { startFaultOf } from '../testbed/start-fault.ts';
 import { interruptible } from './interruptible.ts';
-import { demandStore } from './results-directory.ts';
+import { demandResultsDirectory } from './results-directory.ts';
 
 export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
 
@@ -77,7 +77,7 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
     process.stdout.write(storeTestHelp);
     return exitStatus.valid;
   }
-  demandStore(values.store);
+  demandResultsDirectory(values.store);
   const count = integerFlag('node-count', values['node-count'], 1, 9);
   const possible = storeFaults.filter(
     (it) => values.bin === undefined || !ownStoreFaults.includes(it),

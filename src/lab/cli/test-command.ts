@@ -20,7 +20,7 @@ import { type FaultKind, faultKinds } from '../testbed/nemesis.ts';
 import { workloads } from '../workloads/index.ts';
 import { topologyNames } from '../workloads/topology.ts';
 import { interruptible } from './interruptible.ts';
-import { demandStore } from './results-directory.ts';
+import { demandResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
 import { figuresLines, parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 
@@ -108,7 +108,7 @@ export async function testCommand(args: readonly string[]): Promise<number> {
     return exitStatus.valid;
   }
   if (options.trace !== null) demandWritable(options.trace);
-  demandStore(options.store);
+  demandResultsDirectory(options.store);
   for (let run = 0; ; run++) {
     const status = await runOnce({ ...options, seed: options.seed + run });
     if (status !== exitStatus.valid || run + 1 === testCount) return status;

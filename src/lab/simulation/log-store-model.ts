@@ -24,7 +24,7 @@ export type Finding<Command> =
     }
   | { readonly kind: 'wrong'; readonly problem: string };
 
-export class StoreModel<Command> {
+export class LogStoreModel<Command> {
   /** The result of all acknowledged writes. Of the snapshots, the one received last. */
   readonly #acknowledged: StoredContents<Command>;
   /** Writes that are not acknowledged yet. */
@@ -36,8 +36,8 @@ export class StoreModel<Command> {
   }
 
   /** A copy that later changes do not affect. */
-  copy(): StoreModel<Command> {
-    const copy = new StoreModel(this.#acknowledged.copy());
+  copy(): LogStoreModel<Command> {
+    const copy = new LogStoreModel(this.#acknowledged.copy());
     copy.#pending.push(...this.#pending);
     copy.#saves = this.#saves.map((save) => ({ ...save }));
     return copy;

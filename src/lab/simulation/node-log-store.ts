@@ -21,7 +21,7 @@ export interface FileFaults extends SimulatedDiskFaults {
   readonly diskRoomBytes: number;
 }
 
-export interface NodeStore<Command> extends Omit<Store<Command>, 'load'> {
+export interface NodeLogStore<Command> extends Omit<Store<Command>, 'load'> {
   /** Sets its faults from now on. */
   setFaults(faults: FileFaults): void;
   /**

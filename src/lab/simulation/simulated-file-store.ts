@@ -9,9 +9,9 @@ import type { Clock } from '../../replica/index.ts';
 import { FileStore } from '../../storage/file-store.ts';
 import type { FileStoreOptions } from '../../storage/opening.ts';
 import type { SnapshotPart, StoredState, StoreWrite } from '../../storage/store.ts';
-import { StoreModel } from './log-store-model.ts';
+import { LogStoreModel } from './log-store-model.ts';
 import { mountDisk } from './mounted-disk.ts';
-import type { FileFaults, NodeStore } from './node-log-store.ts';
+import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 import { type DiskWitness, writeFailure } from './simulated-log-store.ts';
 
@@ -37,10 +37,10 @@ export interface SimulatedFileStoreOptions<Command> {
   readonly onTurn: () => void;
 }
 
-export class SimulatedFileStore<Command> implements NodeStore<Command> {
+export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   readonly #options: SimulatedFileStoreOptions<Command>;
   readonly #disk: SimulatedDisk;
-  readonly #model = new StoreModel<Command>();
+  readonly #model = new LogStoreModel<Command>();
   #faults: FileFaults;
   /** The store of the current life. */
   #store: FileStore<Command> | null = null;

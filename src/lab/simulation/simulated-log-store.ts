@@ -36,7 +36,7 @@ interface Pending<Command> {
   readonly done: (failure: Error | null) => void;
 }
 
-export class SimulatedStore<Command> implements Store<Command> {
+export class SimulatedLogStore<Command> implements Store<Command> {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #witness: DiskWitness<Command>;

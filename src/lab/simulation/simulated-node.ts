@@ -10,10 +10,10 @@ import type { Store } from '../../storage/store.ts';
 import type { AnyBody, NetworkMessage } from '../testbed/maelstrom-network.ts';
 import type { Faults } from './faults.ts';
 import { NodeClock } from './node-clock.ts';
-import type { FileFaults, NodeStore } from './node-log-store.ts';
+import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import type { Plan } from './plan.ts';
 import { SimulatedFileStore, type SimulatedFileStoreOptions } from './simulated-file-store.ts';
-import { SimulatedStore } from './simulated-log-store.ts';
+import { SimulatedLogStore } from './simulated-log-store.ts';
 import type { NodeContext, NodeProcess } from './system.ts';
 
 /** Receives the events of a node while it is alive. */
@@ -29,7 +29,7 @@ export interface SimulatedNodeOptions<Command, B extends AnyBody> {
   readonly nodes: readonly string[];
   readonly plan: Plan;
   readonly clock: Clock;
-  readonly store: NodeStore<Command>;
+  readonly store: NodeLogStore<Command>;
   readonly listener: NodeListener;
   readonly start: (context: NodeContext<Command, B>) => NodeProcess<B>;
   readonly send: (message: NetworkMessage<B>) => void;
@@ -236,8 +236,8 @@ interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Comm
 /** Creates the store of a node: a file store on a simulated disk, or a simple simulated store. */
 export function createNodeStore<Command>(
   options: CreateNodeStoreOptions<Command>,
-): NodeStore<Command> {
+): NodeLogStore<Command> {
   const { clock, random, faults, witness } = options;
   if (faults.files === 1) return new SimulatedFileStore(options);
-  return new SimulatedStore(clock, random, faults, witness);
+  return new SimulatedLogStore(clock, random, faults, witness);
 }

@@ -9,7 +9,7 @@ import { bindingOf, isBefore, type Position } from '../../identity/record.ts';
 import { readState } from '../../identity/state-file.ts';
 import { examineStore } from '../../storage/examine.ts';
 import { nodeDisk } from '../../storage/index.ts';
-import { type Place, placeFile } from '../../store/server/cluster/bootstrap.ts';
+import { type Bootstrap, membersFile } from '../../store/server/cluster/bootstrap.ts';
 
 export interface Copy {
   readonly path: string;
@@ -22,7 +22,7 @@ export interface Copy {
 /** Null if a member cannot start on it. */
 export async function examineCopy(path: string): Promise<Copy | null> {
   try {
-    const { node } = JSON.parse(await readFile(join(path, placeFile), 'utf8')) as Place;
+    const { node } = JSON.parse(await readFile(join(path, membersFile), 'utf8')) as Bootstrap;
     const { replay, findings } = await examineStore(nodeDisk(path));
     if (replay === null || findings.length > 0) return null;
     const index = Math.max(replay.lastIndex, replay.snapshot?.meta.index ?? 0);

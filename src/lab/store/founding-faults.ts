@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { nextInteger } from '../../raft/index.ts';
-import { placeFile } from '../../store/server/cluster/bootstrap.ts';
+import { membersFile } from '../../store/server/cluster/bootstrap.ts';
 import { runClone } from './clones.ts';
 import { isKnownOld, type MemberCopy, takeCopy } from './copying.ts';
 import type { IdentityFault } from './fault-kinds.ts';
@@ -70,7 +70,7 @@ async function useCopy(
 
 /** Resolves at some moment after a member has begun to look for the others. */
 async function untilFounding(stage: Stage, name: string): Promise<void> {
-  const file = join(stage.members.dataOf(name), placeFile);
+  const file = join(stage.members.dataOf(name), membersFile);
   await until(stage.clock, () => existsSync(file), stage.isStopped, lookMs);
   await sleep(stage.clock, 2 ** nextInteger(stage.random, 0, maxDelayPower + 1) - 1);
 }

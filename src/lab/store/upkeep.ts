@@ -110,10 +110,10 @@ export class Upkeep {
     if (bytes === null) return;
     writeFileSync(file, bytes);
     try {
-      const { store, access } = readBackup(file, { skipHashCheck: false, newestOnly: false });
-      const { kvs } = store.range({ ...everything, key: '\0', rangeEnd: '\0' });
-      this.backups.push({ revision: store.revision, pairs: kvs });
-      const left = store.leases.size;
+      const { keyspace, access } = readBackup(file, { skipHashCheck: false, newestOnly: false });
+      const { kvs } = keyspace.range({ ...everything, key: '\0', rangeEnd: '\0' });
+      this.backups.push({ revision: keyspace.revision, pairs: kvs });
+      const left = keyspace.leases.size;
       if (isLast) {
         const names = access.users.map(({ name }) => name);
         this.faults.push(...this.#options.users.judge(endpoint, names));

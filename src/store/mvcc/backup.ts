@@ -1,5 +1,5 @@
 /**
- * Everything that a store still knows, in the order of revisions, for a backup, and a store from
+ * Everything that a keyspace still knows, in the order of revisions, for a backup, and a keyspace from
  * such a backup.
  *
  * First come the pairs that a compaction has left, which were put before it, and then all that has
@@ -7,7 +7,7 @@
  */
 
 import { type HistoryState, type KeyEvent, valueAt, versionAt } from './history.ts';
-import type { KeyValueStore } from './keyspace.ts';
+import type { Keyspace } from './keyspace.ts';
 import { type Entries, everything, type KeyRange, restOf } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
@@ -16,11 +16,11 @@ import { type ChangeRecord, changeKey, oldKey } from './versions.ts';
 /** How many entries one step reads. Their values may be large. */
 const stepEntries = 200;
 
-/** Names a version. A store in memory has the version itself at hand. */
-type Place = KeyValue | Pick<KeyValue, 'key' | 'modRevision'>;
+/** Names a version. A keyspace in memory has the version itself at hand. */
+type Bootstrap = KeyValue | Pick<KeyValue, 'key' | 'modRevision'>;
 
 /** Versions that belong behind those of the group before, and are not sorted yet. */
-type Group = Place[];
+type Group = Bootstrap[];
 
 /** How many versions a group has, about. */
 const groupEntries = 1000;
@@ -28,7 +28,7 @@ const groupEntries = 1000;
 /** Finds the pairs that existed at the compacted revision and were put before it. */
 export function* oldestVersions(state: HistoryState): Steps<readonly Group[]> {
   const { live, old, compactRevision } = state;
-  const places: Place[] = [];
+  const places: Bootstrap[] = [];
   const isInMemory = live.get !== undefined;
   const add = (kv: KeyValue): void => {
     places.push(isInMemory ? kv : { key: kv.key, modRevision: kv.modRevision });
@@ -57,7 +57,7 @@ export function* oldestVersions(state: HistoryState): Steps<readonly Group[]> {
 }
 
 /** Distributes versions by their revisions. The limits between groups come from a sample. */
-function* grouped(places: readonly Place[]): Steps<readonly Group[]> {
+function* grouped(places: readonly Bootstrap[]): Steps<readonly Group[]> {
   const count = Math.ceil(places.length / groupEntries);
   const samples = new Float64Array(4 * count).map(
     (_, at) => places[Math.floor((at * places.length) / (4 * count))]?.modRevision ?? 0,
@@ -100,23 +100,23 @@ export function* versionsOf(state: HistoryState, group: Group): Steps<readonly K
 }
 
 /**
- * Fills an empty store with what has happened, in the order of revisions. Its size is not counted:
- * a store from its snapshot has that.
+ * Fills an empty keyspace with what has happened, in the order of revisions. Its size is not counted:
+ * a keyspace from its snapshot has that.
  */
 export class HistoryLoader {
-  readonly #store: KeyValueStore;
+  readonly #keyspace: Keyspace;
   readonly #compactRevision: number;
   /** The last change, and the number of changes that its revision has so far. */
   #last = { revision: 0, changes: 0 };
 
   /** @param compactRevision infinite: only the newest state is kept */
-  constructor(store: KeyValueStore, compactRevision: number) {
-    this.#store = store;
+  constructor(keyspace: Keyspace, compactRevision: number) {
+    this.#keyspace = keyspace;
     this.#compactRevision = compactRevision;
   }
 
   add({ isDeletion, kv }: Pick<KeyEvent, 'isDeletion' | 'kv'>): void {
-    const { versions, leases } = this.#store;
+    const { versions, leases } = this.#keyspace;
     const { key, modRevision: revision } = kv;
     const { live } = versions;
     const before = live.get(key);
@@ -129,7 +129,7 @@ export class HistoryLoader {
 
   /** Keeps what a change has replaced. */
   #record(kv: KeyValue, before: KeyValue | undefined, isDeletion: boolean): void {
-    const { old, changes } = this.#store.versions;
+    const { old, changes } = this.#keyspace.versions;
     const { key, modRevision: revision } = kv;
     const replaced = before?.modRevision ?? 0;
     const isHidden = before !== undefined && replaced === revision;

@@ -1,4 +1,4 @@
-/** Checks requests that are wrong whatever the store holds. */
+/** Checks requests that are wrong whatever the keyspace holds. */
 
 import {
   type Operation,

@@ -33,7 +33,7 @@ import { changeKey, oldKey, type Versions, versionsInMemory } from './versions.t
 /** How many keys are deleted in one step. */
 const stepKeys = 500;
 
-export class KeyValueStore {
+export class Keyspace {
   #versions: Versions;
   readonly leases: Leases = new Leases();
   #bytes = 0;
@@ -73,7 +73,7 @@ export class KeyValueStore {
     return this.#before !== null;
   }
 
-  /** The newest revision. An empty store is at 1. */
+  /** The newest revision. An empty keyspace is at 1. */
   get revision(): number {
     return this.#before?.revision ?? this.#revision;
   }
@@ -96,7 +96,7 @@ export class KeyValueStore {
     return this.#versions;
   }
 
-  /** For `KeyValueStore` from a snapshot. */
+  /** For `Keyspace` from a snapshot. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
     this.#compactRevision = compactRevision;
@@ -186,7 +186,7 @@ export class KeyValueStore {
 
   /**
    * Carries out a request while others have their turn. Until it has ended, all reads see the state
-   * from before it, and the store must get no other request.
+   * from before it, and the keyspace must get no other request.
    *
    * @param pause is called between two steps, and may wait
    */

@@ -1,5 +1,5 @@
 /**
- * The leases of a store, and the keys that end with each.
+ * The leases of a keyspace, and the keys that end with each.
  *
  * There is no clock here. The leader counts the time, and ends a lease by a command. Such a command
  * names the leader's term. A new leader gives every lease its whole time again, and announces its

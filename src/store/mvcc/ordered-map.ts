@@ -1,5 +1,5 @@
 /**
- * The interface of sorted maps, which hold a store's state. Keys are byte strings: texts with one
+ * The interface of sorted maps, which hold a keyspace's state. Keys are byte strings: texts with one
  * character for each byte, which sort as their bytes do.
  */
 

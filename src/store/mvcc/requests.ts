@@ -1,4 +1,4 @@
-/** The requests to a store, and its answers. Keys and values are byte strings: see ordered-map.ts. */
+/** The requests to a keyspace, and its answers. Keys and values are byte strings: see ordered-map.ts. */
 
 import type { KeyRange } from './ordered-map.ts';
 

@@ -1,5 +1,5 @@
 /**
- * How a store keeps the versions of its keys, in three sorted maps:
+ * How a keyspace keeps the versions of its keys, in three sorted maps:
  *
  * - `live` has the newest version of each key that exists.
  * - `old` has the versions that were replaced, by key and revision, until they are compacted. Where
@@ -26,7 +26,7 @@ export interface Versions {
   readonly changes: OrderedMap<ChangeRecord>;
   /**
    * The keys that end with a lease, as they were when the versions were opened. Only there if the
-   * versions are stored by themselves, and not in the store's snapshots.
+   * versions are stored by themselves, and not in the keyspace's snapshots.
    */
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
   /** A key now ends with another lease than before. 0 stands for none. */

@@ -128,11 +128,11 @@ export class Member {
 
   /** The newest revision that this member's clients know. Its copy may not have it yet. */
   get revision(): number {
-    return Math.max(this.machine.store.revision, this.#acknowledgedRevision);
+    return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
   }
 
   /** An answer's first field. What follows it is added behind. */
-  header(revision: number = this.machine.store.revision): Uint8Array {
+  header(revision: number = this.machine.keyspace.revision): Uint8Array {
     return encodeHeader(this.#ids, revision, this.raftTerm);
   }
 
@@ -180,7 +180,7 @@ export class Member {
 
   /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
   checkSpace(quotaBytes: number): void {
-    if (this.machine.store.bytes > quotaBytes) throw apiError('noSpace');
+    if (this.machine.keyspace.bytes > quotaBytes) throw apiError('noSpace');
   }
 
   /**
@@ -190,9 +190,9 @@ export class Member {
    * @throws GrpcError when the user is not known
    */
   rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
-    const { access, store } = this.machine;
+    const { access, keyspace } = this.machine;
     if (!access.isEnabled) return null;
-    if (call.identity !== undefined) return new Rights(access, store.leases, call.identity);
+    if (call.identity !== undefined) return new Rights(access, keyspace.leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }

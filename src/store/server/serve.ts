@@ -19,13 +19,13 @@ import {
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../../storage/index.ts';
 import { withLoading } from '../../storage/with-loading.ts';
 import { type Connection, connect } from '../../transport/index.ts';
-import { findPlace, type Place } from './cluster/bootstrap.ts';
+import { type Bootstrap, findBootstrap } from './cluster/bootstrap.ts';
 import { caughtUp } from './cluster/caught-up.ts';
 import { discardStore } from './cluster/discard.ts';
 import { Peers } from './cluster/peers.ts';
 import { publish } from './cluster/publish.ts';
 import { portOf } from './cluster/urls.ts';
-import { type Keys, readKeys } from './config/credentials.ts';
+import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
 import type { Log } from './config/logger.ts';
 import { raftSettings } from './config/raft-settings.ts';
@@ -35,9 +35,9 @@ import { storedFormat, withSessions } from './machine/sessions.ts';
 import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { registerStoreMetrics, type StoreMetrics } from './maintenance/metrics.ts';
 import { Member } from './member.ts';
-import { type Front, openFront } from './net/listener.ts';
+import { type Listener, listen } from './net/listener.ts';
 import { Services } from './services.ts';
-import { StateOnDisk } from './state/member-state.ts';
+import { MemberState } from './state/member-state.ts';
 import { stateDirectory } from './state/state-directory.ts';
 import { withoutSync } from './state/without-sync.ts';
 import { type Certificates, followCertificates } from './tls/certificates.ts';
@@ -63,10 +63,10 @@ export interface RunningMember {
 
 /** @throws Error when an address or the data cannot be used */
 export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
-  const keys = await readKeys(flags);
+  const credentials = await readCredentials(flags);
   const start = async (callers: readonly string[]): Promise<Running> => {
-    const place = await findPlace(flags, keys.peerTls, clock, log, callers);
-    const running = new Running({ flags, log, version, place, ...keys });
+    const bootstrap = await findBootstrap(flags, credentials.peerTls, clock, log, callers);
+    const running = new Running({ flags, log, version, bootstrap, ...credentials });
     await running.begin();
     return running;
   };
@@ -74,9 +74,9 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
   const run = async (): Promise<string | null> => {
     for (;;) {
       const failure = await running.ended;
-      if (failure !== null || running.wrongPlace === null) return failure;
+      if (failure !== null || running.wrongCluster === null) return failure;
       discardStore(flags.dataDir);
-      running = await start(running.wrongPlace.callers);
+      running = await start(running.wrongCluster.callers);
     }
   };
   const ended = run().catch((error: unknown) => {
@@ -86,55 +86,55 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
   return { ended, stop: () => running.stop() };
 }
 
-interface Setup extends Keys {
+interface Setup extends Credentials {
   readonly flags: MemberFlags;
   readonly log: Log;
   readonly version: string;
-  readonly place: Place;
+  readonly bootstrap: Bootstrap;
 }
 
 class Running implements RunningMember {
   readonly #setup: Setup;
   readonly #registry = new Registry();
   readonly #metrics: StoreMetrics;
-  readonly #state: StateOnDisk;
+  readonly #state: MemberState;
   readonly #machine: StoreMachine;
-  readonly #store: FileStore<SessionCommand<Uint8Array>>;
+  readonly #logStore: FileStore<SessionCommand<Uint8Array>>;
   readonly #peers: Peers;
   readonly #ending = new Ending();
   readonly #seed = randomInt(2 ** 32);
-  readonly #fronts: Front[] = [];
+  readonly #listeners: Listener[] = [];
   readonly #timers: Cancel[] = [];
   #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
   #member: Member | null = null;
   #services: Services | null = null;
   /** Not null if this member ends to look for its place again, also at these addresses. */
-  wrongPlace: { readonly callers: readonly string[] } | null = null;
+  wrongCluster: { readonly callers: readonly string[] } | null = null;
 
   constructor(setup: Setup) {
     this.#setup = setup;
-    const { flags, log, version, place } = setup;
+    const { flags, log, version, bootstrap } = setup;
     const { dataDir } = flags;
     this.#metrics = registerStoreMetrics(this.#registry, version, clock);
     const diskOf = (path: string, observer?: DiskObserver): Disk => {
       const disk = nodeDisk(path, observer, { neverWaits: true });
       return flags.isWithoutSync ? withoutSync(disk) : disk;
     };
-    this.#state = new StateOnDisk(diskOf(join(dataDir, stateDirectory)), {
+    this.#state = new MemberState(diskOf(join(dataDir, stateDirectory)), {
       memoryBytes: flags.keysInMemoryBytes,
       memtableBytes: flags.memtableBytes,
       tableBytes: flags.memtableBytes / 2,
       onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
     });
     this.#machine = this.#state.createMachine();
-    this.#store = new FileStore({
+    this.#logStore = new FileStore({
       disk: diskOf(dataDir, this.#metrics.wal),
-      node: place.node,
-      cluster: place.cluster,
+      node: bootstrap.node,
+      cluster: bootstrap.cluster,
       format: storedFormat.command,
     });
-    this.#metrics.wal.onOpen?.(() => this.#store.logUsage);
+    this.#metrics.wal.onOpen?.(() => this.#logStore.logUsage);
     this.#peers = new Peers({
       ...{ ...setup, clock, disk: diskOf(dataDir), machine: this.#machine },
       leave: () => void this.stop(),
@@ -144,7 +144,7 @@ class Running implements RunningMember {
       },
       startOver: (url) => {
         log('warn', 'this member has started in the wrong place, and starts again', { url });
-        this.wrongPlace = { callers: url === null ? [] : [url] };
+        this.wrongCluster = { callers: url === null ? [] : [url] };
         this.#replica?.stop();
       },
     });
@@ -165,8 +165,8 @@ class Running implements RunningMember {
       const ready = caughtUp(member, clock, hasEnded);
       const { flags, log } = this.#setup;
       const { listenClientUrls, listenMetricsUrls } = flags;
-      for (const url of listenClientUrls) await this.#openFront(url, services.methods, ready);
-      for (const url of listenMetricsUrls) await this.#openFront(url, new Map(), ready);
+      for (const url of listenClientUrls) await this.#listen(url, services.methods, ready);
+      for (const url of listenMetricsUrls) await this.#listen(url, new Map(), ready);
       this.#followCertificates();
       publish({ member, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
@@ -180,22 +180,22 @@ class Running implements RunningMember {
   }
 
   #startReplica(): Promise<Replica<Uint8Array, StoreQuery, Uint8Array>> {
-    const { flags, place } = this.#setup;
-    const store = this.#store;
+    const { flags, bootstrap } = this.#setup;
+    const logStore = this.#logStore;
     const { guard } = this.#peers;
     return Replica.start<Uint8Array, StoreQuery, Uint8Array>({
-      id: asNodeId(place.node),
-      membership: membershipOf(place.first.map(asNodeId)),
+      id: asNodeId(bootstrap.node),
+      membership: membershipOf(bootstrap.first.map(asNodeId)),
       seed: this.#seed,
       settings: raftSettings(flags.snapshotCount, flags.electionTimes),
       machine: withSessions(this.#machine),
       sizeOf: ({ length }) => length,
       isLargeResult: ({ length }) => length > largeResultBytes,
       isHeld: guard.isHeld,
-      store: withLoading(store, {
-        load: () => store.load(),
+      store: withLoading(logStore, {
+        load: () => logStore.load(),
         loadLog: async () => {
-          const stored = await store.loadLog();
+          const stored = await logStore.loadLog();
           await guard.load(stored);
           // Only now is it sure that the data belongs to this member.
           this.#links = await this.#connect();
@@ -222,10 +222,10 @@ class Running implements RunningMember {
   }
 
   #connect(): Promise<Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>>> {
-    const { log, place } = this.#setup;
+    const { log, bootstrap } = this.#setup;
     return connect({
-      id: place.node,
-      cluster: place.cluster,
+      id: bootstrap.node,
+      cluster: bootstrap.cluster,
       isDurable: true,
       network: this.#metrics.measured(this.#peers.network),
       guard: this.#peers.guard,
@@ -248,9 +248,9 @@ class Running implements RunningMember {
   }
 
   #startServices(replica: Replica<Uint8Array, StoreQuery, Uint8Array>): Services {
-    const { flags, log, place, signedTokens } = this.#setup;
+    const { flags, log, bootstrap, signedTokens } = this.#setup;
     const member = new Member({
-      ...place,
+      ...bootstrap,
       replica,
       machine: this.#machine,
       firstPeerURLs: flags.initialCluster,
@@ -258,8 +258,8 @@ class Running implements RunningMember {
     // Alerts compare it with the quota, which limits the keys.
     const storedBytes = (): number =>
       Math.max(
-        (this.#store.logUsage?.bytes ?? 0) + this.#state.diskBytes,
-        this.#machine.store.bytes,
+        (this.#logStore.logUsage?.bytes ?? 0) + this.#state.diskBytes,
+        this.#machine.keyspace.bytes,
       );
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
@@ -277,7 +277,7 @@ class Running implements RunningMember {
   }
 
   /** @param methods none for an address that only tells of metrics and health */
-  async #openFront(url: URL, methods: Services['methods'], ready: Promise<void>): Promise<void> {
+  async #listen(url: URL, methods: Services['methods'], ready: Promise<void>): Promise<void> {
     if (this.#ending.reason !== null) return;
     const { hostname, protocol } = url;
     const { flags, log, ...setup } = this.#setup;
@@ -285,7 +285,7 @@ class Running implements RunningMember {
     const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
     const member = this.#member as Member;
     const http = { member, methods, registry: this.#registry, maxRequestBytes, quotaBytes };
-    const front = await openFront({
+    const listener = await listen({
       host: hostname.replace(/^\[|\]$/g, ''),
       port: portOf(url),
       methods,
@@ -296,12 +296,12 @@ class Running implements RunningMember {
       ready,
       onRequest: (exchange, openStreams) => void answerHttp({ ...http, openStreams }, exchange),
     });
-    this.#fronts.push(front);
+    this.#listeners.push(listener);
     const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);
     const how = clientTls === null ? 'insecurely' : 'securely';
     const level = clientTls === null && !isLocal ? 'warn' : 'info';
     const what = methods.size === 0 ? 'metrics' : 'client traffic';
-    log(level, `serving ${what} ${how}`, { address: `${hostname}:${front.port}` });
+    log(level, `serving ${what} ${how}`, { address: `${hostname}:${listener.port}` });
   }
 
   #followCertificates(): void {
@@ -313,7 +313,7 @@ class Running implements RunningMember {
     }
     if (clientTls !== null) {
       const use = (renewed: Certificates): void => {
-        for (const front of this.#fronts) front.renewTls(renewed);
+        for (const listener of this.#listeners) listener.renewTls(renewed);
       };
       this.#timers.push(followCertificates(clientTls, { clock, log, use }));
     }
@@ -323,11 +323,11 @@ class Running implements RunningMember {
     this.#services?.stop();
     this.#peers.stop();
     for (const cancel of this.#timers.splice(0)) cancel();
-    await this.#closeFronts();
+    await this.#closeListeners();
   }
 
-  async #closeFronts(): Promise<void> {
-    await Promise.all(this.#fronts.splice(0).map((front) => front.close(graceMs)));
+  async #closeListeners(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(graceMs)));
   }
 
   #end(): Promise<string | null> {
@@ -336,12 +336,12 @@ class Running implements RunningMember {
       async () => this.#links?.close(),
       () => this.#peers.guard.close(),
       () => this.#state.close(),
-      () => this.#store.close(),
+      () => this.#logStore.close(),
     ]);
   }
 
   async #handOver(): Promise<void> {
-    const { node } = this.#setup.place;
+    const { node } = this.#setup.bootstrap;
     const voters = this.#replica?.status().membership.voters ?? [];
     if (this.#replica?.leader === node && voters.some((voter) => voter !== node)) {
       await this.#replica.transferLeadership();
@@ -353,12 +353,12 @@ class Running implements RunningMember {
     this.#setup.log('info', 'leadership and clients are moved away');
     await this.#handOver();
     // The call that has asked for this is open, too, and ends first.
-    void this.#closeFronts();
+    void this.#closeListeners();
   }
 
   async stop(): Promise<void> {
     await this.#handOver();
-    await this.#closeFronts();
+    await this.#closeListeners();
     this.#replica?.stop();
     await this.ended;
   }

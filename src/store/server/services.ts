@@ -12,7 +12,7 @@ import { withUsers } from './auth/users.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { watchDisk } from './cluster/disk-watch.ts';
-import { keepMembers } from './cluster/membership-sync.ts';
+import { syncMembership } from './cluster/membership-sync.ts';
 import type { MemberFlags } from './config/flags.ts';
 import type { Log } from './config/logger.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
@@ -22,15 +22,15 @@ import { LeaseClock } from './leases/lease-clock.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
-import { Candidates } from './locks/locks.ts';
+import { Locks } from './locks/locks.ts';
 import { commandKinds } from './machine/commands.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
-import { Comparing } from './maintenance/corruption-check.ts';
+import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
 import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
-import { collecting } from './state/garbage-collection.ts';
+import { collectGarbage } from './state/garbage-collection.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
@@ -62,7 +62,7 @@ export class Services {
   readonly leaseTimes: LeaseTimes;
   /** Ends all work that goes on by itself. */
   readonly stop: () => void;
-  readonly #comparing: Comparing;
+  readonly #corruptionCheck: CorruptionCheck;
 
   constructor({
     member,
@@ -85,10 +85,10 @@ export class Services {
       after: (ms, action) => clock.after(ms, action),
       defer: (action) => void Promise.resolve().then(action),
     };
-    const hub = new WatchHub({ store: () => machine.store, clock: soon, log });
+    const hub = new WatchHub({ keyspace: () => machine.keyspace, clock: soon, log });
     const leaseClock = new LeaseClock({
       clock,
-      leases: () => machine.store.leases,
+      leases: () => machine.keyspace.leases,
       expire: (term, ids) => expireLeases(member, term, ids),
     });
     const tellOn =
@@ -97,14 +97,14 @@ export class Services {
         tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
-    machine.onCompacted = () => void collecting(machine);
+    machine.onCompacted = () => void collectGarbage(machine);
     // A compaction before the start may not have come to its end.
     machine.onCompacted();
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     const { retention } = flags;
     if (retention !== null) {
       const revision = (): number | null =>
-        member.replica.leader === member.node ? machine.store.revision : null;
+        member.replica.leader === member.node ? machine.keyspace.revision : null;
       const compact = (at: number): void => {
         const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
         const request = compactionRequest.encode({ revision: at });
@@ -115,9 +115,9 @@ export class Services {
     this.hub = hub;
     this.leaseClock = leaseClock;
     this.leaseTimes = times;
-    keepMembers(member, guard, clock);
+    syncMembership(member, guard, clock);
     const intervalMs = flags.corruptCheckMs;
-    this.#comparing = new Comparing({
+    this.#corruptionCheck = new CorruptionCheck({
       member,
       clock,
       intervalMs,
@@ -142,7 +142,7 @@ export class Services {
         progressIntervalMs: flags.progressIntervalMs,
       }),
       ...leaseService(member, times, flags),
-      ...concurrencyServices(member, new Candidates({ member, hub, times, clock })),
+      ...concurrencyServices(member, new Locks({ member, hub, times, clock })),
       snapshotService(member, clock),
       ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
       ...healthService,
@@ -161,7 +161,7 @@ export class Services {
   receive(from: string, bytes: Uint8Array): void {
     const body = bytes.subarray(1);
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
-    else if (bytes[0] === channels.hashes) this.#comparing.receive(from, body);
+    else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
   }
 }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noFaults } from '../../../src/lab/simulation/faults.ts';
-import { StoreModel } from '../../../src/lab/simulation/log-store-model.ts';
+import { LogStoreModel } from '../../../src/lab/simulation/log-store-model.ts';
 import type { FileFaults } from '../../../src/lab/simulation/node-log-store.ts';
 import { SimulatedFileStore } from '../../../src/lab/simulation/simulated-file-store.ts';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
@@ -161,7 +161,7 @@ const empty: StoredState<string> = {
 };
 
 test('a store that forgets, invents or brings back is found out', () => {
-  const model = new StoreModel<string>();
+  const model = new LogStoreModel<string>();
   model.write(write(1, 2, 3));
   model.acknowledge();
   model.write({ ...write(2), truncateFrom: asLogIndex(2) });

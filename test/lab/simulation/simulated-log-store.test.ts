@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type DiskFaults,
-  SimulatedStore,
+  SimulatedLogStore,
 } from '../../../src/lab/simulation/simulated-log-store.ts';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { asLogIndex, asNodeId, asTerm, createRandom, type Entry } from '../../../src/raft/index.ts';
@@ -25,7 +25,7 @@ function write(...indices: readonly number[]): StoreWrite<string> {
 function open(faults: Partial<DiskFaults> = {}, seed = 1) {
   const clock = new VirtualClock();
   const durable: number[] = [];
-  const store = new SimulatedStore<string>(
+  const store = new SimulatedLogStore<string>(
     clock,
     createRandom(seed),
     { ...instant, ...faults },

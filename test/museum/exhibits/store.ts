@@ -51,7 +51,7 @@ export const store: readonly Exhibit[] = [
       'a member that was restored from a snapshot tells its watches nothing of what it skipped',
     note: 'The watches stay open, so their clients do not notice.',
     file: 'store/server/watches/watch-hub.ts',
-    find: 'const isReplaced = store !== this.#store;',
+    find: 'const isReplaced = keyspace !== this.#keyspace;',
     replace: 'const isReplaced = false;',
     caughtBy: {
       'stories of the store':
@@ -80,7 +80,7 @@ export const store: readonly Exhibit[] = [
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
     file: 'store/server/machine/snapshot-format.ts',
     find: 'yield beginning;',
-    replace: 'yield beginningOf(store, isLevelled);',
+    replace: 'yield beginningOf(keyspace, isLevelled);',
     caughtBy: { 'stories of the store': restarts },
   },
   {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { type History, type KeyEvent, readHistory } from '../../../src/store/mvcc/history.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
 import {
   SnapshotReader,
@@ -12,10 +12,10 @@ import {
 } from '../../../src/store/server/machine/snapshot-format.ts';
 import { operationOf, putOf, rangeOf, txnOf } from './requests.ts';
 
-function allEvents(store: KeyValueStore, from: number): KeyEvent[] {
+function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
   const events: KeyEvent[] = [];
   for (let next: number | null = from; next !== null; ) {
-    const read: History = atOnce(readHistory(store.history, next));
+    const read: History = atOnce(readHistory(keyspace.history, next));
     for (const each of read.revisions) {
       assert.ok(each.events.every(({ kv }) => kv.modRevision === each.revision));
       events.push(...each.events);
@@ -29,35 +29,35 @@ test('the events of each revision lead from the state before to the state after'
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
     const keyAt = (): string => `k${nextInteger(random, 0, 5)}`;
-    const store = new KeyValueStore();
+    const keyspace = new Keyspace();
     const states = [new Map<string, string>(), new Map<string, string>()];
-    for (let revision = 2; revision <= 60; revision = store.revision + 1) {
+    for (let revision = 2; revision <= 60; revision = keyspace.revision + 1) {
       const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
       if (nextInteger(random, 0, 3) === 0)
-        atOnce(store.deleteInSteps({ key, rangeEnd, prevKv: false }));
+        atOnce(keyspace.deleteInSteps({ key, rangeEnd, prevKv: false }));
       else {
         const others = [key, `${key}x`].map((name) => putOf(name, `${revision}`));
         atOnce(
-          store.transactInSteps(
+          keyspace.transactInSteps(
             txnOf({ success: others.map((put) => operationOf({ requestPut: put })) }),
           ),
         );
       }
-      if (store.revision < revision) continue;
-      const { kvs } = store.range(rangeOf('\0', '\0'));
+      if (keyspace.revision < revision) continue;
+      const { kvs } = keyspace.range(rangeOf('\0', '\0'));
       states.push(new Map(kvs.map((kv) => [kv.key, kv.value])));
     }
-    store.compact(nextInteger(random, 1, store.revision));
+    keyspace.compact(nextInteger(random, 1, keyspace.revision));
     // What is compacted is not told, whether it is still there or not.
-    if (seed % 2 === 0) while (atOnce(store.collectInSteps()));
-    const copy = new KeyValueStore();
+    if (seed % 2 === 0) while (atOnce(keyspace.collectInSteps()));
+    const copy = new Keyspace();
     const reader = new SnapshotReader(copy);
-    for (const part of snapshotParts(store)) reader.add(part);
+    for (const part of snapshotParts(keyspace)) reader.add(part);
     reader.finish();
-    const first = store.compactRevision;
+    const first = keyspace.compactRevision;
     const state = new Map(states[first - 1]);
     let at = first;
-    for (const { isDeletion, kv, prevKv } of allEvents(store, first)) {
+    for (const { isDeletion, kv, prevKv } of allEvents(keyspace, first)) {
       for (; at < kv.modRevision; at++) assert.deepEqual(state, states[at], `seed ${seed}, ${at}`);
       const isKept = kv.modRevision > first;
       assert.equal(prevKv?.value, isKept ? states[at - 1]?.get(kv.key) : undefined);
@@ -65,19 +65,19 @@ test('the events of each revision lead from the state before to the state after'
       else state.set(kv.key, kv.value);
     }
     assert.deepEqual(state, states.at(-1));
-    assert.deepEqual(allEvents(copy, first), allEvents(store, first), 'also from a snapshot');
+    assert.deepEqual(allEvents(copy, first), allEvents(keyspace, first), 'also from a snapshot');
   }
 });
 
 test('a key that one transaction puts and deletes has both events', () => {
-  const store = new KeyValueStore();
-  store.put(putOf('a', 'before'));
+  const keyspace = new Keyspace();
+  keyspace.put(putOf('a', 'before'));
   const success = [
     operationOf({ requestPut: putOf('a', 'hidden') }),
     operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } }),
   ];
-  atOnce(store.transactInSteps(txnOf({ success })));
-  const told = allEvents(store, 3).map(({ isDeletion, kv, prevKv }) => [
+  atOnce(keyspace.transactInSteps(txnOf({ success })));
+  const told = allEvents(keyspace, 3).map(({ isDeletion, kv, prevKv }) => [
     isDeletion ? 'DELETE' : 'PUT',
     kv.value,
     prevKv?.value,
@@ -89,12 +89,12 @@ test('a key that one transaction puts and deletes has both events', () => {
 });
 
 test('a large revision comes whole, and long histories in parts', () => {
-  const store = new KeyValueStore();
-  for (let at = 0; at < 1500; at++) store.put(putOf(`${at}`, ''));
-  atOnce(store.deleteInSteps({ key: '\0', rangeEnd: '\0', prevKv: false }));
+  const keyspace = new Keyspace();
+  for (let at = 0; at < 1500; at++) keyspace.put(putOf(`${at}`, ''));
+  atOnce(keyspace.deleteInSteps({ key: '\0', rangeEnd: '\0', prevKv: false }));
   const sizes: number[] = [];
   for (let next: number | null = 2; next !== null; ) {
-    const read: History = atOnce(readHistory(store.history, next));
+    const read: History = atOnce(readHistory(keyspace.history, next));
     for (const { revision, events } of read.revisions) {
       assert.equal(events.length, revision === 1502 ? 1500 : 1);
     }
@@ -109,20 +109,20 @@ test('a large revision comes whole, and long histories in parts', () => {
 });
 
 test('a lease takes its keys with it in one revision, and an earlier leader ends none', () => {
-  const store = new KeyValueStore();
-  store.leases.grant(7n, 10);
-  for (const key of ['b', 'a', 'c']) store.put({ ...putOf(key, ''), lease: 7n });
-  store.put(putOf('c', 'no longer leased'));
-  atOnce(store.expireInSteps(5, []));
-  atOnce(store.expireInSteps(4, [7n]));
-  assert.equal(store.leases.size, 1);
-  const { revision } = store;
-  atOnce(store.expireInSteps(5, [7n, 8n]));
-  assert.equal(store.revision, revision + 1);
-  const told = allEvents(store, revision + 1).map(({ isDeletion, kv }) => [isDeletion, kv.key]);
+  const keyspace = new Keyspace();
+  keyspace.leases.grant(7n, 10);
+  for (const key of ['b', 'a', 'c']) keyspace.put({ ...putOf(key, ''), lease: 7n });
+  keyspace.put(putOf('c', 'no longer leased'));
+  atOnce(keyspace.expireInSteps(5, []));
+  atOnce(keyspace.expireInSteps(4, [7n]));
+  assert.equal(keyspace.leases.size, 1);
+  const { revision } = keyspace;
+  atOnce(keyspace.expireInSteps(5, [7n, 8n]));
+  assert.equal(keyspace.revision, revision + 1);
+  const told = allEvents(keyspace, revision + 1).map(({ isDeletion, kv }) => [isDeletion, kv.key]);
   assert.deepEqual(told, [
     [true, 'a'],
     [true, 'b'],
   ]);
-  assert.throws(() => atOnce(store.revokeInSteps(7n)), /leaseNotFound/);
+  assert.throws(() => atOnce(keyspace.revokeInSteps(7n)), /leaseNotFound/);
 });

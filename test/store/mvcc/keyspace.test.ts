@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkTxn } from '../../../src/store/mvcc/checks.ts';
 import { Collector } from '../../../src/store/mvcc/collector.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { RefusedRequest, type TxnRequest } from '../../../src/store/mvcc/requests.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
@@ -14,13 +14,14 @@ const refused = (refusal: string) => (error: unknown) =>
   error instanceof RefusedRequest && error.refusal === refusal;
 
 test('an earlier state is found without reading all versions', () => {
-  const store = new KeyValueStore();
+  const keyspace = new Keyspace();
   const [keys, versions] = [20, 2000];
-  for (let at = 0; at < keys * versions; at++) store.put(putOf(`k${100 + (at % keys)}`, `${at}`));
-  const state = store.view();
+  for (let at = 0; at < keys * versions; at++)
+    keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`));
+  const state = keyspace.view();
   let entries = 0;
   const read: typeof state.old.read = (...asked) => {
-    const found = state.old.read(...asked) as ReturnType<typeof store.versions.old.read>;
+    const found = state.old.read(...asked) as ReturnType<typeof keyspace.versions.old.read>;
     entries += found.length;
     return found;
   };
@@ -35,59 +36,59 @@ test('an earlier state is found without reading all versions', () => {
 });
 
 test('a compaction gives back the space of what nobody can read', () => {
-  const store = new KeyValueStore();
-  for (let times = 0; times < 1000; times++) store.put(putOf('a', `${times}`));
-  atOnce(store.deleteInSteps({ key: 'a', rangeEnd: '', prevKv: false }));
-  store.put(putOf('b'));
-  store.compact(store.revision);
-  while (atOnce(store.collectInSteps()));
-  const { old, changes } = store.versions;
+  const keyspace = new Keyspace();
+  for (let times = 0; times < 1000; times++) keyspace.put(putOf('a', `${times}`));
+  atOnce(keyspace.deleteInSteps({ key: 'a', rangeEnd: '', prevKv: false }));
+  keyspace.put(putOf('b'));
+  keyspace.compact(keyspace.revision);
+  while (atOnce(keyspace.collectInSteps()));
+  const { old, changes } = keyspace.versions;
   const everything = { from: '', to: null };
   // What the compacted revision itself has changed can still be watched.
   assert.deepEqual([old.count(everything), changes.count(everything)], [0, 1]);
-  const fresh = new KeyValueStore();
+  const fresh = new Keyspace();
   fresh.put(putOf('b'));
-  assert.equal(store.bytes, fresh.bytes);
-  assert.equal(store.range(rangeOf('a', '\0')).count, 1);
-  assert.throws(() => store.range(rangeOf('a', '', { revision: 5 })), refused('compacted'));
-  assert.throws(() => store.compact(5), refused('compacted'));
-  assert.throws(() => store.compact(store.revision + 1), refused('futureRevision'));
+  assert.equal(keyspace.bytes, fresh.bytes);
+  assert.equal(keyspace.range(rangeOf('a', '\0')).count, 1);
+  assert.throws(() => keyspace.range(rangeOf('a', '', { revision: 5 })), refused('compacted'));
+  assert.throws(() => keyspace.compact(5), refused('compacted'));
+  assert.throws(() => keyspace.compact(keyspace.revision + 1), refused('futureRevision'));
 });
 
 test('a key that is deleted and put again by each transaction takes no more space in the end', () => {
-  const store = new KeyValueStore();
-  store.put(putOf('b'));
-  const { bytes } = store;
+  const keyspace = new Keyspace();
+  keyspace.put(putOf('b'));
+  const { bytes } = keyspace;
   const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   const within = { requestTxn: txnOf({ success: [operationOf(put)] }) };
   for (const success of [[remove, put], [remove, within], [remove, put, remove], [put]]) {
-    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
   }
-  store.compact(store.revision);
-  while (atOnce(store.collectInSteps()));
-  assert.equal(store.bytes, bytes);
+  keyspace.compact(keyspace.revision);
+  while (atOnce(keyspace.collectInSteps()));
+  assert.equal(keyspace.bytes, bytes);
 });
 
 test('a compaction keeps a key that one transaction has deleted and put again', () => {
   for (const isReplacedMeanwhile of [false, true]) {
-    const store = new KeyValueStore();
-    store.put(putOf('b', 'first'));
+    const keyspace = new Keyspace();
+    keyspace.put(putOf('b', 'first'));
     const deleteAll = { key: 'a', rangeEnd: '\0', prevKv: false };
     const success = [{ requestDeleteRange: deleteAll }, { requestPut: putOf('b', 'second') }];
-    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
-    store.put(putOf('c'));
-    const { revision } = store;
-    store.compact(revision);
-    const before = store.historyView();
-    store.put(putOf('b', 'third'));
+    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    keyspace.put(putOf('c'));
+    const { revision } = keyspace;
+    keyspace.compact(revision);
+    const before = keyspace.historyView();
+    keyspace.put(putOf('b', 'third'));
     const collector = new Collector(
-      () => store.versions,
+      () => keyspace.versions,
       () => {},
     );
-    const state = isReplacedMeanwhile ? before : store.historyView();
+    const state = isReplacedMeanwhile ? before : keyspace.historyView();
     atOnce(collector.collect(state, 100));
-    const { kvs } = store.range(rangeOf('b', '', { revision }));
+    const { kvs } = keyspace.range(rangeOf('b', '', { revision }));
     assert.deepEqual(
       kvs.map(({ value }) => value),
       ['second'],
@@ -96,66 +97,66 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
 });
 
 test('a compaction subtracts the size of each version once, also on a disk', () => {
-  const store = new KeyValueStore();
-  store.put(putOf('a'));
+  const keyspace = new Keyspace();
+  keyspace.put(putOf('a'));
   const deleteAll = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
   for (const success of [[put, deleteAll], [put], [deleteAll, put], [deleteAll]]) {
-    atOnce(store.transactInSteps(txnOf({ success: success.map(operationOf) })));
+    atOnce(keyspace.transactInSteps(txnOf({ success: success.map(operationOf) })));
   }
-  store.put(putOf('c'));
-  store.compact(store.revision);
+  keyspace.put(putOf('c'));
+  keyspace.compact(keyspace.revision);
   const dropped: string[] = [];
   const collector = new Collector(
-    () => store.versions,
+    () => keyspace.versions,
     ({ key, modRevision }) => dropped.push(`${key} at ${modRevision}`),
   );
   // A disk shows what was there before the first was dropped.
-  while (atOnce(collector.collect(store.historyView(), 100)));
+  while (atOnce(collector.collect(keyspace.historyView(), 100)));
   assert.deepEqual(dropped, [...new Set(dropped)]);
-  assert.equal(store.versions.old.count({ from: '', to: null }), 0);
+  assert.equal(keyspace.versions.old.count({ from: '', to: null }), 0);
 });
 
 test('a compaction during a long deletion subtracts the size of each version once', async () => {
-  const run = async (collect: (store: KeyValueStore) => void): Promise<number> => {
-    const store = new KeyValueStore();
-    for (let number = 0; number < 5000; number++) store.put(putOf(`k${number % 2500}`));
-    store.compact(store.revision);
-    const deletion = store.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false });
-    await store.inSteps(deletion, () => {
-      collect(store);
+  const run = async (collect: (keyspace: Keyspace) => void): Promise<number> => {
+    const keyspace = new Keyspace();
+    for (let number = 0; number < 5000; number++) keyspace.put(putOf(`k${number % 2500}`));
+    keyspace.compact(keyspace.revision);
+    const deletion = keyspace.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false });
+    await keyspace.inSteps(deletion, () => {
+      collect(keyspace);
       return null;
     });
-    while (atOnce(store.collectInSteps()));
-    return store.bytes;
+    while (atOnce(keyspace.collectInSteps()));
+    return keyspace.bytes;
   };
   const expected = await run(() => {});
-  const collectMuch = (store: KeyValueStore): void => {
-    for (let times = 0; times < 20; times++) atOnce(store.collectInSteps());
+  const collectMuch = (keyspace: Keyspace): void => {
+    for (let times = 0; times < 20; times++) atOnce(keyspace.collectInSteps());
   };
   assert.equal(await run(collectMuch), expected);
 });
 
 test('a view is read in steps while the store changes', async () => {
-  const store = new KeyValueStore();
+  const keyspace = new Keyspace();
   for (let number = 0; number < 10_000; number++)
-    store.put(putOf(`k${number % 5000}`, `${number}`));
-  const { revision } = store;
+    keyspace.put(putOf(`k${number % 5000}`, `${number}`));
+  const { revision } = keyspace;
   let pauses = 0;
   const pause = (): null => {
     pauses++;
-    atOnce(store.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false }));
+    atOnce(keyspace.deleteInSteps({ key: 'k', rangeEnd: 'l', prevKv: false }));
     return null;
   };
-  const newest = await stepByStep(readRange(store.view(), rangeOf('k', 'l')), pause);
+  const newest = await stepByStep(readRange(keyspace.view(), rangeOf('k', 'l')), pause);
   assert.equal(newest.count, 5000);
   assert.ok(pauses > 2);
   const older = await stepByStep(
-    readRange(store.view(), rangeOf('k', 'l', { revision })),
+    readRange(keyspace.view(), rangeOf('k', 'l', { revision })),
     () => null,
   );
   assert.deepEqual(older.kvs, newest.kvs);
-  const hot = new KeyValueStore();
+  const hot = new Keyspace();
   for (let number = 0; number < 10_000; number++) hot.put(putOf('hot', `${number}`));
   hot.put(putOf('later'));
   for (const revision of [2, 5001, 10_000, 10_001]) {
@@ -168,12 +169,12 @@ test('a view is read in steps while the store changes', async () => {
 });
 
 test('a comparison holds for a long range only if it does for every key', () => {
-  const store = new KeyValueStore();
-  for (let at = 1000; at < 3500; at++) store.put(putOf(`k${at}`));
+  const keyspace = new Keyspace();
+  for (let at = 1000; at < 3500; at++) keyspace.put(putOf(`k${at}`));
   const areNew = compareOf('k', { rangeEnd: 'l', target: 0, version: 1 });
-  assert.equal(atOnce(store.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, true);
-  store.put(putOf('k3400'));
-  assert.equal(atOnce(store.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, false);
+  assert.equal(atOnce(keyspace.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, true);
+  keyspace.put(putOf('k3400'));
+  assert.equal(atOnce(keyspace.transactInSteps(txnOf({ compare: [areNew] }))).succeeded, false);
 });
 
 test('a key is written once in a branch, and operations are limited', () => {

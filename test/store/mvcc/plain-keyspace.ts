@@ -7,7 +7,7 @@ export type PlainState = ReadonlyMap<string, KeyValue>;
 /** A put, or a deletion of one key. */
 export type PlainChange = PutRequest | { readonly key: string; readonly value?: never };
 
-export class PlainStore {
+export class PlainKeyspace {
   /** The state at each revision. */
   readonly states: PlainState[] = [new Map(), new Map()];
 

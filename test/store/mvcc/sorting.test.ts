@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
-import { KeyValueStore } from '../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { sortTargets } from '../../../src/store/mvcc/requests.ts';
 import { sortSteps } from '../../../src/store/mvcc/sorting.ts';
@@ -22,12 +22,12 @@ test('items are sorted as by Array.sort, and equal ones keep their order', () =>
 });
 
 test('a long range is sorted in steps', () => {
-  const store = new KeyValueStore();
+  const keyspace = new Keyspace();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
-  for (const key of keys) store.put(putOf(key, 'v'));
+  for (const key of keys) keyspace.put(putOf(key, 'v'));
   const stepsOf = (sortTarget: number): number => {
     const request = rangeOf('0', ':', { sortOrder: 2, sortTarget });
-    const steps = readRange(store.view(), request);
+    const steps = readRange(keyspace.view(), request);
     let step = steps.next();
     let count = 0;
     for (; !step.done; count++) step = steps.next(step.value);

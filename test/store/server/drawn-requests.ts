@@ -13,14 +13,14 @@ import { compareFields, type PlainService } from './plain-service.ts';
 const keys = ['a', 'a\0', 'a\0b', 'a\xff', 'b', 'ba', '\0', '\xff\xff'];
 
 /** A revision, which may be compacted already, or in the future. */
-export const drawRevision = (random: Random, { store, compactRevision }: PlainService): number =>
-  nextInteger(random, Math.max(1, compactRevision - 2), store.revision + 2);
+export const drawRevision = (random: Random, { keyspace, compactRevision }: PlainService): number =>
+  nextInteger(random, Math.max(1, compactRevision - 2), keyspace.revision + 2);
 
 export function drawOperation(random: Random, plain: PlainService): Operation {
   const draw = (end: number): number => nextInteger(random, 0, end);
   const rarely = (end = 2): number => (draw(4) === 0 ? draw(end) : 0);
   const oneOf = (texts: readonly string[]): string => texts[draw(texts.length)] ?? '';
-  const pairs = [...plain.store.after([]).values()];
+  const pairs = [...plain.keyspace.after([]).values()];
   /** One that a pair has, so that comparisons can hold. */
   const revision = (): number => {
     const pair = pairs[draw(pairs.length)];

@@ -17,7 +17,12 @@ import {
   type Refusal,
   RefusedRequest,
 } from '../../../src/store/mvcc/requests.ts';
-import { type PlainChange, type PlainState, PlainStore, pairsIn } from '../mvcc/plain-keyspace.ts';
+import {
+  type PlainChange,
+  PlainKeyspace,
+  type PlainState,
+  pairsIn,
+} from '../mvcc/plain-keyspace.ts';
 
 /** By the numbers of the API. */
 export const compareFields = [
@@ -51,12 +56,12 @@ function holds(state: PlainState, comparison: Compare): boolean {
 }
 
 export class PlainService {
-  readonly store: PlainStore = new PlainStore();
+  readonly keyspace: PlainKeyspace = new PlainKeyspace();
   readonly leases: Set<bigint> = new Set();
   compactRevision = 0;
 
   #header(changes: readonly PlainChange[] = []) {
-    const revision = this.store.revision + (changes.length > 0 ? 1 : 0);
+    const revision = this.keyspace.revision + (changes.length > 0 ? 1 : 0);
     return responseHeader.create({ revision });
   }
 
@@ -66,21 +71,21 @@ export class PlainService {
     if (request.requestPut !== undefined) this.#checkLease(request.requestPut);
     const changes: PlainChange[] = [];
     const { responseTxn, ...others } = this.#answer(request, changes);
-    this.store.commit(changes);
+    this.keyspace.commit(changes);
     return { ...others, responseTxn: responseTxn && { ...responseTxn, header: this.#header() } };
   }
 
   compact(revision: number): HeaderResponse {
     refuseIf(revision <= this.compactRevision, 'compacted');
-    refuseIf(revision > this.store.revision, 'futureRevision');
+    refuseIf(revision > this.keyspace.revision, 'futureRevision');
     this.compactRevision = revision;
     return { header: this.#header() };
   }
 
   revoke(id: bigint): void {
     this.leases.delete(id);
-    const leased = [...this.store.after([]).values()].filter(({ lease }) => lease === id);
-    this.store.commit(leased.map(({ key }) => ({ key })));
+    const leased = [...this.keyspace.after([]).values()].filter(({ lease }) => lease === id);
+    this.keyspace.commit(leased.map(({ key }) => ({ key })));
   }
 
   #checkLease({ lease }: PutRequest): void {
@@ -90,7 +95,7 @@ export class PlainService {
   /** @param changes what its transaction has changed so far. Its own are added */
   #answer(operation: Operation, changes: PlainChange[]): ResponseOp {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
-    const [before, state] = [this.store.after([]), this.store.after(changes)];
+    const [before, state] = [this.keyspace.after([]), this.keyspace.after(changes)];
     if (requestPut !== undefined) {
       const { key, ignoreValue, ignoreLease } = requestPut;
       refuseIf((ignoreValue || ignoreLease) && !before.has(key), 'keyNotFound');
@@ -119,9 +124,9 @@ export class PlainService {
 
   #range(request: RangeRequest, newest: PlainState): Omit<RangeResponse, 'header'> {
     const { revision, sortOrder, countOnly } = request;
-    refuseIf(revision > this.store.revision, 'futureRevision');
+    refuseIf(revision > this.keyspace.revision, 'futureRevision');
     refuseIf(revision > 0 && revision < this.compactRevision, 'compacted');
-    const all = within((revision > 0 && this.store.states[revision]) || newest, request);
+    const all = within((revision > 0 && this.keyspace.states[revision]) || newest, request);
     const count = all.length;
     if (countOnly) return { kvs: [], more: false, count };
     const field = sortFields[request.sortTarget] ?? 'key';

@@ -22,7 +22,7 @@ import { commandKinds, commandOf } from '../../../src/store/server/machine/comma
 import { decodeResult } from '../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { isDeep } from '../../deep.ts';
-import { PlainStore } from '../mvcc/plain-keyspace.ts';
+import { PlainKeyspace } from '../mvcc/plain-keyspace.ts';
 import { createHub, turn, WatchingClient } from './watching-client.ts';
 
 /** Puts or deletes; `value` is absent for a deletion up to `end`. */
@@ -52,7 +52,7 @@ class JudgedStore implements StateMachine<Batch, { readonly from: string }, Answ
   readonly #machine = new StoreMachine();
   readonly hub = createHub(this.#machine);
   readonly #watching: Watching;
-  #plain = new PlainStore();
+  #plain = new PlainKeyspace();
   /** The changes so far, from which the plain store is made again after a snapshot. */
   #history: readonly Change[] = [];
 
@@ -62,7 +62,7 @@ class JudgedStore implements StateMachine<Batch, { readonly from: string }, Answ
 
   /** All events until now. Nothing is compacted. */
   get events(): readonly KeyEvent[] {
-    const { revisions } = atOnce(readHistory(this.#machine.store.history, 2));
+    const { revisions } = atOnce(readHistory(this.#machine.keyspace.history, 2));
     return revisions.flatMap(({ events }) => events);
   }
 
@@ -103,8 +103,8 @@ class JudgedStore implements StateMachine<Batch, { readonly from: string }, Answ
   }
 
   query({ from }: { readonly from: string }): Answer {
-    const { store } = this.#machine;
-    const { kvs, revision } = store.range(rangeRequest.create({ key: from, rangeEnd: '\0' }));
+    const { keyspace } = this.#machine;
+    const { kvs, revision } = keyspace.range(rangeRequest.create({ key: from, rangeEnd: '\0' }));
     assert.deepEqual(kvs, this.#plain.range(revision, from, null));
     return { revision, values: kvs.map(({ value }) => value) };
   }
@@ -117,7 +117,7 @@ class JudgedStore implements StateMachine<Batch, { readonly from: string }, Answ
   restore(snapshot: string): void {
     const { machine, history } = JSON.parse(snapshot);
     this.#machine.restore(Buffer.from(machine, 'base64'));
-    this.#plain = new PlainStore();
+    this.#plain = new PlainKeyspace();
     this.#history = [];
     for (const change of history) this.#changePlain(change);
   }
@@ -137,10 +137,10 @@ class Watching {
     this.#random = createRandom(seed);
   }
 
-  applied(store: JudgedStore): void {
-    if (store.hub.revision >= (this.#newest?.hub.revision ?? 0)) this.#newest = store;
+  applied(keyspace: JudgedStore): void {
+    if (keyspace.hub.revision >= (this.#newest?.hub.revision ?? 0)) this.#newest = keyspace;
     const client = this.#clients[nextInteger(this.#random, 0, this.#clients.length)];
-    if (nextInteger(this.#random, 0, 5) === 0) client?.moveTo(store.hub);
+    if (nextInteger(this.#random, 0, 5) === 0) client?.moveTo(keyspace.hub);
   }
 
   /** Returns how many events were seen. */

@@ -26,7 +26,7 @@ export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
 export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
   const draw = (below: number): number => nextInteger(random, 0, below);
   const key = `k${draw(200)}`;
-  const ids = [...machine.store.leases.all()].map(({ id }) => id);
+  const ids = [...machine.keyspace.leases.all()].map(({ id }) => id);
   const lease = draw(3) === 0 ? (ids[draw(ids.length + 1)] ?? 0n) : 0n;
   const put = putOf(key, 'v'.repeat(draw(100)), { prevKv: true, lease });
   const kind = draw(20);
@@ -37,7 +37,7 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
     return commandOf(commandKinds.delete, request);
   }
   if (kind < 17) {
-    const revision = draw(2) * Math.max(1, machine.store.revision - draw(20));
+    const revision = draw(2) * Math.max(1, machine.keyspace.revision - draw(20));
     const request = txnOf({
       compare: [compareOf(key, { target: 0, version: draw(3), result: 1 })],
       success: [
@@ -50,7 +50,7 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
     return commandOf(commandKinds.txn, txnRequest.encode(request as never));
   }
   if (kind === 17) {
-    const revision = machine.store.revision - draw(50);
+    const revision = machine.keyspace.revision - draw(50);
     return commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
   }
   if (kind === 18) {
@@ -63,17 +63,17 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
 
 /** Everything that clients can see. */
 export async function visible(machine: StoreMachine): Promise<unknown> {
-  const { store } = machine;
-  const { revision, compactRevision, bytes } = store;
+  const { keyspace } = machine;
+  const { revision, compactRevision, bytes } = keyspace;
   const from = Math.max(compactRevision, 1);
   const run = <Result>(steps: Parameters<typeof stepByStep<Result>>[0]): Promise<Result> =>
     stepByStep(steps, () => null);
   const states = [];
   for (const at of [from, Math.ceil((from + revision) / 2), revision]) {
-    states.push(await run(readRange(store.view(), rangeOf('\0', '\0', { revision: at }))));
+    states.push(await run(readRange(keyspace.view(), rangeOf('\0', '\0', { revision: at }))));
   }
-  const history = await run(readHistory(store.historyView(), from));
-  const { count } = await run(readRange(store.view(), rangeOf('\0', '\0', { countOnly: true })));
-  const leases = [...store.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
+  const history = await run(readHistory(keyspace.historyView(), from));
+  const { count } = await run(readRange(keyspace.view(), rangeOf('\0', '\0', { countOnly: true })));
+  const leases = [...keyspace.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
   return { revision, compactRevision, bytes, states, count, history, leases };
 }

@@ -12,7 +12,7 @@ export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(r
 /** The watches of a machine, without real time. */
 export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub {
   const hub = new WatchHub({
-    store: () => machine.store,
+    keyspace: () => machine.keyspace,
     clock: {
       defer: queueMicrotask,
       after: (_, action) => {
@@ -25,7 +25,7 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
   machine.onChanged = () => hub.changed();
   machine.onCompacted = () => {
     setImmediate(() => {
-      while (atOnce(machine.store.collectInSteps()));
+      while (atOnce(machine.keyspace.collectInSteps()));
     });
   };
   return hub;

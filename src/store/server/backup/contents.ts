@@ -6,7 +6,7 @@ import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import { oldestVersions, versionsOf } from '../../mvcc/backup.ts';
 import { type History, type HistoryState, readHistory } from '../../mvcc/history.ts';
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { sortSteps } from '../../mvcc/sorting.ts';
@@ -24,7 +24,7 @@ import {
 import { userEntries } from './users.ts';
 
 export interface BackupOptions {
-  readonly store: KeyValueStore;
+  readonly keyspace: Keyspace;
   /** Users and roles. */
   readonly access: AccessState;
   readonly members: readonly MemberMessage[];
@@ -50,18 +50,18 @@ const stepPairs = 200;
 
 /** The state at the time of its creation. Later writes do not change it. */
 export class BackupContents {
-  readonly #options: Omit<BackupOptions, 'store'>;
+  readonly #options: Omit<BackupOptions, 'keyspace'>;
   readonly #state: HistoryState;
   readonly #leases: readonly Lease[];
   readonly #users: ReturnType<typeof userEntries>;
   /** What the first reading has found. */
   #found: readonly (readonly KeyValue[])[] | null = null;
 
-  constructor({ store, ...options }: BackupOptions) {
+  constructor({ keyspace, ...options }: BackupOptions) {
     this.#options = options;
-    this.#state = store.historyView();
+    this.#state = keyspace.historyView();
     this.#users = userEntries(options.access);
-    this.#leases = [...store.leases.all()];
+    this.#leases = [...keyspace.leases.all()];
   }
 
   /**

@@ -12,7 +12,7 @@ import { finished } from '../../../common/finished.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
-import { type Place, savePlace } from '../cluster/bootstrap.ts';
+import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import { RestoreFault } from './read-backup.ts';
@@ -20,7 +20,7 @@ import { RestoreFault } from './read-backup.ts';
 export interface NewDirectory {
   readonly path: string;
   /** Its first members are those of the new cluster. */
-  readonly place: Place;
+  readonly bootstrap: Bootstrap;
   readonly machine: StoreMachine;
 }
 
@@ -69,15 +69,15 @@ export async function writeNewDirectory(directory: NewDirectory): Promise<void> 
 }
 
 /** The state is a snapshot that ends with the first entry of the log, the same on every member. */
-async function writeStore({ path, place, machine }: NewDirectory): Promise<void> {
-  const { node, cluster, first } = place;
+async function writeStore({ path, bootstrap, machine }: NewDirectory): Promise<void> {
+  const { node, cluster, first } = bootstrap;
   const disk = nodeDisk(path);
-  const store = new FileStore({ disk, node, cluster, format: storedFormat.command });
-  await store.loadLog();
+  const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
+  await logStore.loadLog();
   const [index, term] = [asLogIndex(1), asTerm(1)];
   try {
     await finished((done) =>
-      store.write(
+      logStore.write(
         {
           hardState: { currentTerm: term, votedFor: null },
           snapshotChunk: null,
@@ -90,9 +90,9 @@ async function writeStore({ path, place, machine }: NewDirectory): Promise<void>
     const membership = { index: asLogIndex(0), membership: membershipOf(first.map(asNodeId)) };
     const meta = { index, term, membership };
     const parts = withSessions(machine).snapshotParts();
-    await finished((done) => store.saveSnapshotParts(meta, parts, done));
+    await finished((done) => logStore.saveSnapshotParts(meta, parts, done));
   } finally {
-    await store.close();
+    await logStore.close();
   }
-  savePlace(path, place);
+  saveBootstrap(path, bootstrap);
 }

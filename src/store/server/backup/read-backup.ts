@@ -8,7 +8,7 @@ import { BoltFault, BoltReader, type BoltSource } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import { HistoryLoader } from '../../mvcc/backup.ts';
 import { deleted } from '../../mvcc/history.ts';
-import { KeyValueStore } from '../../mvcc/keyspace.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
 import { metaKeys, parseRevisionKey, storedLease } from './schema.ts';
 import { readUsers } from './users.ts';
 
@@ -18,7 +18,7 @@ export class RestoreFault extends Error {
 }
 
 export interface Restored {
-  readonly store: KeyValueStore;
+  readonly keyspace: Keyspace;
   readonly access: AccessState;
   /** Names what the state was read from, the same on every machine. */
   readonly source: string;
@@ -94,12 +94,12 @@ function read(file: OpenFile, { skipHashCheck, newestOnly }: BackupReading): Res
         'of the database of an etcd that was stopped, add --skip-hash-check',
     );
   }
-  const store = storeFrom(reader, newestOnly);
-  return { store, access: readUsers(reader), source: sha256.toString('hex', 0, 6) };
+  const keyspace = storeFrom(reader, newestOnly);
+  return { keyspace, access: readUsers(reader), source: sha256.toString('hex', 0, 6) };
 }
 
-function storeFrom(reader: BoltReader, newestOnly: boolean): KeyValueStore {
-  const store = new KeyValueStore();
+function storeFrom(reader: BoltReader, newestOnly: boolean): Keyspace {
+  const keyspace = new Keyspace();
   const meta = new Map(reader.entries('meta'));
   const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map((key) => {
     const place = parseRevisionKey(meta.get(key)?.toString('latin1') ?? '');
@@ -108,9 +108,12 @@ function storeFrom(reader: BoltReader, newestOnly: boolean): KeyValueStore {
   const compactRevision = Math.max(...compactions);
   for (const [, value] of reader.entries('lease')) {
     const { ID, TTL } = storedLease.decode(value);
-    store.leases.grant(ID, TTL);
+    keyspace.leases.grant(ID, TTL);
   }
-  const loader = new HistoryLoader(store, newestOnly ? Number.POSITIVE_INFINITY : compactRevision);
+  const loader = new HistoryLoader(
+    keyspace,
+    newestOnly ? Number.POSITIVE_INFINITY : compactRevision,
+  );
   let revision = 1;
   for (const [at, value] of reader.entries('key')) {
     const place = parseRevisionKey(at);
@@ -122,6 +125,6 @@ function storeFrom(reader: BoltReader, newestOnly: boolean): KeyValueStore {
     const { isDeletion } = place;
     loader.add({ isDeletion, kv: isDeletion ? deleted(kv.key, revision) : kv });
   }
-  store.restore(Math.max(revision, compactRevision), compactRevision);
-  return store;
+  keyspace.restore(Math.max(revision, compactRevision), compactRevision);
+  return keyspace;
 }

@@ -6,7 +6,7 @@ import { crc32c } from '../../../storage/crc32c.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
-import { StateOnDisk } from '../state/member-state.ts';
+import { MemberState } from '../state/member-state.ts';
 import { stateDirectory } from '../state/state-directory.ts';
 import { type Restored, RestoreFault } from './read-backup.ts';
 
@@ -25,7 +25,7 @@ export async function readDirectory(path: string): Promise<Restored> {
   }
   const { node, cluster } = await readIdentity(disk);
   const files = new FileStore({ disk, node, cluster, format: storedFormat.command });
-  const state = new StateOnDisk(nodeDisk(join(path, stateDirectory)), {
+  const state = new MemberState(nodeDisk(join(path, stateDirectory)), {
     memoryBytes: Number.POSITIVE_INFINITY,
   });
   const machine = state.createMachine();
@@ -39,11 +39,11 @@ export async function readDirectory(path: string): Promise<Restored> {
     }
     const { index, term } = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
     const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
-    const { store, access } = machine;
-    const { live, old, changes } = store.versions;
+    const { keyspace, access } = machine;
+    const { live, old, changes } = keyspace.versions;
     // From now on, it is a store of its own.
-    store.moveTo({ live, old, changes });
-    return { store, access: access.save(), source: `${name}-${term}-${index}` };
+    keyspace.moveTo({ live, old, changes });
+    return { keyspace, access: access.save(), source: `${name}-${term}-${index}` };
   } finally {
     await state.close();
     await files.close();

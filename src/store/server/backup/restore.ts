@@ -37,24 +37,29 @@ export async function restore(
   { name, dataDir, initialCluster, clusterToken }: MemberFlags,
 ): Promise<RestoreReport> {
   checkIsNew(dataDir);
-  const { store, access, source } = statSync(path).isDirectory()
+  const { keyspace, access, source } = statSync(path).isDirectory()
     ? await readDirectory(path)
     : readBackup(path, { skipHashCheck, newestOnly: bumpRevision !== 0 });
   // The terms of the new cluster begin again.
-  store.leases.term = 0;
-  const from = store.revision;
+  keyspace.leases.term = 0;
+  const from = keyspace.revision;
   const to = from + (bumpRevision ?? 0);
-  if (bumpRevision !== 0) store.restore(to, to);
-  while (atOnce(store.collectInSteps()));
+  if (bumpRevision !== 0) keyspace.restore(to, to);
+  while (atOnce(keyspace.collectInSteps()));
   // Members publish their addresses again.
-  const machine = new StoreMachine(() => store);
+  const machine = new StoreMachine(() => keyspace);
   const pending = { raisesRevision: bumpRevision === null };
   machine.beginRestore(access, pending);
   // A member that was restored otherwise would have another state at the same place of the log.
   const names = [...initialCluster.keys()].sort();
   const cluster = restoredCluster(clusterToken, [source, bumpRevision, names, pending]);
-  const place = { cluster, node: name, first: names, addresses: statedAddresses(initialCluster) };
-  await writeNewDirectory({ path: dataDir, place, machine });
+  const bootstrap = {
+    cluster,
+    node: name,
+    first: names,
+    addresses: statedAddresses(initialCluster),
+  };
+  await writeNewDirectory({ path: dataDir, bootstrap, machine });
   const lockedOut = access.users.filter(({ password }) => password !== '' && !canCheck(password));
-  return { keys: store.keyCount, from, cluster, lockedOut: lockedOut.map((user) => user.name) };
+  return { keys: keyspace.keyCount, from, cluster, lockedOut: lockedOut.map((user) => user.name) };
 }

@@ -38,7 +38,7 @@ export function snapshotService(member: Member, clock: Clock): [path: string, me
     if (!hasOwnCopy(member)) return call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
     const { appliedIndex, currentTerm: term } = member.replica.status();
     const contents = new BackupContents({
-      store: member.machine.store,
+      keyspace: member.machine.keyspace,
       access: member.machine.access.save(),
       members: membersOf(member),
       appliedIndex,

@@ -7,7 +7,7 @@ import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
 import { clusterVersion } from '../config/version.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
-import { type Place, type Published, savePlace } from './bootstrap.ts';
+import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
 import { dialled, hostOf, isSecure } from './urls.ts';
 
@@ -43,22 +43,22 @@ function effectiveUrl(
 const urlOf = (host: string, hasTls: boolean): string => `${hasTls ? 'https' : 'http'}://${host}`;
 
 /** The URLs of all members at the start. */
-export function peerUrlsOf(place: Place, flags: MemberFlags): Map<string, string> {
+export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string, string> {
   const stated = [
     ...[...flags.initialCluster.values()].flat(),
     ...flags.listenPeerUrls.map(String),
   ];
   return new Map(
-    Object.entries(place.addresses).map(([node, host]) => {
+    Object.entries(bootstrap.addresses).map(([node, host]) => {
       const model = stated.find((url) => hostOf(url) === host) ?? stated.at(-1) ?? '';
-      const url = urlOf(host, place.isSecure?.[node] ?? isSecure(model));
-      return [node, effectiveUrl(url, flags, place.level ?? 0)];
+      const url = urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(model));
+      return [node, effectiveUrl(url, flags, bootstrap.level ?? 0)];
     }),
   );
 }
 
-export interface DirectoryOptions {
-  readonly place: Place;
+export interface AddressBookOptions {
+  readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly network: TcpNetwork;
   readonly machine: StoreMachine;
@@ -71,8 +71,8 @@ export interface DirectoryOptions {
   readonly end: () => void;
 }
 
-export class Directory {
-  readonly #options: DirectoryOptions;
+export class AddressBook {
+  readonly #options: AddressBookOptions;
   /** The URL of each member. */
   readonly #addresses: Map<string, string>;
   #level: number;
@@ -85,11 +85,11 @@ export class Directory {
   /** Removed members that are out, and the last log entry when that was first seen. */
   #leaving: ReadonlyMap<string, number> = new Map();
 
-  constructor(options: DirectoryOptions) {
+  constructor(options: AddressBookOptions) {
     this.#options = options;
-    this.#addresses = peerUrlsOf(options.place, options.flags);
-    this.#published = options.place.published;
-    this.#level = options.place.level ?? 0;
+    this.#addresses = peerUrlsOf(options.bootstrap, options.flags);
+    this.#published = options.bootstrap.published;
+    this.#level = options.bootstrap.level ?? 0;
   }
 
   /** The cluster's level. Known before the log is read, as the addresses. */
@@ -99,7 +99,7 @@ export class Directory {
 
   /** The stored URLs of the other members. */
   get peers(): ReadonlyMap<string, string> {
-    return new Map([...this.#addresses].filter(([node]) => node !== this.#options.place.node));
+    return new Map([...this.#addresses].filter(([node]) => node !== this.#options.bootstrap.node));
   }
 
   get published(): Published | undefined {
@@ -107,9 +107,10 @@ export class Directory {
   }
 
   notePublished(published: Published): void {
-    const { place, flags } = this.#options;
+    const { bootstrap, flags } = this.#options;
     const [url] = published.peerURLs;
-    if (url !== undefined) this.#addresses.set(place.node, effectiveUrl(url, flags, this.#level));
+    if (url !== undefined)
+      this.#addresses.set(bootstrap.node, effectiveUrl(url, flags, this.#level));
     this.#published = published;
     this.#save();
   }
@@ -126,11 +127,11 @@ export class Directory {
   }
 
   #save(): void {
-    const { place, flags } = this.#options;
+    const { bootstrap, flags } = this.#options;
     const each = <Part>(partOf: (url: string) => Part) =>
       Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
-    savePlace(flags.dataDir, {
-      ...place,
+    saveBootstrap(flags.dataDir, {
+      ...bootstrap,
       isRemoved: this.#hasLeft,
       addresses: each(hostOf),
       isSecure: each(isSecure),
@@ -141,7 +142,7 @@ export class Directory {
 
   /** The members may have changed. */
   changed(): void {
-    const { place, machine, log } = this.#options;
+    const { bootstrap, machine, log } = this.#options;
     const { roster } = machine;
     let isNew = false;
     for (const { node, peerURLs } of roster.members) {
@@ -154,13 +155,13 @@ export class Directory {
       isNew = true;
     }
     if (isNew) this.#save();
-    if (roster.removed.has(place.node)) this.#leave();
+    if (roster.removed.has(bootstrap.node)) this.#leave();
   }
 
   /** Returns whether this is a new address. */
   #locate(node: string, [stated]: readonly string[]): boolean {
-    const { place, flags, network, log } = this.#options;
-    if (stated === undefined || node === place.node) return false;
+    const { bootstrap, flags, network, log } = this.#options;
+    if (stated === undefined || node === bootstrap.node) return false;
     const url = effectiveUrl(stated, flags, this.#level);
     if (this.#addresses.get(node) === url) return false;
     log('info', 'a member has a new address', { node, url });
@@ -203,8 +204,8 @@ export class Directory {
    * this one refuses it for another reason.
    */
   isRemoval(reason: string): boolean {
-    const { place, identity } = this.#options;
-    return `${reason} `.startsWith(`${removed(place.node, identity())} `);
+    const { bootstrap, identity } = this.#options;
+    return `${reason} `.startsWith(`${removed(bootstrap.node, identity())} `);
   }
 
   /** This member was away when it was removed. */
@@ -231,9 +232,9 @@ export class Directory {
   }
 
   #isOut(): boolean {
-    const { status, place } = this.#options;
+    const { status, bootstrap } = this.#options;
     const now = status();
-    if (now === null || now.leader === place.node || isIn(now, place.node)) {
+    if (now === null || now.leader === bootstrap.node || isIn(now, bootstrap.node)) {
       this.#outAt = null;
       return false;
     }
@@ -243,11 +244,11 @@ export class Directory {
 
   /** Closes the connections with removed members that are not needed any more. */
   tidy(): void {
-    const { place, network, machine, status } = this.#options;
+    const { bootstrap, network, machine, status } = this.#options;
     const now = status();
     if (now === null) return;
     const out = [...machine.roster.removed].filter(
-      (node) => node !== place.node && !isIn(now, node),
+      (node) => node !== bootstrap.node && !isIn(now, node),
     );
     for (const node of out) {
       if (!this.#addresses.has(node) || !this.#isOver(node, now)) continue;
@@ -266,18 +267,18 @@ export class Directory {
 
   /** What this member tells one that wants to join. */
   introduction(isNewest: boolean): Introduction {
-    const { place, machine, identity } = this.#options;
+    const { bootstrap, machine, identity } = this.#options;
     const { roster } = machine;
     const nodes = new Set([
       ...this.#addresses.keys(),
       ...[...roster.members].map(({ node }) => node),
     ]);
     return {
-      cluster: place.cluster,
+      cluster: bootstrap.cluster,
       identity: identity(),
-      node: place.node,
+      node: bootstrap.node,
       isNewest,
-      first: place.first,
+      first: bootstrap.first,
       level: this.#level,
       members: [...nodes]
         .filter((node) => !roster.removed.has(node))

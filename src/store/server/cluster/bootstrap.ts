@@ -25,7 +25,7 @@ import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from 
 import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from './remedies.ts';
 import { hostOf, isSecure } from './urls.ts';
 
-export interface Place {
+export interface Bootstrap {
   /** The name that all members of the cluster tell each other. */
   readonly cluster: string;
   readonly node: string;
@@ -49,7 +49,7 @@ export interface Published {
   readonly generation: number;
 }
 
-export const placeFile = 'members.json';
+export const membersFile = 'members.json';
 
 /** How long to look for the cluster before giving up, in milliseconds. */
 const searchMs = 60_000;
@@ -57,12 +57,12 @@ const searchMs = 60_000;
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 250;
 
-export function savePlace(directory: string, place: Place): void {
-  const draft = openSync(join(directory, `${placeFile}.tmp`), 'w');
-  writeFileSync(draft, `${JSON.stringify(place, null, 2)}\n`);
+export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
+  const draft = openSync(join(directory, `${membersFile}.tmp`), 'w');
+  writeFileSync(draft, `${JSON.stringify(bootstrap, null, 2)}\n`);
   fsyncSync(draft);
   closeSync(draft);
-  renameSync(join(directory, `${placeFile}.tmp`), join(directory, placeFile));
+  renameSync(join(directory, `${membersFile}.tmp`), join(directory, membersFile));
   // Without this, a power failure can undo the renaming.
   const names = openSync(directory, 'r');
   fsyncSync(names);
@@ -73,13 +73,13 @@ export function savePlace(directory: string, place: Place): void {
  * @param callers more addresses to ask, besides those in the flags
  * @throws Error saying what the operator can do
  */
-export async function findPlace(
+export async function findBootstrap(
   flags: MemberFlags,
   tls: Certificates | null,
   clock: Clock,
   log: Log = () => {},
   callers: readonly string[] = [],
-): Promise<Place> {
+): Promise<Bootstrap> {
   const stored = await storedPlace(flags);
   if (stored !== null) return stored;
   const { name, dataDir, initialCluster, isJoining } = flags;
@@ -103,11 +103,11 @@ export async function findPlace(
       self !== undefined &&
       (found.isNewest || (isSure && self.node === name))
     ) {
-      const place = placeOf(found, self, flags);
+      const bootstrap = placeOf(found, self, flags);
       // The store in the directory will belong to this node, and not to its name.
       await createDirectory(dataDir);
-      savePlace(dataDir, place);
-      return place;
+      saveBootstrap(dataDir, bootstrap);
+      return bootstrap;
     }
     const reason = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
     if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) throw new Error(reason);
@@ -117,7 +117,7 @@ export async function findPlace(
 }
 
 /** Null for a directory without a store. Once there is one, the token in the flags has no effect. */
-async function storedPlace(flags: MemberFlags): Promise<Place | null> {
+async function storedPlace(flags: MemberFlags): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
   const stored = asRestored(readPlace(flags), statedAddresses(initialCluster));
   if (stored?.isRemoved)
@@ -141,7 +141,11 @@ async function storedPlace(flags: MemberFlags): Promise<Place | null> {
   );
 }
 
-function statedPlace({ clusterToken: cluster, name: node, initialCluster }: MemberFlags): Place {
+function statedPlace({
+  clusterToken: cluster,
+  name: node,
+  initialCluster,
+}: MemberFlags): Bootstrap {
   return {
     cluster,
     node,
@@ -153,14 +157,14 @@ function statedPlace({ clusterToken: cluster, name: node, initialCluster }: Memb
 /** Where the flags say that the members are. */
 export const statedAddresses = (
   initialCluster: MemberFlags['initialCluster'],
-): Place['addresses'] =>
+): Bootstrap['addresses'] =>
   Object.fromEntries([...initialCluster].map(([member, [url = '']]) => [member, hostOf(url)]));
 
 /**
  * `restore` has decided who the members of a new cluster are. Until the first start, which stores a
  * level, their addresses may still change.
  */
-function asRestored(stored: Place | null, stated: Place['addresses']): Place | null {
+function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): Bootstrap | null {
   if (stored === null || stored.level !== undefined) return stored;
   const isMember = ([node]: readonly [string, string]): boolean => stored.first.includes(node);
   const addresses = Object.fromEntries(Object.entries(stated).filter(isMember));
@@ -171,7 +175,7 @@ function asRestored(stored: Place | null, stated: Place['addresses']): Place | n
  * Refuses a copy of another member's directory: both would vote as that member. The address shows it.
  * A member that has moved to an unused address is not refused, nor one whose flags have its first one.
  */
-function checkIsOwn({ node, addresses, published }: Place, flags: MemberFlags): void {
+function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
   // Members may also have exchanged their addresses.
   if (name === (published?.name ?? node)) return;
@@ -187,10 +191,10 @@ function checkIsOwn({ node, addresses, published }: Place, flags: MemberFlags): 
   );
 }
 
-function readPlace(flags: MemberFlags): Place | null {
-  const path = join(flags.dataDir, placeFile);
+function readPlace(flags: MemberFlags): Bootstrap | null {
+  const path = join(flags.dataDir, membersFile);
   try {
-    return JSON.parse(readFileSync(path, 'utf8')) as Place;
+    return JSON.parse(readFileSync(path, 'utf8')) as Bootstrap;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw new Error(
@@ -199,7 +203,7 @@ function readPlace(flags: MemberFlags): Place | null {
   }
 }
 
-function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Place {
+function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Bootstrap {
   const { name, advertisePeerUrls } = flags;
   const { node, peerURLs, hasStarted } = self;
   const urls = [...found.members, { node, peerURLs: advertisePeerUrls }].flatMap(

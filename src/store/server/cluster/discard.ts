@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
 import { identityDraft, identityFile } from '../../../storage/identity.ts';
 import { stateDirectory } from '../state/state-directory.ts';
-import { placeFile } from './bootstrap.ts';
+import { membersFile } from './bootstrap.ts';
 
 /** Other files, such as certificates, stay. */
 export function discardStore(directory: string): void {
   const remove = (name: string): void =>
     rmSync(join(directory, name), { recursive: true, force: true });
   remove(stateFile);
-  remove(placeFile);
+  remove(membersFile);
   // From now on, a start takes it for a store whose creation was interrupted.
   renameSync(join(directory, identityFile), join(directory, identityDraft));
   remove(stateDirectory);

@@ -23,7 +23,7 @@ interface About {
   readonly level: number;
   /** Of the package, for people. */
   readonly version: string;
-  /** Where the member listens to the others: see scout.ts. Earlier versions do not tell it. */
+  /** Where the member listens to the others: see peer-discovery.ts. Earlier versions do not tell it. */
   readonly url?: string | undefined;
 }
 

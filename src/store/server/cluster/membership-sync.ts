@@ -50,7 +50,7 @@ const isSame = (membership: Membership, { voters, learners }: Wanted): boolean =
   [...membership.voters].sort().join() === [...voters].sort().join() &&
   [...membership.learners].sort().join() === [...learners].sort().join();
 
-export function keepMembers(member: Member, guard: Pick<Guard, 'cluster'>, clock: Clock): void {
+export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, clock: Clock): void {
   const { replica, machine } = member;
   let isBusy = false;
   clock.every(lookMs, () => {

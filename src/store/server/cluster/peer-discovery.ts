@@ -8,16 +8,16 @@ import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
-import type { Directory } from './address-book.ts';
-import type { Place } from './bootstrap.ts';
+import type { AddressBook } from './address-book.ts';
+import type { Bootstrap } from './bootstrap.ts';
 import { type Answer, ownAmong, selfIn } from './introduction.ts';
 import { dialled } from './urls.ts';
 
-export interface ScoutOptions {
-  readonly place: Place;
+export interface PeerDiscoveryOptions {
+  readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
-  readonly directory: Pick<Directory, 'peers' | 'dial' | 'learn'>;
+  readonly addressBook: Pick<AddressBook, 'peers' | 'dial' | 'learn'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly ask: (urls: readonly string[]) => Promise<readonly Answer[]>;
@@ -37,8 +37,8 @@ const attemptMs = 6000;
 /** The most unknown callers that are asked in one round. */
 const maxCallers = 8;
 
-export class Scout {
-  readonly #options: ScoutOptions;
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions;
   /** Where each member was said to be last, and since when. */
   readonly #sightings = new Map<string, { readonly url: string; readonly sinceMs: number }>();
   /** For each member, the stored address at which it has answered this process. */
@@ -48,17 +48,17 @@ export class Scout {
   #isAsking = false;
   #isNewsWanted = false;
 
-  constructor(options: ScoutOptions) {
+  constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
   }
 
   /** A member says that it is at this address. */
   noteSighting(node: string, url: string): void {
-    const { clock, guard, directory, log } = this.#options;
+    const { clock, guard, addressBook, log } = this.#options;
     // Without an identity, nobody would check who answers there.
     if (guard.cluster === null || this.#sightings.get(node)?.url === url) return;
     this.#sightings.set(node, { url, sinceMs: clock.now() });
-    const stored = directory.peers.get(node);
+    const stored = addressBook.peers.get(node);
     if (stored === undefined || dialled(stored) === dialled(url)) return;
     const remedy = `if it has moved, run "etcdctl member update ID --peer-urls=${url}"`;
     if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
@@ -72,10 +72,10 @@ export class Scout {
   }
 
   look(): void {
-    const { clock, guard, directory, flags } = this.#options;
+    const { clock, guard, addressBook, flags } = this.#options;
     const connected: string[] = [];
-    for (const [node, stored] of directory.peers) {
-      if (guard.connectedMs(node) === null) directory.dial(node, this.#nextUrl(node, stored));
+    for (const [node, stored] of addressBook.peers) {
+      if (guard.connectedMs(node) === null) addressBook.dial(node, this.#nextUrl(node, stored));
       else {
         connected.push(dialled(this.#sightings.get(node)?.url ?? stored));
         this.#answered.set(node, this.#keyOf(node, stored));
@@ -85,10 +85,10 @@ export class Scout {
     const stated = [...flags.initialCluster].flatMap(([name, urls]) =>
       name === flags.name ? [] : urls,
     );
-    const isMissing = connected.length < directory.peers.size;
+    const isMissing = connected.length < addressBook.peers.size;
     const urls = new Set([
       ...(isMissing ? stated.filter((url) => !connected.includes(dialled(url))) : []),
-      ...(this.#isNewsWanted ? [...directory.peers.values(), ...this.#callers] : []),
+      ...(this.#isNewsWanted ? [...addressBook.peers.values(), ...this.#callers] : []),
     ]);
     if (urls.size > 0) void this.#ask([...urls]);
   }
@@ -112,7 +112,7 @@ export class Scout {
   }
 
   async #ask(urls: readonly string[]): Promise<void> {
-    const { ask, clock, guard, directory } = this.#options;
+    const { ask, clock, guard, addressBook } = this.#options;
     this.#isAsking = true;
     this.#isNewsWanted = false;
     this.#callers.clear();
@@ -123,17 +123,17 @@ export class Scout {
     const members = answers.filter(({ identity }) => own !== undefined && identity === own);
     for (const { node, url } of members) if (node !== undefined) this.noteSighting(node, url);
     const [newest] = members;
-    if (newest !== undefined) directory.learn(newest);
+    if (newest !== undefined) addressBook.learn(newest);
     else this.#judgePlace(answers);
   }
 
   /** No member of this one's cluster has answered, or it has none yet. */
   #judgePlace(answers: readonly Answer[]): void {
-    const { place, flags, guard, directory, isDispensable, startOver } = this.#options;
+    const { bootstrap, flags, guard, addressBook, isDispensable, startOver } = this.#options;
     const isOwn = ({ cluster, members }: Answer): boolean =>
-      cluster === place.cluster && members.some(({ node }) => node === place.node);
+      cluster === bootstrap.cluster && members.some(({ node }) => node === bootstrap.node);
     const known = guard.cluster === null ? answers.find(isOwn) : undefined;
-    if (known !== undefined) return directory.learn(known);
+    if (known !== undefined) return addressBook.learn(known);
     const found = ownAmong(answers, flags);
     const self = found && selfIn(found, flags);
     if (!found?.identity || !self || !isDispensable()) return;

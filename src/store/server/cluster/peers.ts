@@ -11,18 +11,18 @@ import type { Log } from '../config/logger.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { Directory, peerUrlsOf } from './address-book.ts';
-import type { Place } from './bootstrap.ts';
+import { AddressBook, peerUrlsOf } from './address-book.ts';
+import type { Bootstrap } from './bootstrap.ts';
 import { ask } from './introduction.ts';
 import { Levels } from './levels.ts';
-import { Scout } from './peer-discovery.ts';
+import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { Refusals } from './refusals.ts';
 import { afterLoss } from './remedies.ts';
 import { dialled, isPeerUrl, isSecure } from './urls.ts';
 
 export interface PeersOptions {
-  readonly place: Place;
+  readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly peerTls: Certificates | null;
   /** Of the package. */
@@ -63,9 +63,9 @@ export class Peers {
   readonly guard: Guard;
   readonly network: TcpNetwork;
   readonly #options: PeersOptions;
-  readonly #directory: Directory;
+  readonly #addressBook: AddressBook;
   readonly #levels: Levels;
-  readonly #scout: Scout;
+  readonly #discovery: PeerDiscovery;
   readonly #refusals: Refusals;
   #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
@@ -75,12 +75,12 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    const { place, flags, peerTls, version, disk, machine, clock, log } = options;
+    const { bootstrap, flags, peerTls, version, disk, machine, clock, log } = options;
     const [url] = flags.advertisePeerUrls;
     this.#refusals = new Refusals(clock, log);
-    this.#levels = new Levels(version, () => this.#directory.level, url);
+    this.#levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
-      ...{ node: place.node, first: place.first, disk, clock, isRestoreNew: true },
+      ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
       createId: () => randomBytes(16).toString('hex'),
       // The steward gives it its vote back.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
@@ -90,25 +90,25 @@ export class Peers {
         else log('warn', 'what is known of the cluster cannot be saved', { reason });
       },
     });
-    const urls = peerUrlsOf(place, flags);
+    const urls = peerUrlsOf(bootstrap, flags);
     this.network = new TcpNetwork({
       addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
       listen: flags.listenPeerUrls.map((listen) => dialled(String(listen))).join(),
       introduction: () => this.#introduce(),
       about: this.#levels.about,
       admit: (peer, about) => {
-        if (this.#directory.admit(peer)) this.#levels.check(about);
+        if (this.#addressBook.admit(peer)) this.#levels.check(about);
       },
       ...(peerTls && { tls: peerTls }),
       observer: this.#observer(),
     });
-    this.#directory = new Directory({
-      ...{ place, flags, clock, log, machine, network: this.network, end: options.leave },
+    this.#addressBook = new AddressBook({
+      ...{ bootstrap, flags, clock, log, machine, network: this.network, end: options.leave },
       status: () => this.#status,
       identity: () => this.guard.cluster?.id ?? null,
     });
-    this.#scout = new Scout({
-      ...{ place, flags, clock, log, guard: this.guard, directory: this.#directory },
+    this.#discovery = new PeerDiscovery({
+      ...{ bootstrap, flags, clock, log, guard: this.guard, addressBook: this.#addressBook },
       ask: async (others) => {
         const answers = await ask(others, flags, peerTls, clock);
         return this.#isStopped ? [] : answers;
@@ -129,20 +129,27 @@ export class Peers {
     this.#member = member;
     this.guard.attach(member.replica);
     member.identify(this.guard.cluster, this.guard.standing);
-    this.#directory.begin();
-    machine.onMembers = () => this.#directory.changed();
+    this.#addressBook.begin();
+    machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(String(url)));
     if (peerTls !== null && plain.length > 0) {
       log('warn', 'members connect without certificates at an http address', { urls: plain });
     }
     const look = (): void => {
-      this.#directory.tidy();
-      this.#scout.look();
+      this.#addressBook.tidy();
+      this.#discovery.look();
     };
     this.#timers = [
       clock.every(lookMs, look),
       this.#levels.keep(member, clock),
-      keepPublished({ member, flags, clock, log, guard: this.guard, directory: this.#directory }),
+      keepPublished({
+        member,
+        flags,
+        clock,
+        log,
+        guard: this.guard,
+        addressBook: this.#addressBook,
+      }),
     ];
   }
 
@@ -158,18 +165,18 @@ export class Peers {
       onWelcomed: (peer, about) => {
         this.#levels.admit(peer, about ?? null);
         const url = urlIn(about);
-        if (url !== null) this.#scout.noteSighting(peer, url);
+        if (url !== null) this.#discovery.noteSighting(peer, url);
       },
       onTurnedAway: (peer, reason, about) => {
         this.#refusals.note('this member refuses another one', peer, reason);
-        this.#scout.noteCaller(urlIn(about));
+        this.#discovery.noteCaller(urlIn(about));
       },
       onRefused: (peer, reason) => {
         this.#refusals.note('another member refuses this one', peer, reason);
-        if (!this.#directory.isRemoval(reason)) return;
+        if (!this.#addressBook.isRemoval(reason)) return;
         // An empty directory has only guessed its name among Raft's nodes.
         if (this.#isDispensable()) this.#options.startOver(null);
-        else if (this.#member !== null) this.#directory.noteRemoval();
+        else if (this.#member !== null) this.#addressBook.noteRemoval();
       },
     };
   }
@@ -178,7 +185,7 @@ export class Peers {
   #introduce(): Promise<string> {
     return new Promise((resolve) => {
       const answer = (isNewest: boolean): void =>
-        resolve(JSON.stringify(this.#directory.introduction(isNewest)));
+        resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
       const call = { timeoutMs: introductionMs, fail: () => answer(false) };
       // A member without a cluster has nobody to ask.
       if (this.#member === null || this.#standing === 'founding') answer(false);
@@ -188,14 +195,14 @@ export class Peers {
 
   /** Whether this member has never taken part, or has always been alone and holds nothing of clients. */
   #isDispensable(): boolean {
-    const { place, machine } = this.#options;
-    const { store, access, roster } = machine;
+    const { bootstrap, machine } = this.#options;
+    const { keyspace, access, roster } = machine;
     const status = this.#status;
     if (status === null || this.#isStopped) return false;
     if (status.currentTerm === 0) return true;
-    const isAlone = place.first.join() === place.node && roster.removed.size === 0;
-    const hasOthers = [...roster.members].some(({ node }) => node !== place.node);
-    const isEmpty = store.revision === 1 && store.leases.size === 0 && access.revision === 1;
+    const isAlone = bootstrap.first.join() === bootstrap.node && roster.removed.size === 0;
+    const hasOthers = [...roster.members].some(({ node }) => node !== bootstrap.node);
+    const isEmpty = keyspace.revision === 1 && keyspace.leases.size === 0 && access.revision === 1;
     return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
   }
 

@@ -8,7 +8,7 @@ import type { Log } from '../config/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
-import type { Directory } from './address-book.ts';
+import type { AddressBook } from './address-book.ts';
 import { hostOf } from './urls.ts';
 
 export interface PublishOptions {
@@ -37,7 +37,7 @@ export function publish({ member, flags, clock, log, hasEnded }: PublishOptions)
 
 export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded'> {
   readonly guard: Pick<Guard, 'cluster'>;
-  readonly directory: Pick<Directory, 'published' | 'notePublished'>;
+  readonly addressBook: Pick<AddressBook, 'published' | 'notePublished'>;
 }
 
 /** How often to look whether there is something new to tell, in milliseconds. */
@@ -48,12 +48,12 @@ const lookMs = 250;
  * at its last start. So a start with unchanged flags does not undo `member update`.
  */
 export function keepPublished(options: KeepPublishedOptions): Cancel {
-  const { member, flags, clock, log, guard, directory } = options;
+  const { member, flags, clock, log, guard, addressBook } = options;
   const { name, advertisePeerUrls: peerURLs } = flags;
   const { node, machine } = member;
   let isBusy = false;
   return clock.every(lookMs, () => {
-    const { published } = directory;
+    const { published } = addressBook;
     const generation = bindingOf(guard.cluster, node)?.generation ?? 0;
     const now = { name, peerURLs, generation };
     const listed = machine.roster.get(node)?.peerURLs;
@@ -65,7 +65,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
     const isMoved = isChanged && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);
-    if (!isMoved && !isReplaced) return directory.notePublished(now);
+    if (!isMoved && !isReplaced) return addressBook.notePublished(now);
     isBusy = true;
     const renewal: Renewal = { node, peerURLs: isMoved ? peerURLs : null, isReplaced };
     const fail = (): void => {
@@ -74,7 +74,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const request = Buffer.from(JSON.stringify(renewal));
     member.command(commandKinds.renewal, request, { timeoutMs: 5000, fail }, () => {
       isBusy = false;
-      directory.notePublished(now);
+      addressBook.notePublished(now);
       if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
       if (isReplaced) log('info', 'this member has replaced its former self');
     });

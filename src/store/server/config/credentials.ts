@@ -4,7 +4,7 @@ import { SignedTokens } from '../auth/signed-tokens.ts';
 import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
 import type { MemberFlags } from './flags.ts';
 
-export interface Keys {
+export interface Credentials {
   /** Null: members come without TLS. */
   readonly peerTls: Certificates | null;
   readonly clientTls: Certificates | null;
@@ -13,7 +13,11 @@ export interface Keys {
 }
 
 /** @throws Error naming the file that cannot be used */
-export async function readKeys({ peerTls, clientTls, signing }: MemberFlags): Promise<Keys> {
+export async function readCredentials({
+  peerTls,
+  clientTls,
+  signing,
+}: MemberFlags): Promise<Credentials> {
   for (const files of [peerTls, clientTls]) {
     if (files?.own) await makeCertificate(files, files.own);
   }

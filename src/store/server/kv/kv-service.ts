@@ -23,7 +23,7 @@ import { encodeKvs, encodeRange, encodeTxn } from '../machine/answers.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
-import { collecting } from '../state/garbage-collection.ts';
+import { collectGarbage } from '../state/garbage-collection.ts';
 import { pauses } from '../state/pauses.ts';
 
 export interface KvLimits {
@@ -92,7 +92,7 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
         const { physical } = compactionRequest.decode(bytes);
         member.command(commandKinds.compact, bytes, call, (_, revision) => {
           const reply = (): void => call.reply(member.header(revision));
-          if (physical) void collecting(machine).then(reply);
+          if (physical) void collectGarbage(machine).then(reply);
           else reply();
         });
       }),
@@ -125,7 +125,7 @@ function isSerializable({ success, failure }: TxnRequest): boolean {
 /** Reads a view of the store in steps. */
 async function readOnly(member: Member, request: TxnRequest, call: UnaryCall): Promise<void> {
   member.rightsOf(call)?.transact(request);
-  const state = member.machine.store.view();
+  const state = member.machine.keyspace.view();
   const answer = function* (): Steps<readonly Uint8Array[]> {
     const result = yield* readTransaction(state, request);
     member.machine.counts.noteTransaction(result);
@@ -136,18 +136,18 @@ async function readOnly(member: Member, request: TxnRequest, call: UnaryCall): P
 }
 
 function range(member: Member, request: RangeRequest, call: UnaryCall): void {
-  const { store, counts } = member.machine;
+  const { keyspace, counts } = member.machine;
   member.rightsOf(call)?.read(request);
   counts.ranges++;
-  const isAtHand = !store.isOnDisk && !store.isChanging;
-  const isNewest = isAtHand && (request.revision <= 0 || request.revision === store.revision);
+  const isAtHand = !keyspace.isOnDisk && !keyspace.isChanging;
+  const isNewest = isAtHand && (request.revision <= 0 || request.revision === keyspace.revision);
   const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   const isShort =
     isNewest &&
     (request.rangeEnd === '' ||
-      Math.min(most, store.versions.live.count(rangeOf(request))) <= shortRange);
+      Math.min(most, keyspace.versions.live.count(rangeOf(request))) <= shortRange);
   if (isShort || (isNewest && request.countOnly)) {
-    const result = store.range(request);
+    const result = keyspace.range(request);
     return call.reply(member.header(result.revision), ...encodeRange(result));
   }
   longRange(member, request, call).catch((error: unknown) => call.fail(grpcErrorOf(error)));
@@ -155,7 +155,7 @@ function range(member: Member, request: RangeRequest, call: UnaryCall): void {
 
 /** Reads a view of the store in steps, and encodes what it has read. */
 async function longRange(member: Member, request: RangeRequest, call: UnaryCall): Promise<void> {
-  const state = member.machine.store.view();
+  const state = member.machine.keyspace.view();
   const parts: Uint8Array[] = [];
   const add = (kvs: readonly KeyValue[]): void => {
     for (const part of encodeKvs(kvs)) parts.push(part);

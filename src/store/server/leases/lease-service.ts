@@ -51,7 +51,7 @@ export function leaseService(
         const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
         const reply = (remaining: number): void => {
           if (keys) member.rightsOf(call)?.readLease(ID);
-          const lease = member.machine.store.leases.get(ID);
+          const lease = member.machine.keyspace.leases.get(ID);
           const isThere = lease !== undefined && remaining >= 0;
           const known = {
             grantedTTL: lease?.ttl ?? 0,
@@ -70,7 +70,7 @@ export function leaseService(
       unary((_, call) =>
         member.query(() => {
           const rights = member.rightsOf(call);
-          const leases = [...member.machine.store.leases.all()].map(({ id }) => ({ ID: id }));
+          const leases = [...member.machine.keyspace.leases.all()].map(({ id }) => ({ ID: id }));
           for (const { ID } of leases) rights?.readLease(ID);
           call.reply(member.header(), leaseLeasesResponse.encode({ leases }));
         }, call),

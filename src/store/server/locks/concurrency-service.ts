@@ -16,56 +16,53 @@ import {
 import type { KeyValue } from '../../api/kv.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
-import { type Candidacy, type Candidates, fault } from './locks.ts';
+import { type Candidacy, fault, type Locks } from './locks.ts';
 
-export function concurrencyServices(
-  member: Member,
-  all: Candidates,
-): [path: string, method: Method][] {
+export function concurrencyServices(member: Member, all: Locks): [path: string, method: Method][] {
   return [
     [
       '/v3lockpb.Lock/Lock',
-      waiting(all, async (bytes, candidates, signal) => {
+      waiting(all, async (bytes, locks, signal) => {
         const { name, lease } = lockRequest.decode(bytes);
-        const { key } = await candidates.win(name, lease, '', signal);
+        const { key } = await locks.win(name, lease, '', signal);
         return [member.header(), lockResponse.encode({ key })];
       }),
     ],
     [
       '/v3lockpb.Lock/Unlock',
-      waiting(all, async (bytes, candidates) => {
-        await candidates.delete(unlockRequest.decode(bytes).key);
+      waiting(all, async (bytes, locks) => {
+        await locks.delete(unlockRequest.decode(bytes).key);
         return [member.header()];
       }),
     ],
     [
       '/v3electionpb.Election/Campaign',
-      waiting(all, async (bytes, candidates, signal) => {
+      waiting(all, async (bytes, locks, signal) => {
         const { name, lease, value } = campaignRequest.decode(bytes);
-        const won = await candidates.win(name, lease, value, signal);
+        const won = await locks.win(name, lease, value, signal);
         const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
         return [member.header(), campaignResponse.encode({ leader })];
       }),
     ],
     [
       '/v3electionpb.Election/Proclaim',
-      waiting(all, async (bytes, candidates) => {
+      waiting(all, async (bytes, locks) => {
         const { leader, value } = proclaimRequest.decode(bytes);
-        await candidates.proclaim(candidacyOf(leader), value);
+        await locks.proclaim(candidacyOf(leader), value);
         return [member.header()];
       }),
     ],
     [
       '/v3electionpb.Election/Resign',
-      waiting(all, async (bytes, candidates) => {
-        await candidates.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
+      waiting(all, async (bytes, locks) => {
+        await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
         return [member.header()];
       }),
     ],
     [
       '/v3electionpb.Election/Leader',
-      waiting(all, async (bytes, candidates) => {
-        const { kv } = await candidates.first(leaderRequest.decode(bytes).name);
+      waiting(all, async (bytes, locks) => {
+        const { kv } = await locks.first(leaderRequest.decode(bytes).name);
         if (kv === undefined) throw fault('election: no leader');
         return [member.header(), leaderResponse.encode({ kv })];
       }),
@@ -86,12 +83,8 @@ function candidacyOf(leader: LeaderKey | undefined): Candidacy {
 
 /** A method that may wait for long. `signal` is aborted when its client waits no longer. */
 function waiting(
-  all: Candidates,
-  handle: (
-    request: Buffer,
-    candidates: Candidates,
-    signal: AbortSignal,
-  ) => Promise<readonly Uint8Array[]>,
+  all: Locks,
+  handle: (request: Buffer, locks: Locks, signal: AbortSignal) => Promise<readonly Uint8Array[]>,
 ): Method {
   return unary((bytes, call) => {
     const signal = signalOf(call);
@@ -118,18 +111,18 @@ function clientErrorOf(error: unknown): GrpcError {
 }
 
 /** Tells who leads, and each change of that. */
-function observe(member: Member, candidates: Candidates, call: StreamCall): MessageReceiver {
+function observe(member: Member, locks: Locks, call: StreamCall): MessageReceiver {
   const controller = new AbortController();
   call.onCancel = () => controller.abort(new Error('the client waits no longer'));
   const follow = async (name: string): Promise<void> => {
     let told: KeyValue | undefined;
     while (!call.isOver) {
-      const { kv, revision } = await candidates.first(name);
+      const { kv, revision } = await locks.first(name);
       const isNew = kv?.modRevision !== told?.modRevision || kv?.key !== told?.key;
       if (kv !== undefined && isNew)
         call.send(member.header(revision), leaderResponse.encode({ kv }));
       told = kv;
-      await candidates.changed(name, revision + 1, controller.signal);
+      await locks.changed(name, revision + 1, controller.signal);
     }
   };
   let hasRequest = false;

@@ -34,7 +34,7 @@ import type { Member } from '../member.ts';
 import { pauses } from '../state/pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
 
-export interface CandidatesOptions {
+export interface LocksOptions {
   readonly member: Member;
   readonly hub: WatchHub;
   readonly times: LeaseTimes;
@@ -54,16 +54,16 @@ export interface Candidacy {
 /** The time to live of a lease that the server grants by itself, in seconds. */
 const ownTtl = 60;
 
-export class Candidates {
-  readonly #options: CandidatesOptions;
+export class Locks {
+  readonly #options: LocksOptions;
 
-  constructor(options: CandidatesOptions) {
+  constructor(options: LocksOptions) {
     this.#options = options;
   }
 
   /** The same for the client of a call. */
-  as(identity: Identity | undefined): Candidates {
-    return identity === undefined ? this : new Candidates({ ...this.#options, identity });
+  as(identity: Identity | undefined): Locks {
+    return identity === undefined ? this : new Locks({ ...this.#options, identity });
   }
 
   /**
@@ -231,10 +231,10 @@ export class Candidates {
       const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject };
       const read = (): void => {
         member.rightsOf({ identity })?.read(keys);
-        const { store } = member.machine;
+        const { keyspace } = member.machine;
         const range = rangeRequest.create({ ...keys, limit: 1, ...request });
-        if (!store.isOnDisk) resolve(store.range(range));
-        else resolve(stepByStep(readRange(store.view(), range), pauses()));
+        if (!keyspace.isOnDisk) resolve(keyspace.range(range));
+        else resolve(stepByStep(readRange(keyspace.view(), range), pauses()));
       };
       member.query(read, call);
     });

@@ -1,14 +1,14 @@
 import type { MachineFiles } from '../../../machine/machine.ts';
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 
 /** What a machine needs whose keys are on disk. */
-export interface KeysOnDisk {
+export interface KeyStorage {
   readonly files?: MachineFiles;
-  prepare(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null;
+  prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null;
   /** Called before each command, and before each step of a long one. */
   enter(): void;
   /** Begins a command that is to be carried out in steps. False for all others. */
-  beginLong(store: KeyValueStore, command: Uint8Array): boolean;
+  beginLong(keyspace: Keyspace, command: Uint8Array): boolean;
   /** Called between two steps. */
   pause(): Promise<void> | null;
 }

@@ -7,7 +7,7 @@
 import { int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { AccessControl } from '../../mvcc/access.ts';
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 
 /** What the first start of a restored cluster must do. Snapshots have it. */
 export interface PendingRestore {
@@ -46,12 +46,12 @@ export const fallbackBump = 1_000_000_000;
 
 /** Ends all logins. If the revision is raised, all states before it count as compacted. */
 export function finishRestore(
-  { store, access }: { readonly store: KeyValueStore; readonly access: AccessControl },
+  { keyspace, access }: { readonly keyspace: Keyspace; readonly access: AccessControl },
   { raisesRevision }: PendingRestore,
   { revision }: RestoreEnd,
 ): void {
   const above = (present: number): number =>
     revision > present ? revision : present + fallbackBump;
   access.endLogins(above(access.revision));
-  if (raisesRevision) store.restore(above(store.revision), above(store.revision));
+  if (raisesRevision) keyspace.restore(above(keyspace.revision), above(keyspace.revision));
 }

@@ -1,6 +1,6 @@
 /**
  * The members of the store, as its clients want them. The leader then changes the voters and learners of
- * Raft accordingly: see steward.ts.
+ * Raft accordingly: see membership-sync.ts.
  */
 
 import type { Membership } from '../../../raft/index.ts';
@@ -95,7 +95,7 @@ export class Roster {
     return this.#removed;
   }
 
-  /** The members whose keys differ from those of the others: see comparing.ts. */
+  /** The members whose keys differ from those of the others: see corruption-check.ts. */
   get corrupt(): ReadonlySet<string> {
     return this.#corrupt;
   }

@@ -1,11 +1,11 @@
 /**
- * The snapshot of a store: a mark, the two revisions, and then all entries of its three maps, each
+ * The snapshot of a keyspace: a mark, the two revisions, and then all entries of its three maps, each
  * as a letter and its fields. Numbers and byte strings are written as in protobuf.
  */
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import {
   type Entries,
   everything,
@@ -37,17 +37,17 @@ const marks = { isDeletion: 1, hasHidden: 2 } as const;
  * @param isLevelled whether only versions of this program may read it that know levels of members.
  * Otherwise it has everything
  */
-export function snapshotParts(store: KeyValueStore, isLevelled = false): Iterable<Uint8Array> {
-  const beginning = beginningOf(store, isLevelled);
+export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<Uint8Array> {
+  const beginning = beginningOf(keyspace, isLevelled);
   // Leases come before their keys.
   const leases = [
-    ...encoded(store.leases.all(), (writer, { id, ttl }) => {
+    ...encoded(keyspace.leases.all(), (writer, { id, ttl }) => {
       writer.varint(letters.lease);
       writer.byteString(String(id));
       writer.varint(ttl);
     }),
   ];
-  const { versions, bytes } = store;
+  const { versions, bytes } = keyspace;
   if (isLevelled && versions.leasedKeys !== undefined) {
     const size = new Writer();
     size.varint(letters.kept);
@@ -81,13 +81,13 @@ export function snapshotParts(store: KeyValueStore, isLevelled = false): Iterabl
   })();
 }
 
-function beginningOf(store: KeyValueStore, isLevelled: boolean): Uint8Array {
+function beginningOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
   const writer = new Writer();
   writer.byteString(forms[isLevelled ? 1 : 0]);
-  writer.varint(store.revision);
-  writer.varint(store.compactRevision);
+  writer.varint(keyspace.revision);
+  writer.varint(keyspace.compactRevision);
   writer.varint(letters.leaseTerm);
-  writer.varint(store.leases.term);
+  writer.varint(keyspace.leases.term);
   return writer.finish();
 }
 
@@ -122,16 +122,16 @@ function writeKeyValue(writer: Writer, kv: KeyValue): void {
   writer.byteString(kv.lease === 0n ? '' : String(kv.lease));
 }
 
-/** Fills an empty store from the parts of a snapshot. */
+/** Fills an empty keyspace from the parts of a snapshot. */
 export class SnapshotReader {
-  readonly #store: KeyValueStore;
+  readonly #keyspace: Keyspace;
   #rest: Uint8Array = new Uint8Array(0);
   #hasBegun = false;
   /** Whether the versions are there already. */
   #isKept = false;
 
-  constructor(store: KeyValueStore) {
-    this.#store = store;
+  constructor(keyspace: Keyspace) {
+    this.#keyspace = keyspace;
   }
 
   add(part: Uint8Array): void {
@@ -151,20 +151,20 @@ export class SnapshotReader {
     if (this.#rest.length > 0 || !this.#hasBegun)
       throw new Error('the snapshot of the store is cut off');
     if (!this.#isKept) return;
-    const { versions, leases } = this.#store;
+    const { versions, leases } = this.#keyspace;
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
   }
 
   /** @throws ProtobufFault when the entry is cut off. Then nothing has changed */
   #takeOne(reader: Reader): void {
-    const { leases, versions } = this.#store;
+    const { leases, versions } = this.#keyspace;
     if (!this.#hasBegun) {
       const found = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
       if (!forms.some((form) => form === found))
         throw new Error('this is no snapshot of a store, or one of a newer version');
       this.#hasBegun = true;
-      return this.#store.restore(revision, compactRevision);
+      return this.#keyspace.restore(revision, compactRevision);
     }
     const letter = number(reader);
     switch (letter) {
@@ -172,12 +172,12 @@ export class SnapshotReader {
         const kv = keyValue(reader);
         versions.live.write([[kv.key, kv]]);
         leases.move(kv.key, 0n, kv.lease);
-        return this.#store.noteRestored(kv);
+        return this.#keyspace.noteRestored(kv);
       }
       case letters.old: {
         const [key, kv] = [text(reader), keyValue(reader)];
         versions.old.write([[key, kv]]);
-        return this.#store.noteRestored(kv);
+        return this.#keyspace.noteRestored(kv);
       }
       case letters.changes: {
         const [at, key, replaced] = [text(reader), text(reader), number(reader)];
@@ -197,7 +197,7 @@ export class SnapshotReader {
         if (versions.leasedKeys === undefined)
           throw new Error('the keys of this snapshot are stored apart from it');
         this.#isKept = true;
-        return this.#store.noteRestored(bytes);
+        return this.#keyspace.noteRestored(bytes);
       }
       default:
         throw new Error(`a snapshot has the unknown entry ${letter}`);

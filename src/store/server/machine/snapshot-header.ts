@@ -4,14 +4,14 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { PendingRestore } from './restored-revision.ts';
 import { type Publication, Roster, type RosterState } from './roster.ts';
 
-export interface Beginning {
+export interface SnapshotHeader {
   readonly roster: RosterState;
   readonly access?: AccessState;
   /** Only there until the first start of a restored cluster. */
   readonly pendingRestore?: PendingRestore | undefined;
 }
 
-export function encodeBeginning(beginning: Beginning): Buffer {
+export function encodeSnapshotHeader(beginning: SnapshotHeader): Buffer {
   const json = Buffer.from(JSON.stringify(beginning));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(json.length);
@@ -19,11 +19,13 @@ export function encodeBeginning(beginning: Beginning): Buffer {
 }
 
 /** Returns the beginning and the bytes behind it, or null if it is not complete yet. */
-export function decodeBeginning(bytes: Buffer): readonly [Beginning, rest: Buffer] | null {
+export function decodeSnapshotHeader(
+  bytes: Buffer,
+): readonly [SnapshotHeader, rest: Buffer] | null {
   if (bytes.length < 4) return null;
   const end = 4 + bytes.readUInt32BE();
   if (bytes.length < end) return null;
-  const found: Beginning | Publication[] = JSON.parse(bytes.toString('utf8', 4, end));
+  const found: SnapshotHeader | Publication[] = JSON.parse(bytes.toString('utf8', 4, end));
   if (!Array.isArray(found)) return [found, bytes.subarray(end)];
   // Earlier versions only had what members published.
   const roster = new Roster();

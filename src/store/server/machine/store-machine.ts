@@ -13,7 +13,7 @@ import {
 } from '../../api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
-import { KeyValueStore } from '../../mvcc/keyspace.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
@@ -22,7 +22,7 @@ import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds, neededLevels } from './commands.ts';
-import type { KeysOnDisk } from './key-storage.ts';
+import type { KeyStorage } from './key-storage.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
@@ -35,7 +35,7 @@ import {
   Roster,
 } from './roster.ts';
 import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
-import { decodeBeginning, encodeBeginning } from './snapshot-header.ts';
+import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts';
 import { type TokenNote, tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 
@@ -47,8 +47,8 @@ const nothing = new Uint8Array(0);
 export class StoreMachine
   implements SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
 {
-  #store: KeyValueStore;
-  readonly #createStore: () => KeyValueStore;
+  #keyspace: Keyspace;
+  readonly #createKeyspace: () => Keyspace;
   #roster = new Roster();
   /** Called after a compaction, so that the driver can delete old versions little by little. */
   onCompacted: () => void = () => {};
@@ -61,28 +61,28 @@ export class StoreMachine
   #access = new AccessControl();
   #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
-  readonly #disk: KeysOnDisk | null;
+  readonly #disk: KeyStorage | null;
   /** Loads what commands read. Only there if the store would have to wait for it. */
   readonly prepare?: (commands: readonly Uint8Array[]) => Promise<void> | null;
   readonly applyInSteps?: (command: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   readonly files?: MachineFiles;
 
   constructor(
-    createStore: () => KeyValueStore = () => new KeyValueStore(),
-    disk: KeysOnDisk | null = null,
+    createKeyspace: () => Keyspace = () => new Keyspace(),
+    disk: KeyStorage | null = null,
   ) {
-    this.#createStore = createStore;
-    this.#store = createStore();
+    this.#createKeyspace = createKeyspace;
+    this.#keyspace = createKeyspace();
     this.#disk = disk;
     if (disk === null) return;
-    this.prepare = (commands) => disk.prepare(this.#store, commands);
+    this.prepare = (commands) => disk.prepare(this.#keyspace, commands);
     this.applyInSteps = (command) =>
       this.#applyAll(disk, commandsIn(command), new BatchResult(command));
     if (disk.files !== undefined) this.files = disk.files;
   }
 
-  get store(): KeyValueStore {
-    return this.#store;
+  get keyspace(): Keyspace {
+    return this.#keyspace;
   }
 
   get roster(): Roster {
@@ -113,19 +113,19 @@ export class StoreMachine
 
   /** Like `apply`, but it lets other work run during a long command. */
   #applyAll(
-    disk: KeysOnDisk,
+    disk: KeyStorage,
     commands: readonly Uint8Array[],
     results: BatchResult,
   ): Uint8Array | Promise<Uint8Array> {
     for (const [at, command] of commands.entries()) {
-      if (!disk.beginLong(this.#store, command)) {
+      if (!disk.beginLong(this.#keyspace, command)) {
         results.add(this.#applyShort(command));
         continue;
       }
       return this.#applyLong(disk, command).then(async (result) => {
         results.add(result);
         const rest = commands.slice(at + 1);
-        if (rest.length > 0) await disk.prepare(this.#store, rest);
+        if (rest.length > 0) await disk.prepare(this.#keyspace, rest);
         return this.#applyAll(disk, rest, results);
       });
     }
@@ -143,7 +143,7 @@ export class StoreMachine
     }
   }
 
-  async #applyLong(disk: KeysOnDisk, command: Uint8Array): Promise<Uint8Array> {
+  async #applyLong(disk: KeyStorage, command: Uint8Array): Promise<Uint8Array> {
     const pause = async (): Promise<void> => {
       await disk.pause();
       disk.enter();
@@ -151,7 +151,7 @@ export class StoreMachine
     disk.enter();
     try {
       const steps = this.#carryOut(this.#permitted(command));
-      const result = await this.#store.inSteps(steps, pause);
+      const result = await this.#keyspace.inSteps(steps, pause);
       this.onChanged();
       return result;
     } catch (error) {
@@ -161,7 +161,8 @@ export class StoreMachine
 
   /** @throws the error itself, if it is no refusal */
   #refusalOf(error: unknown): Uint8Array {
-    if (error instanceof RefusedRequest) return encodeRefusal(error.refusal, this.#store.revision);
+    if (error instanceof RefusedRequest)
+      return encodeRefusal(error.refusal, this.#keyspace.revision);
     throw error;
   }
 
@@ -174,7 +175,7 @@ export class StoreMachine
     const kind = command[0] ?? 0;
     if (kind === commandKinds.asUser) {
       const { identity, command: inner } = decodeUserCommand(command.subarray(1));
-      this.#checkRights(new Rights(this.#access, this.#store.leases, identity), inner);
+      this.#checkRights(new Rights(this.#access, this.#keyspace.leases, identity), inner);
       return inner;
     }
     // It was sent when users were not checked yet.
@@ -184,74 +185,77 @@ export class StoreMachine
 
   /** Deletions are carried out in steps, all other commands in one. */
   *#carryOut(command: Uint8Array): Steps<Uint8Array> {
-    const store = this.#store;
+    const keyspace = this.#keyspace;
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put: {
-        const { revision, prevKv } = store.put(putRequest.decode(request));
+        const { revision, prevKv } = keyspace.put(putRequest.decode(request));
         this.counts.puts++;
         return encodeResult(revision, prevKv ? putResponse.encode({ prevKv }) : nothing);
       }
       case commandKinds.delete: {
-        const result = yield* store.deleteInSteps(deleteRangeRequest.decode(request));
+        const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {
-        const result = yield* store.transactInSteps(txnRequest.decode(request));
+        const result = yield* keyspace.transactInSteps(txnRequest.decode(request));
         this.counts.noteTransaction(result);
         return yield* encodeLongResult(result.revision, yield* encodeTxn(result));
       }
       case commandKinds.compact:
       case commandKinds.ownCompact:
-        store.compact(compactionRequest.decode(request).revision);
+        keyspace.compact(compactionRequest.decode(request).revision);
         this.onCompacted();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.finishRestore: {
         const end = restoreEnd.decode(request);
         if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
         this.#pendingRestore = undefined;
         this.onCompacted();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       }
       case commandKinds.member: {
         this.#roster.publish(parsePublication(request));
         this.onMembers();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       }
       case commandKinds.memberChange:
         this.#roster.change(parseMemberChange(request));
         this.onMembers();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.renewal:
         this.#roster.renew(parseRenewal(request));
         this.onMembers();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.corrupt:
         this.#roster.noteCorrupt(Buffer.from(request).toString());
         this.onMembers();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.level:
         this.#roster.raise(parseLevelRise(request));
         this.onMembers();
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(request);
-        this.onLeaseGranted(store.leases.grant(ID, TTL));
-        return encodeResult(store.revision, leaseGrantResponse.encode({ ID, TTL }));
+        this.onLeaseGranted(keyspace.leases.grant(ID, TTL));
+        return encodeResult(keyspace.revision, leaseGrantResponse.encode({ ID, TTL }));
       }
       case commandKinds.leaseRevoke:
-        return encodeResult(yield* store.revokeInSteps(leaseRequest.decode(request).ID), nothing);
+        return encodeResult(
+          yield* keyspace.revokeInSteps(leaseRequest.decode(request).ID),
+          nothing,
+        );
       case commandKinds.leaseExpire: {
         const { term, ids } = leaseExpiry.decode(request);
-        return encodeResult(yield* store.expireInSteps(term, ids), nothing);
+        return encodeResult(yield* keyspace.expireInSteps(term, ids), nothing);
       }
       case commandKinds.access:
         accessChangeOf(request).apply(this.#access, request.subarray(1));
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       case commandKinds.token:
         this.onToken(tokenNote.decode(request));
-        return encodeResult(store.revision, nothing);
+        return encodeResult(keyspace.revision, nothing);
       default:
         throw new Error(
           `a command has the unknown kind ${command[0]}: a newer version has written it`,
@@ -288,12 +292,12 @@ export class StoreMachine
   }
 
   snapshotParts(): Iterable<Uint8Array> {
-    const beginning = encodeBeginning({
+    const beginning = encodeSnapshotHeader({
       roster: this.#roster.save(),
       access: this.#access.save(),
       pendingRestore: this.#pendingRestore,
     });
-    const parts = snapshotParts(this.#store, this.#roster.level > 0);
+    const parts = snapshotParts(this.#keyspace, this.#roster.level > 0);
     return (function* () {
       yield beginning;
       yield* parts;
@@ -307,15 +311,15 @@ export class StoreMachine
   }
 
   restoreParts(): Assembler<Uint8Array, void> {
-    const store = this.#createStore();
-    const reader = new SnapshotReader(store);
+    const keyspace = this.#createKeyspace();
+    const reader = new SnapshotReader(keyspace);
     let beginning: Buffer | null = Buffer.alloc(0);
     let pendingRestore: PendingRestore | undefined;
     return {
       add: (part) => {
         if (beginning === null) return reader.add(part);
         beginning = Buffer.concat([beginning, part]);
-        const found = decodeBeginning(beginning);
+        const found = decodeSnapshotHeader(beginning);
         if (found === null) return;
         const [{ roster, access }, rest] = found;
         this.#roster = new Roster(roster);
@@ -327,7 +331,7 @@ export class StoreMachine
       finish: () => {
         reader.finish();
         // Until now, reads and watches have used the state from before.
-        this.#store = store;
+        this.#keyspace = keyspace;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have come to the end of its last compaction.
         this.onCompacted();

@@ -9,9 +9,9 @@ export interface Alarm {
 
 /** @param quotaBytes how large the state may become */
 export function alarmsOf(member: Member, quotaBytes: number): readonly Alarm[] {
-  const { store, roster } = member.machine;
+  const { keyspace, roster } = member.machine;
   return [
-    ...(store.bytes > quotaBytes ? [{ memberID: member.id, name: 'NOSPACE' } as const] : []),
+    ...(keyspace.bytes > quotaBytes ? [{ memberID: member.id, name: 'NOSPACE' } as const] : []),
     ...Array.from(roster.corrupt, (node): Alarm => {
       return { memberID: member.idOfMember(node), name: 'CORRUPT' };
     }),

@@ -24,7 +24,7 @@ const hashNote: MessageType<HashNote> = new MessageType({
   hash: int(3),
 });
 
-export interface ComparingOptions {
+export interface CorruptionCheckOptions {
   readonly member: Member;
   readonly clock: Clock;
   readonly intervalMs: number;
@@ -40,13 +40,13 @@ const lookMs = 200;
 /** How long a member may be behind if it is only compared at its start, in milliseconds. */
 const behindMs = 600_000;
 
-export class Comparing {
-  readonly #options: ComparingOptions;
+export class CorruptionCheck {
+  readonly #options: CorruptionCheckOptions;
   /** The hashes at the revision that the leader has asked for last, by member. */
   #revision = 0;
   #hashes = new Map<string, number>();
 
-  constructor(options: ComparingOptions) {
+  constructor(options: CorruptionCheckOptions) {
     this.#options = options;
     const { clock, intervalMs, isFirst } = options;
     if (intervalMs > 0) clock.every(intervalMs, () => this.compare());
@@ -66,7 +66,7 @@ export class Comparing {
     const { member, tell } = this.#options;
     if (member.replica.leader !== member.node) return;
     const { voters, learners } = member.replica.status().membership;
-    this.#revision = member.machine.store.revision;
+    this.#revision = member.machine.keyspace.revision;
     this.#hashes = new Map();
     const question = hashNote.encode({ revision: this.#revision });
     for (const node of [...voters, ...learners]) if (node !== member.node) tell(node, question);
@@ -86,12 +86,12 @@ export class Comparing {
   async #answer(revision: number, answer: (hash: number) => void): Promise<void> {
     const { member, clock, intervalMs } = this.#options;
     const untilMs = clock.now() + (intervalMs || behindMs);
-    while (member.machine.store.revision < revision) {
+    while (member.machine.keyspace.revision < revision) {
       if (clock.now() > untilMs) return;
       await wait(clock, lookMs);
     }
     // The revision may have been compacted meanwhile.
-    const hash = await hashOf(member.machine.store.view(), revision).catch(() => null);
+    const hash = await hashOf(member.machine.keyspace.view(), revision).catch(() => null);
     if (hash !== null) answer(hash);
   }
 

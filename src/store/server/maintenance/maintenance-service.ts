@@ -36,7 +36,7 @@ export function maintenanceServices(
   const { machine, replica } = member;
   /** Not 0, which clients take for no hash: JSON leaves it out. */
   const hashAt = async (revision: number): Promise<number> =>
-    (await hashOf(machine.store.view(), revision)) || 1;
+    (await hashOf(machine.keyspace.view(), revision)) || 1;
   return [
     [
       '/etcdserverpb.Maintenance/Status',
@@ -72,7 +72,7 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/HashKV',
       unary((bytes, call) => {
-        const { revision, compactRevision } = machine.store;
+        const { revision, compactRevision } = machine.keyspace;
         const hashRevision = hashKvRequest.decode(bytes).revision || revision;
         hashAt(hashRevision).then(
           (hash) => {
@@ -118,7 +118,7 @@ function statusOf(member: Member, options: MaintenanceOptions): Uint8Array {
     version: apiVersion,
     dbSize: bytes,
     // Clients divide by it.
-    dbSizeInUse: Math.max(1, member.machine.store.bytes),
+    dbSizeInUse: Math.max(1, member.machine.keyspace.bytes),
     dbSizeQuota: quotaBytes,
     leader: leader === null ? 0n : member.idOfMember(leader),
     raftIndex: commitIndex,

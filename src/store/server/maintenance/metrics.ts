@@ -180,7 +180,10 @@ function labelsOf(path: string, { kind }: Method): CallLabels {
 type Collect = (name: string, help: string, read: ReadValue) => void;
 
 /** Registers what is read at each scrape. */
-function collecting(registry: Registry): { readonly gauge: Collect; readonly counter: Collect } {
+function collectGarbage(registry: Registry): {
+  readonly gauge: Collect;
+  readonly counter: Collect;
+} {
   return {
     gauge: (name, help, read) => registry.collectGauge({ name, help }, read),
     counter: (name, help, read) => registry.collectCounter({ name, help }, read),
@@ -193,7 +196,7 @@ function registerEtcdFamilies(
   storedBytes: () => number,
   leaderChanges: () => number,
 ): void {
-  const { gauge, counter } = collecting(registry);
+  const { gauge, counter } = collectGarbage(registry);
   gauge('etcd_server_has_leader', 'Whether a leader is known: 1 or 0.', () =>
     replica.leader === null ? 0 : 1,
   );
@@ -224,20 +227,20 @@ function registerEtcdFamilies(
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
     'About how much memory all keys take, with their earlier versions.',
-    () => machine.store.bytes,
+    () => machine.keyspace.bytes,
   );
   gauge(
     'etcd_debugging_mvcc_current_revision',
     'The newest revision.',
-    () => machine.store.revision,
+    () => machine.keyspace.revision,
   );
   gauge(
     'etcd_debugging_mvcc_compact_revision',
     'The compacted revision.',
-    () => machine.store.compactRevision,
+    () => machine.keyspace.compactRevision,
   );
   gauge('raftwright_keys', 'Keys in the store, unless they are on disk.', () =>
-    machine.store.isOnDisk ? undefined : machine.store.keyCount,
+    machine.keyspace.isOnDisk ? undefined : machine.keyspace.keyCount,
   );
   const { counts } = machine;
   counter('etcd_mvcc_put_total', 'Puts, also those in transactions.', () => counts.puts);
@@ -279,7 +282,7 @@ function registerIdentity(registry: Registry, member: Member): void {
 /** Watches and leases, as etcd's dashboards name them. */
 function registerCoordination(registry: Registry, { machine }: Member, services: Services): void {
   const { hub, leaseClock, leaseTimes } = services;
-  const { gauge, counter } = collecting(registry);
+  const { gauge, counter } = collectGarbage(registry);
   gauge('raftwright_watches', 'Watches at this member.', () => hub.watchCount);
   gauge(
     'raftwright_slow_watches',
@@ -291,7 +294,7 @@ function registerCoordination(registry: Registry, { machine }: Member, services:
     'Events that were sent to watches.',
     () => hub.sentEvents,
   );
-  gauge('raftwright_leases', 'Leases in the store.', () => machine.store.leases.size);
+  gauge('raftwright_leases', 'Leases in the store.', () => machine.keyspace.leases.size);
   counter(
     'etcd_debugging_server_lease_expired_total',
     'Leases that this member has ended as leader.',

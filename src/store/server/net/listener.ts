@@ -25,7 +25,7 @@ import { preface } from '../../../rpc/http2/protocol.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
-export interface FrontOptions extends Omit<GrpcServerOptions, 'openStreams'> {
+export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams'> {
   readonly host: string;
   readonly port: number;
   /** Left out: connections are not encrypted. */
@@ -37,7 +37,7 @@ export interface FrontOptions extends Omit<GrpcServerOptions, 'openStreams'> {
   readonly ready: Promise<void>;
 }
 
-export interface Front {
+export interface Listener {
   readonly port: number;
   /** Uses other certificates for new connections. */
   renewTls(tls: Certificates): void;
@@ -61,7 +61,7 @@ const handshakeMs = 10_000;
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
 
 /** @throws Error when the address cannot be used */
-export async function openFront(options: FrontOptions): Promise<Front> {
+export async function listen(options: ListenerOptions): Promise<Listener> {
   const { host, port, onRequest, ready } = options;
   /**
    * Connections without a request, and how to cancel their end. Node.js only watches those that its own
@@ -182,7 +182,7 @@ function passOn(http: Server, socket: Socket, chunk: Buffer): void {
 
 function serveHttp2(
   socket: Socket,
-  options: FrontOptions & { readonly openStreams: OpenStreams },
+  options: ListenerOptions & { readonly openStreams: OpenStreams },
   onClose: () => void,
 ): Connection {
   const { methods, maxMessageBytes, observer = {}, openStreams } = options;

@@ -1,4 +1,4 @@
-/** The versions of a store's keys in a storage engine, and which keys end with a lease. */
+/** The versions of a keyspace's keys in a storage engine, and which keys end with a lease. */
 
 import type { Change, Engine, Loaded, View } from '../../../lsm/index.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
@@ -29,7 +29,7 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#engine = engine;
   }
 
-  /** Reads what a store needs to begin with these versions. */
+  /** Reads what a keyspace needs to begin with these versions. */
   async begin(): Promise<void> {
     for await (const entries of this.leased.parts()) {
       for (const leased of leasedIn(entries)) this.#leasedKeys.push(leased);

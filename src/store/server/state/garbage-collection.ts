@@ -11,7 +11,7 @@ const again = new WeakSet<StoreMachine>();
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Resolves when nothing useless is left. */
-export function collecting(machine: StoreMachine): Promise<void> {
+export function collectGarbage(machine: StoreMachine): Promise<void> {
   again.add(machine);
   const known = running.get(machine);
   if (known !== undefined) return known;
@@ -24,7 +24,7 @@ async function collectAll(machine: StoreMachine): Promise<void> {
   try {
     while (again.delete(machine)) {
       do await nextTurn();
-      while (await stepByStep(machine.store.collectInSteps(), () => null));
+      while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
     }
   } catch {
     // If the disk fails, the next command ends the member. The next compaction goes on here.

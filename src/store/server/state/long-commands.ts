@@ -3,7 +3,7 @@
  * member for seconds.
  */
 
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Touched } from '../../mvcc/needs.ts';
 import { type Keys, rangeOf } from '../../mvcc/requests.ts';
 import type { Outline } from './outline.ts';
@@ -13,18 +13,18 @@ import type { Outline } from './outline.ts';
  * on a disk.
  */
 export function isLong(
-  store: KeyValueStore,
+  keyspace: Keyspace,
   outline: Outline,
   shortKeys: number,
 ): boolean | Promise<boolean> {
   let keys = 0;
-  for (const id of outline.endedLeases ?? []) keys += store.leases.get(id)?.keys.size ?? 0;
+  for (const id of outline.endedLeases ?? []) keys += keyspace.leases.get(id)?.keys.size ?? 0;
   const requests = requestsIn(outline);
   // A key may have any number of earlier versions.
   const isEarlier = requests.some(({ revision = 0 }) => revision > 0);
   const ranges = requests.filter(({ rangeEnd }) => rangeEnd !== '').map(rangeOf);
   if (keys > shortKeys || isEarlier || ranges.length === 0) return keys > shortKeys || isEarlier;
-  const { live } = store.isOnDisk ? store.view() : store.versions;
+  const { live } = keyspace.isOnDisk ? keyspace.view() : keyspace.versions;
   const counts = ranges.map((range) => live.count(range));
   const areMany = (known: readonly number[]): boolean =>
     known.reduce((sum, count) => sum + count, 0) > shortKeys;

@@ -3,14 +3,14 @@
  * engine, and a small rest (revisions, leases, users, members) that the machine writes. So what a
  * start finds is always as of one entry of the log, and never ahead of it.
  *
- * A small store works in memory, and only writes what has changed to the engine for each snapshot. When
+ * A small keyspace works in memory, and only writes what has changed to the engine for each snapshot. When
  * it has become too large for that, it moves to the engine while it runs.
  */
 
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
-import { KeyValueStore } from '../../mvcc/keyspace.ts';
-import type { KeysOnDisk } from '../machine/key-storage.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
+import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
@@ -21,7 +21,7 @@ import { storedChanges } from './stored-changes.ts';
 /** So many bytes of changes can be written to the engine without a pause. */
 const fewBytes = 128 * 1024;
 
-/** When the store moves, commands wait while the last changes are written: at most so many bytes. */
+/** When the keyspace moves, commands wait while the last changes are written: at most so many bytes. */
 const lastBytes = 4 * 1024 * 1024;
 
 /** Changes on their way from memory to the engine. */
@@ -42,15 +42,15 @@ const inBackground: Pace = { workMs: 1, restMs: 3 };
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 
 export interface StateOptions extends EngineOptions {
-  /** A store up to this size is in memory, in bytes. */
+  /** A keyspace up to this size is in memory, in bytes. */
   readonly memoryBytes: number;
-  /** Called when the store has moved from memory to the disk. */
+  /** Called when the keyspace has moved from memory to the disk. */
   readonly onMoved?: () => void;
   /** A command that deletes more keys is carried out in steps. */
   readonly shortKeys?: number;
 }
 
-export class StateOnDisk implements KeysOnDisk, MachineFiles {
+export class MemberState implements KeyStorage, MachineFiles {
   readonly #files: MachineEngine;
   readonly #maxBytes: number;
   readonly #onMoved: (() => void) | undefined;
@@ -59,7 +59,7 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   #machine: StoreMachine | null = null;
   /** What the engine has; null before it is open. */
   #versions: EngineVersions | null = null;
-  /** Null when the store has moved to the engine. */
+  /** Null when the keyspace has moved to the engine. */
   #memory: MemoryVersions | null = new MemoryVersions();
   #memoryBytes: number;
   /** The last changes that are being written to the engine from memory. */
@@ -82,8 +82,8 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
   }
 
   createMachine(): StoreMachine {
-    const createStore = (): KeyValueStore => new KeyValueStore(this.#memory ?? this.#opened);
-    this.#machine = new StoreMachine(createStore, this);
+    const createKeyspace = (): Keyspace => new Keyspace(this.#memory ?? this.#opened);
+    this.#machine = new StoreMachine(createKeyspace, this);
     return this.#machine;
   }
 
@@ -207,22 +207,23 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     return this.#files.receive(manifest);
   }
 
-  prepare(store: KeyValueStore, commands: readonly Uint8Array[]): Promise<void> | null {
+  prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
     if (this.#memory !== null) {
-      if (store.bytes <= this.#memoryBytes || !this.#isShared) return null;
-      if (!this.#move(store, this.#memory)) return this.#slowDown(store, this.#memory, commands);
+      if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
+      if (!this.#move(keyspace, this.#memory))
+        return this.#slowDown(keyspace, this.#memory, commands);
     }
     const room = this.#room();
-    if (room === null) return this.#prefetch.prepare(store, commands);
-    return room.then(() => this.#prefetch.prepare(store, commands) ?? undefined);
+    if (room === null) return this.#prefetch.prepare(keyspace, commands);
+    return room.then(() => this.#prefetch.prepare(keyspace, commands) ?? undefined);
   }
 
   /**
    * Commands must be slower than the move, or it never ends. They may change half as much as is copied
-   * meanwhile, and less the more the store has grown. At last, they wait until all is written.
+   * meanwhile, and less the more the keyspace has grown. At last, they wait until all is written.
    */
   #slowDown(
-    store: KeyValueStore,
+    keyspace: Keyspace,
     memory: MemoryVersions,
     commands: readonly Uint8Array[],
   ): Promise<void> | null {
@@ -231,24 +232,24 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     // A put changes the newest version, and keeps the one before.
     const coming = commands.reduce((sum, { length }) => sum + 2 * length, 0);
     const changed = memory.changedBytes - sinceBytes + coming;
-    const excess = store.bytes / this.#memoryBytes;
+    const excess = keyspace.bytes / this.#memoryBytes;
     const untilBytes = bytes > lastBytes ? 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
     if (this.#copiedBytes >= untilBytes) return null;
     return new Promise<void>((goOn) => {
       this.#held = { untilBytes, goOn };
-    }).then(() => this.prepare(store, commands) ?? undefined);
+    }).then(() => this.prepare(keyspace, commands) ?? undefined);
   }
 
   /**
-   * Moves a store to the engine. While much is missing there, it is written in the background, and the
-   * store stays in memory. @returns whether the store has moved
+   * Moves a keyspace to the engine. While much is missing there, it is written in the background, and the
+   * keyspace stays in memory. @returns whether the keyspace has moved
    */
-  #move(store: KeyValueStore, memory: MemoryVersions): boolean {
+  #move(keyspace: Keyspace, memory: MemoryVersions): boolean {
     if (this.#writing !== null) return false;
     const versions = this.#opened;
-    // If the disk refuses it, the store stays in memory, and tries again when it has grown.
+    // If the disk refuses it, the keyspace stays in memory, and tries again when it has grown.
     const refuse = (): void => {
-      this.#memoryBytes = 1.1 * store.bytes;
+      this.#memoryBytes = 1.1 * keyspace.bytes;
     };
     if (memory.unwrittenBytes > fewBytes || this.#hasFailed) {
       this.#write(memory, async () => {}).catch(refuse);
@@ -261,7 +262,7 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
       refuse();
       return false;
     }
-    store.moveTo(versions);
+    keyspace.moveTo(versions);
     this.#memory = null;
     this.#onMoved?.();
     return true;
@@ -271,8 +272,8 @@ export class StateOnDisk implements KeysOnDisk, MachineFiles {
     this.#prefetch.enter();
   }
 
-  beginLong(store: KeyValueStore, command: Uint8Array): boolean {
-    return this.#prefetch.beginLong(store, command);
+  beginLong(keyspace: Keyspace, command: Uint8Array): boolean {
+    return this.#prefetch.beginLong(keyspace, command);
   }
 
   pause(): Promise<void> | null {

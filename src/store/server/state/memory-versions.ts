@@ -1,4 +1,4 @@
-/** The versions of a small store's keys: all in memory, and written to the engine for snapshots. */
+/** The versions of a small keyspace's keys: all in memory, and written to the engine for snapshots. */
 
 import { bytesOf } from '../../mvcc/keyspace.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';

@@ -2,7 +2,7 @@
  * Loads what the next commands read, if the keys are on disk. Each is then applied in one step, as in memory.
  */
 
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
 import { commandsIn } from '../machine/batch.ts';
@@ -23,22 +23,22 @@ export class Prefetch {
   }
 
   /** Loads what the next commands of the log read. Null if that is in memory. */
-  prepare(store: KeyValueStore, logged: readonly Uint8Array[]): Promise<void> | null {
+  prepare(keyspace: Keyspace, logged: readonly Uint8Array[]): Promise<void> | null {
     const commands = logged.flatMap(commandsIn);
     const outlines = commands.map(outlineOf);
     const load = (areLong: readonly boolean[]): Promise<void> | null => {
       this.#long = commands.filter((_, at) => areLong[at]);
       const short = outlines.filter((_, at) => !areLong[at]);
       const long = outlines.filter((_, at) => areLong[at]);
-      return this.#load(store, short, long);
+      return this.#load(keyspace, short, long);
     };
-    const areLong = outlines.map((outline) => isLong(store, outline, this.#shortKeys));
+    const areLong = outlines.map((outline) => isLong(keyspace, outline, this.#shortKeys));
     if (!areLong.some((known) => known instanceof Promise)) return load(areLong as boolean[]);
     return Promise.all(areLong).then((known) => load(known) ?? undefined);
   }
 
   #load(
-    { versions, leases }: KeyValueStore,
+    { versions, leases }: Keyspace,
     short: readonly Outline[],
     long: readonly Outline[],
   ): Promise<void> | null {
@@ -54,9 +54,9 @@ export class Prefetch {
   }
 
   /** Begins a command that is applied in steps. False for all others. */
-  beginLong(store: KeyValueStore, command: Uint8Array): boolean {
+  beginLong(keyspace: Keyspace, command: Uint8Array): boolean {
     // In memory, keys are counted at once, and nothing is prepared.
-    if (!store.isOnDisk) return isLong(store, outlineOf(command), this.#shortKeys) === true;
+    if (!keyspace.isOnDisk) return isLong(keyspace, outlineOf(command), this.#shortKeys) === true;
     if (!this.#long.some((long) => Buffer.compare(long, command) === 0)) return false;
     // The loaded versions hold all that is written meanwhile. The next commands are prepared again.
     if (outlineOf(command).requestTxn !== undefined) return true;

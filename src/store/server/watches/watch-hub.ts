@@ -11,7 +11,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { type History, type HistoryState, type KeyEvent, readHistory } from '../../mvcc/history.ts';
-import type { KeyValueStore } from '../../mvcc/keyspace.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
@@ -27,14 +27,14 @@ export interface Watch extends KeyRange {
   isFull(): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
   prepare?(events: readonly KeyEvent[]): Steps<void>;
-  /** Sends events of one or more revisions, as of a revision of the store. */
+  /** Sends events of one or more revisions, as of a revision of the keyspace. */
   deliver(revision: number, events: readonly KeyEvent[]): void;
-  /** The store has compacted what comes next. The watch has ended. */
+  /** The keyspace has compacted what comes next. The watch has ended. */
   compacted(compactRevision: number): void;
 }
 
 export interface WatchHubOptions {
-  readonly store: () => KeyValueStore;
+  readonly keyspace: () => Keyspace;
   readonly clock: Pick<Clock, 'after' | 'defer'>;
   readonly log: Log;
 }
@@ -64,7 +64,7 @@ export class WatchHub {
   readonly #options: WatchHubOptions;
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
-  #store: KeyValueStore;
+  #keyspace: Keyspace;
   /** The live watches know everything up to this revision. */
   #seen: number;
   #isAdvanceDue = false;
@@ -76,8 +76,8 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
-    this.#store = options.store();
-    this.#seen = this.#store.revision;
+    this.#keyspace = options.keyspace();
+    this.#seen = this.#keyspace.revision;
   }
 
   get watchCount(): number {
@@ -109,7 +109,7 @@ export class WatchHub {
     return !this.#behind.has(watch) && watch.next <= this.#seen + 1;
   }
 
-  /** The store has changed. Tells the live watches after the current work. */
+  /** The keyspace has changed. Tells the live watches after the current work. */
   changed(): void {
     if (this.#isAdvanceDue) return;
     this.#isAdvanceDue = true;
@@ -121,12 +121,12 @@ export class WatchHub {
 
   /** Tells the live watches everything that they do not know yet. */
   advance(): void {
-    const store = this.#options.store();
-    const isReplaced = store !== this.#store;
-    this.#store = store;
-    const { revision } = store;
+    const keyspace = this.#options.keyspace();
+    const isReplaced = keyspace !== this.#keyspace;
+    this.#keyspace = keyspace;
+    const { revision } = keyspace;
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
-      const state = store.isOnDisk ? store.historyView() : store.history;
+      const state = keyspace.isOnDisk ? keyspace.historyView() : keyspace.history;
       if (isReplaced || revision - this.#seen > maxLiveRevisions || this.#isMuch(state)) {
         for (const watch of this.#live.all()) this.#lose(watch, this.#seen + 1);
       } else this.#tell(state);
@@ -239,8 +239,8 @@ export class WatchHub {
    * succeed later.
    */
   async #readOn(watches: readonly Watch[], pause: () => Promise<void> | null): Promise<boolean> {
-    const store = this.#options.store();
-    const { compactRevision } = store;
+    const keyspace = this.#options.keyspace();
+    const { compactRevision } = keyspace;
     const index = new WatchIndex<Watch>();
     let from = Number.POSITIVE_INFINITY;
     for (const watch of watches) {
@@ -253,8 +253,8 @@ export class WatchHub {
       }
     }
     if (index.size === 0) return true;
-    const { revision } = store;
-    const reading = stepByStep(this.#newsFor(index, store.historyView(), from), pause);
+    const { revision } = keyspace;
+    const reading = stepByStep(this.#newsFor(index, keyspace.historyView(), from), pause);
     const read = await reading.catch((error) => this.#noteFailure(error));
     if (read === null) return false;
     const { news, next } = read;

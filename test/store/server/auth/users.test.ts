@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
 import { withUsers } from '../../../../src/store/server/auth/users.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -41,8 +41,8 @@ test('a call does not begin when its client has gone before its user is known', 
 
 test('a certificate tells the user of a stream that has begun before users are checked', () => {
   const access = new AccessControl();
-  const store = { leases: new KeyValueStore().leases };
-  const machine = { access, store, roster: { corrupt: new Set() } };
+  const keyspace = { leases: new Keyspace().leases };
+  const machine = { access, keyspace, roster: { corrupt: new Set() } };
   const member = new Member({
     ...{ node: 'n1', cluster: 'c', machine: machine as unknown as StoreMachine },
     replica: { status: () => ({ currentTerm: 1 }) } as unknown as MemberOptions['replica'],

@@ -7,7 +7,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
@@ -22,9 +22,9 @@ const finish = (revision: number): Uint8Array =>
 
 /** As a member reads it from the snapshot that `restore` has written. */
 function restoredAt(revision: number, raisesRevision = true): StoreMachine {
-  const store = new KeyValueStore();
-  store.restore(revision, 0);
-  const written = new StoreMachine(() => store);
+  const keyspace = new Keyspace();
+  keyspace.restore(revision, 0);
+  const written = new StoreMachine(() => keyspace);
   written.beginRestore({ isEnabled: false, revision: 7, users: [], roles: [] }, { raisesRevision });
   const machine = new StoreMachine();
   machine.restore(written.snapshot());
@@ -32,8 +32,8 @@ function restoredAt(revision: number, raisesRevision = true): StoreMachine {
   return machine;
 }
 
-const revisionsOf = ({ store, access }: StoreMachine): readonly number[] => [
-  ...[store.revision, store.compactRevision, access.revision],
+const revisionsOf = ({ keyspace, access }: StoreMachine): readonly number[] => [
+  ...[keyspace.revision, keyspace.compactRevision, access.revision],
 ];
 
 test('each second has 100,000 revisions, and no clock gives one that a number cannot hold', () => {
@@ -73,35 +73,35 @@ test('revisions never repeat, and signed tokens end, whichever backup is restore
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'secret'), randomBytes(32));
   const signing = `jwt,sign-method=HS256,priv-key=${join(directory, 'secret')},ttl=1h`;
-  const store = await Restorable.start(1, ['--auth-token', signing]);
-  await store.enableUsers();
-  let token = await store.logIn();
-  const older = await store.backup(token);
-  let seen = await store.put('a', 'old', token);
+  const keyspace = await Restorable.start(1, ['--auth-token', signing]);
+  await keyspace.enableUsers();
+  let token = await keyspace.logIn();
+  const older = await keyspace.backup(token);
+  let seen = await keyspace.put('a', 'old', token);
   for (const isOlder of [true, true, false, true]) {
-    await store.restore(isOlder ? older : await store.backup(token));
-    const refused = await post(store.members.ports[0], 'kv/range', { key: btoa('a') }, token);
+    await keyspace.restore(isOlder ? older : await keyspace.backup(token));
+    const refused = await post(keyspace.members.ports[0], 'kv/range', { key: btoa('a') }, token);
     assert.match(String(refused.body['message']), /invalid auth token/);
-    token = await store.logIn();
+    token = await keyspace.logIn();
     const next = { key: btoa('a'), revision: seen + 1 };
-    const compacted = await post(store.members.ports[0], 'kv/range', next, token);
+    const compacted = await post(keyspace.members.ports[0], 'kv/range', next, token);
     assert.match(String(compacted.body['message']), /has been compacted/);
-    seen = await store.put('a', 'new', token);
+    seen = await keyspace.put('a', 'new', token);
   }
 });
 
 test('--bump-revision raises the revision by exactly that much', async () => {
-  const store = await Restorable.start();
-  const revision = await store.put('a', '1');
-  await store.restore(await store.backup(), ['--bump-revision', '5']);
-  assert.equal(await store.put('a', '2'), revision + 5 + 1);
+  const keyspace = await Restorable.start();
+  const revision = await keyspace.put('a', '1');
+  await keyspace.restore(await keyspace.backup(), ['--bump-revision', '5']);
+  assert.equal(await keyspace.put('a', '2'), revision + 5 + 1);
 });
 
 test('clients wait until a majority has raised the revision', async () => {
-  const store = await Restorable.start(2);
-  const { members } = store;
-  await store.put('a', '1');
-  await store.replace(await store.backup());
+  const keyspace = await Restorable.start(2);
+  const { members } = keyspace;
+  await keyspace.put('a', '1');
+  await keyspace.replace(await keyspace.backup());
   await members.restart(0, /serving client traffic/);
   const read = () => post(members.ports[0], 'kv/range', { key: btoa('a'), serializable: true });
   const early = read();
@@ -121,11 +121,11 @@ test('clients wait until a majority has raised the revision', async () => {
 });
 
 test('a directory that was restored and never started can be restored again', async () => {
-  const store = await Restorable.start();
-  await store.put('a', '1');
-  await store.replace(await store.backup());
-  const pending = join(store.members.directory, 'pending');
-  renameSync(store.members.directoryOf(0), pending);
+  const keyspace = await Restorable.start();
+  await keyspace.put('a', '1');
+  await keyspace.replace(await keyspace.backup());
+  const pending = join(keyspace.members.directory, 'pending');
+  renameSync(keyspace.members.directoryOf(0), pending);
   const client = await StoreClient.of(await Members.restored(1, pending));
   const { kvs, revision } = await client.all();
   client.close();
@@ -162,13 +162,13 @@ test('a restored directory, as its first version wrote it, opens with its keys o
 const skip = spawnSync('etcdctl', ['version']).status === 0 ? false : 'etcdctl is not installed';
 
 test("etcd's client notices a second restore of the same backup", { skip }, async () => {
-  const store = await Restorable.start();
-  const backup = await store.backup();
-  await store.restore(backup);
-  const flags = ['--endpoints', store.members.endpoints, '--dial-timeout', `${hangMs}ms`];
-  const from = await store.put('a', 'first restore');
+  const keyspace = await Restorable.start();
+  const backup = await keyspace.backup();
+  await keyspace.restore(backup);
+  const flags = ['--endpoints', keyspace.members.endpoints, '--dial-timeout', `${hangMs}ms`];
+  const from = await keyspace.put('a', 'first restore');
   const watch = new Child('etcdctl', [...flags, 'watch', 'a', '--rev', `${from}`]);
   await watch.until(({ stdout }) => stdout.includes('first restore'));
-  await store.restore(backup);
+  await keyspace.restore(backup);
   assert.match((await watch.ended).stderr, /required revision has been compacted/);
 });

@@ -13,7 +13,7 @@ import type { KeyValue } from '../../../../src/store/api/kv.ts';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
 import { restoredCluster } from '../../../../src/store/server/backup/cluster-name.ts';
 import { writeNewDirectory } from '../../../../src/store/server/backup/new-directory.ts';
-import { findPlace, savePlace } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { findBootstrap, saveBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { storedFormat } from '../../../../src/store/server/machine/sessions.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -199,7 +199,7 @@ test('what cannot be restored is refused with the cause, and nothing is written'
 
 test('no member starts with an empty store where a restore was interrupted', async (t) => {
   const path = join(directory, 'interrupted');
-  const store = { node: 'a', cluster: 'c', format: storedFormat.command };
+  const keyspace = { node: 'a', cluster: 'c', format: storedFormat.command };
   const { renameSync } = fs;
   const interrupted: string[] = [];
   t.mock.method(fs, 'renameSync', (from: string, to: string) => {
@@ -209,41 +209,46 @@ test('no member starts with an empty store where a restore was interrupted', asy
     renameSync(from, to);
   });
   syncBuiltinESMExports();
-  const place = { cluster: 'c', node: 'a', first: ['a'], addresses: {} };
-  await writeNewDirectory({ path, place, machine: new StoreMachine() });
+  const bootstrap = { cluster: 'c', node: 'a', first: ['a'], addresses: {} };
+  await writeNewDirectory({ path, bootstrap, machine: new StoreMachine() });
   t.mock.restoreAll();
   syncBuiltinESMExports();
   assert.ok(interrupted.length > 2);
   for (const copy of interrupted) {
-    const left = new FileStore({ disk: nodeDisk(copy), ...store });
+    const left = new FileStore({ disk: nodeDisk(copy), ...keyspace });
     await assert.rejects(left.loadLog(), /is missing/, copy);
   }
-  const complete = new FileStore({ disk: nodeDisk(path), ...store });
+  const complete = new FileStore({ disk: nodeDisk(path), ...keyspace });
   assert.equal((await complete.loadLog()).snapshot?.index, 1);
   await complete.close();
 });
 
 test('a member that joins a restored cluster knows its name after an interrupted start', async () => {
   const dataDir = mkdtempSync(join(directory, 'joining-'));
-  const place = { cluster: restoredCluster('token', []), node: 'n', first: ['a'], addresses: {} };
-  savePlace(dataDir, place);
+  const bootstrap = {
+    cluster: restoredCluster('token', []),
+    node: 'n',
+    first: ['a'],
+    addresses: {},
+  };
+  saveBootstrap(dataDir, bootstrap);
   const flags = parseMemberFlags(['--data-dir', dataDir, '--initial-cluster-token', 'token'], {});
-  assert.deepEqual(await findPlace(flags, null, realClock), place);
+  assert.deepEqual(await findBootstrap(flags, null, realClock), bootstrap);
 });
 
 test('the restore decides who the members are, and the first start where', async () => {
   const path = join(directory, 'last one');
-  const place = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
-  await writeNewDirectory({ path, place, machine: new StoreMachine() });
+  const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
+  await writeNewDirectory({ path, bootstrap, machine: new StoreMachine() });
   const flags = ['--data-dir', path, '--name', 'c', '--initial-cluster-token', 'token'];
   const stated = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
-  const found = await findPlace(parseMemberFlags([...flags, ...stated], {}), null, realClock);
-  assert.deepEqual(found, { ...place, addresses: { c: 'c:2' } });
+  const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realClock);
+  assert.deepEqual(found, { ...bootstrap, addresses: { c: 'c:2' } });
 });
 
 test('a member does not start as an empty one in a directory with the data of etcd', async () => {
   const dataDir = mkdtempSync(join(directory, 'etcd-'));
   mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
   const flags = parseMemberFlags(['--data-dir', dataDir], {});
-  await assert.rejects(findPlace(flags, null, realClock), /data of etcd.* raftwright restore/);
+  await assert.rejects(findBootstrap(flags, null, realClock), /data of etcd.* raftwright restore/);
 });

@@ -102,7 +102,7 @@ test('writes of all kinds share a command, and each has its own result', async (
   await commitAll();
   assert.deepEqual(await answers, [2, 'etcdserver: requested lease not found', 2, 3, 4, 5, 6]);
   assert.deepEqual(await sizes(), [7]);
-  assert.equal(machine.store.keyCount, 1);
+  assert.equal(machine.keyspace.keyCount, 1);
 });
 
 test('each write of a batch is checked for its own user', async () => {
@@ -227,7 +227,7 @@ test('the earlier command for puts has the result of its last put, or is refused
   assert.equal(Buffer.from(machine.apply(puts)).toString('hex'), '004008000000000000');
   context.mock.getter(machine.access, 'isEnabled', () => true);
   assert.equal(decodeResult(machine.apply(puts)).refusal, 'userEmpty');
-  assert.equal(machine.store.revision, 3);
+  assert.equal(machine.keyspace.revision, 3);
 });
 
 test('each member tells its clients the revisions that their puts keep after a crash', async () => {

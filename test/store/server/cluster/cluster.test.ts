@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
-import { Directory } from '../../../../src/store/server/cluster/address-book.ts';
+import { AddressBook } from '../../../../src/store/server/cluster/address-book.ts';
 import { membersOf } from '../../../../src/store/server/cluster/cluster-service.ts';
 import { nextMembers } from '../../../../src/store/server/cluster/membership-sync.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
@@ -240,13 +240,13 @@ test('a removed member ends when the others can do without it, even if it was aw
     lastIndex: 1,
     commitIndex: 1,
   };
-  const directory = (node: string, known: Roster, end = () => {}): Directory =>
-    new Directory({
+  const directory = (node: string, known: Roster, end = () => {}): AddressBook =>
+    new AddressBook({
       ...{ place: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, clock, end },
       ...{ log: () => {}, machine: { roster: known }, network: {}, status: () => status },
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
       identity: () => 'x',
-    } as unknown as ConstructorParameters<typeof Directory>[0]);
+    } as unknown as ConstructorParameters<typeof AddressBook>[0]);
   const ended: string[] = [];
   const other = directory('a', roster);
   const present = directory('b', roster, () => ended.push('present'));

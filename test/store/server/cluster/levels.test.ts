@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
-import { findPlace } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { ownLevel } from '../../../../src/store/server/config/version.ts';
@@ -102,7 +102,7 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   const flags = ['--name', 'b', '--data-dir', '/nowhere', '--initial-cluster-state', 'existing'];
   const more = ['--initial-cluster-token', 'x', '--initial-cluster', cluster];
   await assert.rejects(
-    findPlace(parseMemberFlags([...flags, ...more], {}), null, turningClock),
+    findBootstrap(parseMemberFlags([...flags, ...more], {}), null, turningClock),
     remedy,
   );
 });

@@ -19,7 +19,7 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
 import { Member } from '../../../../src/store/server/member.ts';
-import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
@@ -159,8 +159,8 @@ async function run(seed: number, machine: StoreMachine): Promise<void> {
       await service.changeLease(ID, true);
       plain.leases.add(ID);
     } else if (kind === 4) {
-      if (!machine.store.isOnDisk) restoreInParts(machine, nextInteger(random, 1, 1000));
-    } else if (kind === 5) await stepByStep(machine.store.collectInSteps(7), () => null);
+      if (!machine.keyspace.isOnDisk) restoreInParts(machine, nextInteger(random, 1, 1000));
+    } else if (kind === 5) await stepByStep(machine.keyspace.collectInSteps(7), () => null);
     else {
       const operation = drawOperation(random, plain);
       const expected = isAllowed(machine.access, operation)
@@ -201,7 +201,7 @@ test('users are refused what they may not do, and get the same answers to all el
 
 test('a store on disk answers every request as the API says', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
-    const state = new StateOnDisk(new MemoryDisk(), { memoryBytes: 0, shortKeys: 2 });
+    const state = new MemberState(new MemoryDisk(), { memoryBytes: 0, shortKeys: 2 });
     const machine = state.createMachine();
     await state.open(null);
     await new Service(machine).apply(allAreNew);

@@ -22,7 +22,7 @@ import {
   watchCreateRequest,
 } from '../../../../src/store/api/watch.ts';
 import { type Route, routes } from '../../../../src/store/server/http/gateway-routes.ts';
-import { PlainStore } from '../../mvcc/plain-keyspace.ts';
+import { PlainKeyspace } from '../../mvcc/plain-keyspace.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { Members, post } from '../members.ts';
 
@@ -70,14 +70,14 @@ function open<Answer>(path: string, first: object, at = draw(3)) {
   return { send, next, end: () => stream?.end(), cancel: () => stream?.cancel() };
 }
 
-const plain = new PlainStore();
+const plain = new PlainKeyspace();
 /** All changes, in the order of revisions and keys. */
 const events: (Event & { readonly kv: KeyValue })[] = [];
 /** The time to live of each lease. */
 const leases = new Map<bigint, number>();
 let compactRevision = 0;
 
-function commit(changes: Parameters<PlainStore['commit']>[0]): void {
+function commit(changes: Parameters<PlainKeyspace['commit']>[0]): void {
   const before = plain.states.at(-1);
   plain.commit(changes);
   for (const { key } of changes) {

@@ -5,31 +5,32 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
   const clock = new VirtualClock();
-  const store = new KeyValueStore();
+  const keyspace = new Keyspace();
   const commands: number[] = [];
   const leaseClock = new LeaseClock({
     clock,
-    leases: () => store.leases,
+    leases: () => keyspace.leases,
     async expire(term, ids) {
       if (!(await isAnswering())) return false;
-      atOnce(store.expireInSteps(term, ids));
+      atOnce(keyspace.expireInSteps(term, ids));
       commands.push(ids.length);
       return true;
     },
   });
-  const grant = (id: bigint, ttl: number): void => leaseClock.granted(store.leases.grant(id, ttl));
-  return { clock, store, commands, leaseClock, grant };
+  const grant = (id: bigint, ttl: number): void =>
+    leaseClock.granted(keyspace.leases.grant(id, ttl));
+  return { clock, keyspace, commands, leaseClock, grant };
 }
 
 test('a lease ends after its time, and later if it is renewed', async () => {
-  const { clock, store, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
@@ -38,17 +39,17 @@ test('a lease ends after its time, and later if it is renewed', async () => {
   assert.equal(leaseClock.renew(2n), 2);
   assert.equal(leaseClock.remaining(2n), 2);
   await clock.advance(490);
-  assert.equal(store.leases.size, 2);
+  assert.equal(keyspace.leases.size, 2);
   await clock.advance(510);
   assert.deepEqual(
-    [...store.leases.all()].map(({ id }) => id),
+    [...keyspace.leases.all()].map(({ id }) => id),
     [2n],
   );
   assert.deepEqual([leaseClock.renew(1n), leaseClock.remaining(1n)], [0, -1]);
   await clock.advance(990);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
   await clock.advance(510);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('whatever happens, each lease lasts as long as promised, and ends in the end', async () => {
@@ -56,7 +57,7 @@ test('whatever happens, each lease lasts as long as promised, and ends in the en
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
     let isAnswering = true;
-    const { clock, store, leaseClock, grant } = start(async () => {
+    const { clock, keyspace, leaseClock, grant } = start(async () => {
       await new Promise<void>((resolve) => void clock.after(draw(200), resolve));
       return isAnswering;
     });
@@ -80,7 +81,7 @@ test('whatever happens, each lease lasts as long as promised, and ends in the en
       }
       await clock.advance(draw(500));
       for (const [id, untilMs] of promised) {
-        if (store.leases.get(id) !== undefined) continue;
+        if (keyspace.leases.get(id) !== undefined) continue;
         assert.ok(clock.now() >= untilMs, `seed ${seed}: lease ${id} ends early`);
         promised.delete(id);
       }
@@ -88,12 +89,12 @@ test('whatever happens, each lease lasts as long as promised, and ends in the en
     isAnswering = true;
     if (!leaseClock.isCounting) leaseClock.lead(1000);
     await clock.advance(15_000);
-    assert.equal(store.leases.size, 0, `seed ${seed}`);
+    assert.equal(keyspace.leases.size, 0, `seed ${seed}`);
   }
 });
 
 test('a new leader gives each lease its whole time again, and its predecessor ends none', async () => {
-  const { clock, store, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 5);
@@ -101,15 +102,15 @@ test('a new leader gives each lease its whole time again, and its predecessor en
   leaseClock.lead(null);
   leaseClock.lead(3);
   await clock.advance(10);
-  atOnce(store.expireInSteps(1, [1n]));
+  atOnce(keyspace.expireInSteps(1, [1n]));
   await clock.advance(5000);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
   await clock.advance(1500);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('a leader that stalls does not count the time in which it could not be asked', async () => {
-  const { clock, store, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant } = start();
   let stalledMs = 0;
   const { now } = clock;
   clock.now = () => now.call(clock) + stalledMs;
@@ -119,70 +120,70 @@ test('a leader that stalls does not count the time in which it could not be aske
   await clock.advance(1000);
   stalledMs = 60_000;
   await clock.advance(5000);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
   await clock.advance(5000);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('while no command is carried out, nothing ends, and nothing is forgotten', async () => {
   let isAnswering = true;
-  const { clock, store, leaseClock, grant } = start(() => isAnswering);
+  const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
   isAnswering = false;
   await clock.advance(10_000);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
   isAnswering = true;
   await clock.advance(500);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('a lease that a command is ending is not renewed any more', async () => {
   let isAnswering = true;
-  const { clock, store, leaseClock, grant } = start(() => isAnswering);
+  const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
   isAnswering = false;
   await clock.advance(2500);
   // The command may still take effect.
-  assert.deepEqual([store.leases.size, leaseClock.renew(1n)], [1, 0]);
+  assert.deepEqual([keyspace.leases.size, leaseClock.renew(1n)], [1, 0]);
   isAnswering = true;
   await clock.advance(500);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('ten thousand leases that end at once end in many small steps', async () => {
-  const { clock, store, commands, leaseClock, grant } = start();
+  const { clock, keyspace, commands, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   for (let id = 1n; id <= 10_000n; id++) {
     grant(id, 2);
-    store.put({ ...putOf(`${id}`), lease: id });
+    keyspace.put({ ...putOf(`${id}`), lease: id });
   }
   await clock.advance(3000);
-  assert.equal(store.leases.size, 0);
-  assert.equal(store.keyCount, 0);
+  assert.equal(keyspace.leases.size, 0);
+  assert.equal(keyspace.keyCount, 0);
   assert.ok(Math.max(...commands) <= 100, `${Math.max(...commands)} in one command`);
 });
 
 test('a lease that has the id of an earlier one has its own time', async () => {
-  const { clock, store, leaseClock, grant } = start();
+  const { clock, keyspace, leaseClock, grant } = start();
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
-  atOnce(store.revokeInSteps(1n));
+  atOnce(keyspace.revokeInSteps(1n));
   grant(1n, 8);
   await clock.advance(7500);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
   await clock.advance(1500);
-  assert.equal(store.leases.size, 0);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('a lease that is revoked and granted again while many others end does not end with them', async () => {
   let asked = 0;
-  const { clock, store, leaseClock, grant } = start(async () => {
+  const { clock, keyspace, leaseClock, grant } = start(async () => {
     asked++;
     await new Promise<void>((resolve) => void clock.after(100, resolve));
     return true;
@@ -191,10 +192,10 @@ test('a lease that is revoked and granted again while many others end does not e
   await clock.advance(500);
   for (let id = 1n; id <= 101n; id++) grant(id, 2);
   while (asked === 1) await clock.advance(10);
-  atOnce(store.revokeInSteps(101n));
+  atOnce(keyspace.revokeInSteps(101n));
   grant(101n, 8);
   await clock.advance(5000);
-  assert.equal(store.leases.size, 1);
+  assert.equal(keyspace.leases.size, 1);
 });
 
 test('a member that stops when it has just been elected does not try for ever to announce its term', async () => {
@@ -203,7 +204,7 @@ test('a member that stops when it has just been elected does not try for ever to
   const clock = new TimerScope(virtual);
   const leaseClock = new LeaseClock({
     clock,
-    leases: () => new KeyValueStore().leases,
+    leases: () => new Keyspace().leases,
     async expire() {
       attempts++;
       return false;

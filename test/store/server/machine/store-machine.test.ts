@@ -15,7 +15,7 @@ import {
   txnResponse,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
 import type { ChangeRecord, Versions } from '../../../../src/store/mvcc/versions.ts';
@@ -27,7 +27,7 @@ import {
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
-import { collecting } from '../../../../src/store/server/state/garbage-collection.ts';
+import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
 import { Prefetch } from '../../../../src/store/server/state/prefetch.ts';
 import { DelayedMap } from '../../mvcc/delayed-map.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
@@ -43,7 +43,7 @@ test('commands wait until the map has what they read', async () => {
       return { enter() {}, release() {} };
     },
   };
-  const machine = new StoreMachine(() => new KeyValueStore(versions), new Prefetch());
+  const machine = new StoreMachine(() => new Keyspace(versions), new Prefetch());
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
@@ -165,7 +165,7 @@ test('a member that crashes while it applies commands comes back to the same rev
     const restarted = new StoreMachine();
     restarted.restore(Buffer.concat(parts));
     for (const command of log.slice(taken)) restarted.apply(command);
-    assert.equal(restarted.store.revision, machine.store.revision, `seed ${seed}`);
+    assert.equal(restarted.keyspace.revision, machine.keyspace.revision, `seed ${seed}`);
     assert.deepEqual(restarted.snapshot(), machine.snapshot(), `seed ${seed}`);
   }
 });
@@ -176,35 +176,36 @@ const compactionAt = (revision: number): Uint8Array =>
 /** A machine with many versions of a key, which deletes useless ones by itself. */
 function withVersions(): StoreMachine {
   const machine = new StoreMachine();
-  machine.onCompacted = () => void collecting(machine);
+  machine.onCompacted = () => void collectGarbage(machine);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
   }
   return machine;
 }
 
-const oldVersions = ({ store }: StoreMachine): number =>
-  store.versions.old.count({ from: '', to: null });
+const oldVersions = ({ keyspace }: StoreMachine): number =>
+  keyspace.versions.old.count({ from: '', to: null });
 
 test('a compaction during the last step of another one gives its space back, too', async () => {
   const machine = withVersions();
-  const { store } = machine;
-  const collect = store.collectInSteps.bind(store);
-  store.collectInSteps = function* () {
+  const { keyspace } = machine;
+  const collect = keyspace.collectInSteps.bind(keyspace);
+  keyspace.collectInSteps = function* () {
     const hasMore = yield* collect();
-    if (!hasMore && store.compactRevision === 1000) machine.apply(compactionAt(store.revision));
+    if (!hasMore && keyspace.compactRevision === 1000)
+      machine.apply(compactionAt(keyspace.revision));
     return hasMore;
   };
   machine.apply(compactionAt(1000));
-  await collecting(machine);
+  await collectGarbage(machine);
   assert.equal(oldVersions(machine), 0);
 });
 
 test('a member goes on with a compaction that had not ended when its snapshot was taken', async () => {
   const machine = withVersions();
-  machine.apply(compactionAt(machine.store.revision));
+  machine.apply(compactionAt(machine.keyspace.revision));
   const other = new StoreMachine();
-  other.onCompacted = () => void collecting(other);
+  other.onCompacted = () => void collectGarbage(other);
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);
   for (let turns = 0; turns < 100; turns++) await setImmediate();

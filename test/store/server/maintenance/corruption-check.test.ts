@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
-  Comparing,
-  type ComparingOptions,
+  CorruptionCheck,
+  type CorruptionCheckOptions,
   differingFrom,
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
@@ -22,26 +22,28 @@ for (const setup of [
   test(`a member that has another value than the others is found ${when}`, () => findOne(setup));
 }
 
-async function findOne(setup: Pick<ComparingOptions, 'intervalMs' | 'isFirst'>): Promise<void> {
+async function findOne(
+  setup: Pick<CorruptionCheckOptions, 'intervalMs' | 'isFirst'>,
+): Promise<void> {
   const clock = new VirtualClock();
   const names = ['a', 'b', 'c'];
   const corrupt: string[] = [];
-  const all = new Map<string, Comparing>();
+  const all = new Map<string, CorruptionCheck>();
   for (const node of names) {
-    const store = new KeyValueStore();
+    const keyspace = new Keyspace();
     for (let at = 0; at < 2000; at++) {
       const value = node === 'b' && at === 1234 ? 'rotten' : 'sound';
-      store.put({ ...put, key: `k${at}`, value });
+      keyspace.put({ ...put, key: `k${at}`, value });
     }
     const status = () => ({ membership: { voters: names, learners: [] } });
     const member = {
       node,
       replica: { leader: 'a', status },
-      machine: { store, roster: new Roster() },
+      machine: { keyspace, roster: new Roster() },
       command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => all.get(to)?.receive(node, bytes);
-    all.set(node, new Comparing({ ...setup, member, clock, tell, log: () => {} }));
+    all.set(node, new CorruptionCheck({ ...setup, member, clock, tell, log: () => {} }));
   }
   await clock.advance(1000);
   while (corrupt.length === 0) await new Promise((resolve) => setImmediate(resolve));

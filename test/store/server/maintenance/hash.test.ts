@@ -3,41 +3,41 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
-import { KeyValueStore } from '../../../../src/store/mvcc/keyspace.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { type RangeState, takeRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** Long values are read a few at a time, short ones in thousands. */
-function filled(): KeyValueStore {
-  const store = new KeyValueStore();
-  for (let at = 0; at < 3000; at++) store.put(putOf(`short ${at}`, `${at}`));
-  for (let at = 0; at < 300; at++) store.put(putOf(`long ${at}`, 'x'.repeat(40_000)));
-  return store;
+function filled(): Keyspace {
+  const keyspace = new Keyspace();
+  for (let at = 0; at < 3000; at++) keyspace.put(putOf(`short ${at}`, `${at}`));
+  for (let at = 0; at < 300; at++) keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000)));
+  return keyspace;
 }
 
 test('the hash never changes: members of two versions compare theirs', async () => {
-  const store = new KeyValueStore();
-  store.put(putOf('a', '\xff'));
-  store.put(putOf('b', 'second'));
+  const keyspace = new Keyspace();
+  keyspace.put(putOf('a', '\xff'));
+  keyspace.put(putOf('b', 'second'));
   const bytes = Buffer.from('a\x002\x002\x001\x000\0\xffb\x003\x003\x001\x000\0second', 'latin1');
-  assert.equal(await hashOf(store.view(), 0), crc32c(bytes));
-  store.put(putOf('a', 'other'));
-  assert.equal(await hashOf(store.view(), 3), crc32c(bytes), 'at an earlier revision');
-  assert.notEqual(await hashOf(store.view(), 0), crc32c(bytes));
-  await assert.rejects(hashOf(store.view(), 9));
+  assert.equal(await hashOf(keyspace.view(), 0), crc32c(bytes));
+  keyspace.put(putOf('a', 'other'));
+  assert.equal(await hashOf(keyspace.view(), 3), crc32c(bytes), 'at an earlier revision');
+  assert.notEqual(await hashOf(keyspace.view(), 0), crc32c(bytes));
+  await assert.rejects(hashOf(keyspace.view(), 9));
 });
 
 test('a large state is read in parts that need little memory', async () => {
-  const store = filled();
-  const state: RangeState = store.view();
+  const keyspace = filled();
+  const state: RangeState = keyspace.view();
   const newest = await hashOf(state, 0);
-  store.put(putOf('long 7', 'changed'));
-  assert.equal(await hashOf(store.view(), state.revision), newest);
+  keyspace.put(putOf('long 7', 'changed'));
+  assert.equal(await hashOf(keyspace.view(), state.revision), newest);
   for (const revision of [0, state.revision]) {
     let most = 0;
-    const all = takeRange(store.view(), { from: '', to: null }, revision, {
+    const all = takeRange(keyspace.view(), { from: '', to: null }, revision, {
       limit: Number.POSITIVE_INFINITY,
       take(kvs) {
         most = Math.max(

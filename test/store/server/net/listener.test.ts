@@ -6,12 +6,12 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import type { Method } from '../../../../src/rpc/grpc/server.ts';
-import { openFront } from '../../../../src/store/server/net/listener.ts';
+import { listen } from '../../../../src/store/server/net/listener.ts';
 
 // First, because the timers of earlier tests could not be cancelled.
 test('a request that never becomes whole is given up', { timeout: 60_000 }, async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const front = await openFront({
+  const listener = await listen({
     ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
     ready: Promise.resolve(),
     // The answer to a whole one may take any time.
@@ -20,9 +20,9 @@ test('a request that never becomes whole is given up', { timeout: 60_000 }, asyn
       exchange.write('slow');
     },
   });
-  const half = connect(front.port, '127.0.0.1');
+  const half = connect(listener.port, '127.0.0.1');
   await new Promise((resolve) => half.write('GET', resolve));
-  const whole = connect(front.port, '127.0.0.1');
+  const whole = connect(listener.port, '127.0.0.1');
   whole.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
   await once(whole, 'data');
   const closed = once(half.resume(), 'close');
@@ -30,7 +30,7 @@ test('a request that never becomes whole is given up', { timeout: 60_000 }, asyn
   await closed;
   assert.equal(whole.destroyed, false);
   whole.destroy();
-  await front.close(0);
+  await listener.close(0);
 });
 
 test('gRPC waits until the member is ready, and HTTP does not', async () => {
@@ -43,7 +43,7 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
     kind: 'unary',
     handle: (_, call) => call.reply(Buffer.from(String(isReady))),
   };
-  const front = await openFront({
+  const listener = await listen({
     host: '127.0.0.1',
     port: 0,
     methods: new Map([['/test.Test/IsReady', method]]),
@@ -54,18 +54,18 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
     },
     ready,
   });
-  const client = await GrpcClient.connect(front.port);
+  const client = await GrpcClient.connect(listener.port);
   const answer = client.unary('/test.Test/IsReady', Buffer.alloc(0));
-  assert.equal((await fetch(`http://127.0.0.1:${front.port}/health`)).status, 200);
+  assert.equal((await fetch(`http://127.0.0.1:${listener.port}/health`)).status, 200);
   isReady = true;
   getReady();
   assert.equal(String(await answer), 'true');
   client.close();
-  await front.close(0);
+  await listener.close(0);
 });
 
 test('a connection without a request does not delay the end', { timeout: 60_000 }, async () => {
-  const front = await openFront({
+  const listener = await listen({
     ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
     ready: Promise.resolve(),
     onRequest(exchange) {
@@ -74,10 +74,10 @@ test('a connection without a request does not delay the end', { timeout: 60_000 
     },
   });
   // Node.js would wait for the rest of its request.
-  const quiet = connect(front.port, '127.0.0.1');
+  const quiet = connect(listener.port, '127.0.0.1');
   await new Promise((resolve) => quiet.write('GET', resolve));
-  const other = connect(front.port, '127.0.0.1');
+  const other = connect(listener.port, '127.0.0.1');
   other.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
   await new Promise((resolve) => other.on('close', resolve).resume());
-  await front.close(2 ** 31 - 1);
+  await listener.close(2 ** 31 - 1);
 });

@@ -11,7 +11,7 @@ import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { changesBetween } from '../../../../src/store/mvcc/tree-changes.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
 import { deep, isDeep } from '../../../deep.ts';
@@ -53,9 +53,9 @@ async function open(
   disk: MemoryDisk,
   saved: Saved | null,
   memoryBytes: number,
-): Promise<[StateOnDisk, StoreMachine]> {
+): Promise<[MemberState, StoreMachine]> {
   const onMoved = (): void => void seen.moves++;
-  const state = new StateOnDisk(disk, { ...options, memoryBytes, onMoved });
+  const state = new MemberState(disk, { ...options, memoryBytes, onMoved });
   const machine = state.createMachine();
   await state.open(saved?.files.manifest ?? null);
   if (saved !== null) machine.restore(saved.state);
@@ -100,8 +100,8 @@ async function run(seed: number, steps: number): Promise<void> {
       const rest = log.slice(saved?.applied ?? 0);
       for (let at = 0; at < rest.length; at += 50) await apply(machine, rest.slice(at, at + 50));
     } else if (event === 2) {
-      while (await stepByStep(machine.store.collectInSteps(20), () => null));
-      while (atOnce(inMemory.store.collectInSteps(20)));
+      while (await stepByStep(machine.keyspace.collectInSteps(20), () => null));
+      while (atOnce(inMemory.keyspace.collectInSteps(20)));
     } else if (event === 3) {
       const { bytes, ...found } = (await visible(machine)) as { readonly bytes: number };
       const { bytes: expected, ...others } = (await visible(inMemory)) as typeof found & {
@@ -116,7 +116,7 @@ async function run(seed: number, steps: number): Promise<void> {
 }
 
 for (let seed = 1; seed <= (isDeep ? 40 : 6); seed++) {
-  test(`a store on disk answers as one in memory does, seed ${seed}`, () => run(seed, 400));
+  test(`a keyspace on disk answers as one in memory does, seed ${seed}`, () => run(seed, 400));
 }
 
 test('deleted values leave the memory before the next snapshot', () => {
@@ -257,11 +257,11 @@ test('a compaction that is under way deletes nothing that a snapshot restores', 
   const files = await state.save();
   assert.ok(files !== null);
   const [taken, expected] = [machine.snapshot(), await visible(machine)];
-  const { store } = machine;
-  store.compact(store.revision);
+  const { keyspace } = machine;
+  keyspace.compact(keyspace.revision);
   let restoring: Promise<void> | null = null;
   while (
-    await stepByStep(store.collectInSteps(20), () => {
+    await stepByStep(keyspace.collectInSteps(20), () => {
       restoring ??= state.open(files.manifest).then(() => machine.restore(taken));
       return restoring;
     })
@@ -301,14 +301,14 @@ test('a store moves to the disk also while it gets many keys at once', async () 
   await apply(machine, [allAreNew]);
   const keysOf = (from: number) => Array.from({ length: 1000 }, (_, at) => `k${from + at}`);
   let keys = 0;
-  for (; !machine.store.isOnDisk; keys += 1000) {
+  for (; !machine.keyspace.isOnDisk; keys += 1000) {
     assert.ok(keys < 100_000, 'it never moves');
     const success = keysOf(keys).map((key) => operationOf({ requestPut: putOf(key, 'v') }));
     await apply(machine, [
       commandOf(commandKinds.txn, txnRequest.encode(txnOf({ success }) as never)),
     ]);
   }
-  const { count } = await machine.store.view().live;
+  const { count } = await machine.keyspace.view().live;
   assert.equal(await count({ from: '', to: null }), keys);
   await state.close();
 });
@@ -318,12 +318,12 @@ test('commands go on while a few large values move to the disk', async () => {
   const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
   await apply(machine, [allAreNew]);
   const value = 'v'.repeat(100_000);
-  for (let at = 0; !machine.store.isOnDisk; at++) {
-    assert.ok(machine.store.bytes < 2 * memoryBytes, 'it never moves');
+  for (let at = 0; !machine.keyspace.isOnDisk; at++) {
+    assert.ok(machine.keyspace.bytes < 2 * memoryBytes, 'it never moves');
     const put = putRequest.encode(putOf(`k${at}`, value));
     await apply(machine, [commandOf(commandKinds.put, put)]);
   }
-  assert.ok(machine.store.bytes > 1.1 * memoryBytes, 'they have waited for the whole move');
+  assert.ok(machine.keyspace.bytes > 1.1 * memoryBytes, 'they have waited for the whole move');
   await state.close();
 });
 

@@ -27,8 +27,8 @@ import type {
   StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member.ts';
-import { collecting } from '../../../../src/store/server/state/garbage-collection.ts';
-import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { allAreNew } from '../all-are-new.ts';
@@ -68,7 +68,7 @@ interface Disks {
 interface Node {
   readonly disks: Disks;
   readonly machine: StoreMachine;
-  readonly state: StateOnDisk;
+  readonly state: MemberState;
   readonly clock: NodeClock;
   replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null;
   /** Null until the replica has started. */
@@ -120,12 +120,12 @@ class Cluster {
   async start(name: string, disks: Disks): Promise<void> {
     const clock = new NodeClock({ clock: this.#clock, rate: 1, deferMs: 0 });
     const share = this.#slowShare;
-    const state = new StateOnDisk(slow(disks.state, this.#random, share), {
+    const state = new MemberState(slow(disks.state, this.#random, share), {
       ...{ memtableBytes: 3000, tableBytes: 3000, cacheBytes: 8000, shortKeys: 2 },
       memoryBytes: this.#oneOf([0, 8000, 1e9]),
     });
     const machine = state.createMachine();
-    machine.onCompacted = () => void collecting(machine);
+    machine.onCompacted = () => void collectGarbage(machine);
     const member: Node = {
       disks,
       machine,
@@ -222,7 +222,7 @@ class Cluster {
     } while (!haveAll());
     const states = [];
     for (const { machine } of this.all) {
-      await collecting(machine);
+      await collectGarbage(machine);
       const { bytes, ...state } = (await visible(machine)) as { readonly bytes: number };
       assert.ok(bytes >= 0);
       states.push(state);

@@ -19,7 +19,7 @@ import { readRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { StateOnDisk } from '../../../../src/store/server/state/member-state.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
 import { disksAfter } from '../../../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../../../storage/recorded-disk.ts';
@@ -51,22 +51,22 @@ interface Disks<Kind = Disk> {
 /** A log and its machine, as a member has them. */
 class Node {
   readonly machine: StoreMachine;
-  readonly #state: StateOnDisk;
+  readonly #state: MemberState;
   readonly #files: FileStore<Uint8Array>;
-  readonly #store: Store<Uint8Array>;
+  readonly #logStore: Store<Uint8Array>;
   index = 0;
 
   private constructor(disks: Disks, memoryBytes: number) {
     const small = { memtableBytes: 1000, tableBytes: 1000, pause: () => Promise.resolve() };
-    this.#state = new StateOnDisk(disks.state, { ...small, memoryBytes });
+    this.#state = new MemberState(disks.state, { ...small, memoryBytes });
     this.machine = this.#state.createMachine();
     this.#files = new FileStore({ disk: disks.log, node: 'n1', format, segmentBytes: 2048 });
-    this.#store = withFiles({ store: this.#files, machine: this.machine }).store;
+    this.#logStore = withFiles({ store: this.#files, machine: this.machine }).store;
   }
 
   static async start(disks: Disks, memoryBytes: number): Promise<Node> {
     const node = new Node(disks, memoryBytes);
-    const { snapshot, entries } = await load({ store: node.#store, machine: node.machine });
+    const { snapshot, entries } = await load({ store: node.#logStore, machine: node.machine });
     node.index = snapshot?.index ?? 0;
     for (const entry of entries) {
       if (entry.index > node.index && entry.kind === 'command') await node.apply(entry.command);
@@ -82,7 +82,7 @@ class Node {
 
   async #write(write: Partial<StoreWrite<Uint8Array>>): Promise<void> {
     const failure = await new Promise<Error | null>((done) =>
-      this.#store.write({ ...nothing, ...write }, done),
+      this.#logStore.write({ ...nothing, ...write }, done),
     );
     assert.equal(failure, null);
   }
@@ -98,11 +98,11 @@ class Node {
   async trySnapshot(): Promise<Error | null> {
     const { index } = this;
     const saved = new Promise<Error | null>((done) =>
-      this.#store.saveSnapshotParts?.(metaAt(index), this.machine.snapshotParts(), done),
+      this.#logStore.saveSnapshotParts?.(metaAt(index), this.machine.snapshotParts(), done),
     );
     await this.command();
     const failure = await saved;
-    if (failure === null) this.#store.compact(asLogIndex(index));
+    if (failure === null) this.#logStore.compact(asLogIndex(index));
     return failure;
   }
 
@@ -114,14 +114,14 @@ class Node {
   async install(from: Node, index: number): Promise<void> {
     for (let offset = 0; ; ) {
       const part = await new Promise<SnapshotPart | null>((done) =>
-        from.#store.readSnapshot(asLogIndex(index), offset, 300, done),
+        from.#logStore.readSnapshot(asLogIndex(index), offset, 300, done),
       );
       assert.ok(part !== null);
       await this.#write({ snapshotChunk: { snapshot: metaAt(index), offset, ...part } });
       offset += part.data.length;
       if (part.isLast) break;
     }
-    const snapshot = await openSnapshot(this.#store, this.machine, asLogIndex(index));
+    const snapshot = await openSnapshot(this.#logStore, this.machine, asLogIndex(index));
     assert.ok(snapshot !== null);
     await restoreParts(this.machine, snapshot);
     this.index = index;
@@ -194,10 +194,10 @@ function* crashesAt(point: NodePoint, random: ReturnType<typeof createRandom>) {
 }
 
 async function keysOf(machine: StoreMachine): Promise<unknown> {
-  const { store } = machine;
-  const from = rangeOf('\0', '\0', { revision: Math.ceil(store.revision / 2) });
+  const { keyspace } = machine;
+  const from = rangeOf('\0', '\0', { revision: Math.ceil(keyspace.revision / 2) });
   const run = (request: typeof from): Promise<unknown> =>
-    stepByStep(readRange(store.view(), request), () => null);
+    stepByStep(readRange(keyspace.view(), request), () => null);
   return [await run(from), await run(rangeOf('\0', '\0'))];
 }
 

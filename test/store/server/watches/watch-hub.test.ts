@@ -65,7 +65,7 @@ async function run(seed: number): Promise<void> {
     assert.equal(client.seen.length, known.length, `seed ${seed}: all up to ${revision}`);
   };
   for (let step = 0; step < 300; step++) {
-    const command = randomCommand(random, leader.machine.store.revision);
+    const command = randomCommand(random, leader.machine.keyspace.revision);
     log.push(command);
     if (command[0] !== commandKinds.compact) witness.apply(command);
     leader.apply(log, 1);
@@ -107,8 +107,8 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-function eventsFor(client: WatchingClient, { store }: StoreMachine): KeyEvent[] {
-  const { revisions, next } = atOnce(readHistory(store.history, 2));
+function eventsFor(client: WatchingClient, { keyspace }: StoreMachine): KeyEvent[] {
+  const { revisions, next } = atOnce(readHistory(keyspace.history, 2));
   assert.equal(next, null);
   return revisions.flatMap(({ events }) => events).filter((event) => client.wants(event));
 }
@@ -144,10 +144,10 @@ test('thousands of watches that come from another member read the history togeth
     .slice(0, 100)
     .map((key) => commandOf(commandKinds.put, putRequest.encode({ key, value: 'x' })));
   member.apply(log, log.length);
-  const { store } = member.machine;
-  const view = store.historyView.bind(store);
+  const { keyspace } = member.machine;
+  const view = keyspace.historyView.bind(keyspace);
   let reads = 0;
-  store.historyView = () => {
+  keyspace.historyView = () => {
     reads++;
     return view();
   };
@@ -174,7 +174,7 @@ test('a watch that has missed nothing waits without work, whatever happens to it
     member.machine.restore(member.machine.snapshot());
     for (let turns = 0; turns < 5; turns++) await turn();
     assert.equal(member.hub.behindCount, 0);
-    while (member.machine.store.revision <= next) member.machine.apply(put);
+    while (member.machine.keyspace.revision <= next) member.machine.apply(put);
     for (let turns = 0; turns < 20; turns++) await turn();
     assert.deepEqual(revisions, [next, next + 1]);
   }
@@ -222,12 +222,12 @@ test('a watch goes on when the disk can be read again, and the log has both once
     commandOf(commandKinds.put, putRequest.encode({ key: 'a' })),
   );
   for (const put of puts) machine.apply(put);
-  const { store } = machine;
-  const readable = store.historyView.bind(store);
+  const { keyspace } = machine;
+  const readable = keyspace.historyView.bind(keyspace);
   let failures = 0;
   const watch = async (count: number): Promise<void> => {
     const until = failures + count;
-    store.historyView = () => {
+    keyspace.historyView = () => {
       const changes = readable().changes;
       const read = () => Promise.reject(new Error('EIO'));
       if (failures === until) return readable();

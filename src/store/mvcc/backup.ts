@@ -17,10 +17,10 @@ import { type ChangeRecord, changeKey, oldKey } from './versions.ts';
 const stepEntries = 200;
 
 /** Names a version. A keyspace in memory has the version itself at hand. */
-type Bootstrap = KeyValue | Pick<KeyValue, 'key' | 'modRevision'>;
+type VersionRef = KeyValue | Pick<KeyValue, 'key' | 'modRevision'>;
 
 /** Versions that belong behind those of the group before, and are not sorted yet. */
-type Group = Bootstrap[];
+type Group = VersionRef[];
 
 /** How many versions a group has, about. */
 const groupEntries = 1000;
@@ -28,10 +28,10 @@ const groupEntries = 1000;
 /** Finds the pairs that existed at the compacted revision and were put before it. */
 export function* oldestVersions(state: HistoryState): Steps<readonly Group[]> {
   const { live, old, compactRevision } = state;
-  const places: Bootstrap[] = [];
+  const refs: VersionRef[] = [];
   const isInMemory = live.get !== undefined;
   const add = (kv: KeyValue): void => {
-    places.push(isInMemory ? kv : { key: kv.key, modRevision: kv.modRevision });
+    refs.push(isInMemory ? kv : { key: kv.key, modRevision: kv.modRevision });
   };
   const isEarly = (kv: KeyValue): boolean => kv.version > 0 && kv.modRevision < compactRevision;
   if (compactRevision === 0) return [];
@@ -53,26 +53,26 @@ export function* oldestVersions(state: HistoryState): Steps<readonly Group[]> {
     rest = restOf(rest, entries, stepEntries);
   }
   if (earlier !== null && (yield* isReplacedLater(state, earlier))) add(earlier);
-  return yield* grouped(places);
+  return yield* grouped(refs);
 }
 
 /** Distributes versions by their revisions. The limits between groups come from a sample. */
-function* grouped(places: readonly Bootstrap[]): Steps<readonly Group[]> {
-  const count = Math.ceil(places.length / groupEntries);
+function* grouped(refs: readonly VersionRef[]): Steps<readonly Group[]> {
+  const count = Math.ceil(refs.length / groupEntries);
   const samples = new Float64Array(4 * count).map(
-    (_, at) => places[Math.floor((at * places.length) / (4 * count))]?.modRevision ?? 0,
+    (_, at) => refs[Math.floor((at * refs.length) / (4 * count))]?.modRevision ?? 0,
   );
   samples.sort();
   const limits = samples.filter((_, at) => at % 4 === 3);
   const groups = Array.from({ length: count + 1 }, (): Group => []);
-  for (const [at, place] of places.entries()) {
+  for (const [at, ref] of refs.entries()) {
     let [low, high] = [0, count];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((limits[middle] as number) < place.modRevision) low = middle + 1;
+      if ((limits[middle] as number) < ref.modRevision) low = middle + 1;
       else high = middle;
     }
-    groups[low]?.push(place);
+    groups[low]?.push(ref);
     if (at % stepEntries === 0) yield;
   }
   return groups;
@@ -91,8 +91,8 @@ function* isReplacedLater(
 export function* versionsOf(state: HistoryState, group: Group): Steps<readonly KeyValue[]> {
   group.sort((a, b) => a.modRevision - b.modRevision || (a.key < b.key ? -1 : 1));
   const found: KeyValue[] = [];
-  for (const place of group) {
-    const kv = 'value' in place ? place : yield* versionAt(state, place.key, place.modRevision);
+  for (const ref of group) {
+    const kv = 'value' in ref ? ref : yield* versionAt(state, ref.key, ref.modRevision);
     if (kv === undefined) throw new Error('a version that was found is gone');
     found.push(kv);
   }

@@ -180,7 +180,7 @@ function labelsOf(path: string, { kind }: Method): CallLabels {
 type Collect = (name: string, help: string, read: ReadValue) => void;
 
 /** Registers what is read at each scrape. */
-function collectGarbage(registry: Registry): {
+function collectorsOf(registry: Registry): {
   readonly gauge: Collect;
   readonly counter: Collect;
 } {
@@ -196,7 +196,7 @@ function registerEtcdFamilies(
   storedBytes: () => number,
   leaderChanges: () => number,
 ): void {
-  const { gauge, counter } = collectGarbage(registry);
+  const { gauge, counter } = collectorsOf(registry);
   gauge('etcd_server_has_leader', 'Whether a leader is known: 1 or 0.', () =>
     replica.leader === null ? 0 : 1,
   );
@@ -282,7 +282,7 @@ function registerIdentity(registry: Registry, member: Member): void {
 /** Watches and leases, as etcd's dashboards name them. */
 function registerCoordination(registry: Registry, { machine }: Member, services: Services): void {
   const { hub, leaseClock, leaseTimes } = services;
-  const { gauge, counter } = collectGarbage(registry);
+  const { gauge, counter } = collectorsOf(registry);
   gauge('raftwright_watches', 'Watches at this member.', () => hub.watchCount);
   gauge(
     'raftwright_slow_watches',

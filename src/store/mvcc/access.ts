@@ -1,6 +1,6 @@
 /**
- * The users of a store, their roles, and what these may read and write. The user root with the role
- * root may do everything.
+ * The store's users, their roles, and the keys that each role may read and write. The user root with the role root may
+ * do everything.
  */
 
 import { type Keys, type Refusal, RefusedRequest, rangeOf } from './requests.ts';
@@ -16,13 +16,13 @@ export interface User {
   readonly name: string;
   /** The hash of the password; '' if the user has none. */
   readonly password: string;
-  /** The revision that has set the password. What was proved with an earlier one does not count. */
+  /** The revision that set the password. Logins with an earlier password are invalid. */
   readonly since: number;
   /** In alphabetical order. */
   readonly roles: readonly string[];
 }
 
-/** The user who sends a request, and how that was proved. */
+/** The user who sends a request, and how that user was authenticated. */
 export interface Identity {
   readonly user: string;
   /** `since` of the user when the password was given; null for other proofs. */
@@ -60,7 +60,7 @@ export class AccessControl {
   #isEnabled = false;
   /** Grows with each change of users and roles, as in etcd. */
   #revision = 1;
-  /** Earlier logins have ended, because access was not checked any more, or by a restore. */
+  /** Logins before this revision are invalid, because authentication was disabled or a backup was restored. */
   #loginsFrom = 0;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
@@ -87,7 +87,7 @@ export class AccessControl {
     return this.#revision;
   }
 
-  /** Ends all logins, and goes on with a revision that is above theirs. */
+  /** Invalidates all logins, and continues at a revision above theirs. */
   endLogins(revision: number): void {
     this.#revision = revision;
     this.#loginsFrom = revision;
@@ -148,7 +148,7 @@ export class AccessControl {
     this.#setUser({ name, password, since: this.#revision + 1, roles: [] });
   }
 
-  /** While access is checked, there must be a user root with the role root. */
+  /** While authentication is enabled, there must be a user root with the role root. */
   #demandNotRoot(...names: readonly string[]): void {
     demand(!this.#isEnabled || names.some((name) => name !== root), 'invalidAuthManagement');
   }

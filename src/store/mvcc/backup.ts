@@ -1,9 +1,7 @@
 /**
- * Everything that a keyspace still knows, in the order of revisions, for a backup, and a keyspace from
- * such a backup.
+ * Reads all versions of a keyspace in the order of revisions for a backup, and fills a keyspace from such a backup.
  *
- * First come the pairs that a compaction has left, which were put before it, and then all that has
- * happened since, which `readHistory` reads.
+ * The pairs that survived the last compaction come first. All later events follow, which `readHistory` reads.
  */
 
 import { type HistoryState, type KeyEvent, valueAt, versionAt } from './history.ts';
@@ -16,13 +14,13 @@ import { type ChangeRecord, changeKey, oldKey } from './versions.ts';
 /** How many entries one step reads. Their values may be large. */
 const stepEntries = 200;
 
-/** Names a version. A keyspace in memory has the version itself at hand. */
+/** Identifies a version. For a keyspace in memory, it is the version itself. */
 type VersionRef = KeyValue | Pick<KeyValue, 'key' | 'modRevision'>;
 
-/** Versions that belong behind those of the group before, and are not sorted yet. */
+/** Unsorted versions that all come after those of the previous group. */
 type Group = VersionRef[];
 
-/** How many versions a group has, about. */
+/** The approximate number of versions in a group. */
 const groupEntries = 1000;
 
 /** Finds the pairs that existed at the compacted revision and were put before it. */
@@ -78,7 +76,7 @@ function* grouped(refs: readonly VersionRef[]): Steps<readonly Group[]> {
   return groups;
 }
 
-/** Whether the newest version of a key, which has replaced this one, is behind the compaction. */
+/** Whether the key's newest version, which replaced this one, is later than the compaction. */
 function* isReplacedLater(
   { live, compactRevision }: HistoryState,
   { key }: KeyValue,
@@ -100,8 +98,8 @@ export function* versionsOf(state: HistoryState, group: Group): Steps<readonly K
 }
 
 /**
- * Fills an empty keyspace with what has happened, in the order of revisions. Its size is not counted:
- * a keyspace from its snapshot has that.
+ * Fills an empty keyspace with events, in the order of revisions. It does not count the size; a keyspace restored from
+ * its snapshot does.
  */
 export class HistoryLoader {
   readonly #keyspace: Keyspace;
@@ -127,7 +125,7 @@ export class HistoryLoader {
     this.#last = { revision, changes: isSame ? this.#last.changes + 1 : 1 };
   }
 
-  /** Keeps what a change has replaced. */
+  /** Records a change, and keeps the version that it replaces. */
   #record(kv: KeyValue, before: KeyValue | undefined, isDeletion: boolean): void {
     const { old, changes } = this.#keyspace.versions;
     const { key, modRevision: revision } = kv;

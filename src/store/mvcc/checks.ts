@@ -1,4 +1,4 @@
-/** Checks requests that are wrong whatever the keyspace holds. */
+/** The checks of requests that do not depend on the keyspace's contents. */
 
 import {
   type Operation,
@@ -35,7 +35,7 @@ export function checkPut(request: PutRequest): void {
 }
 
 /**
- * @param maxOperations the most operations in each part. A transaction within has what is left
+ * @param maxOperations the limit for each part. A nested transaction gets the remainder
  * @throws RefusedRequest
  */
 export function checkTxn(request: TxnRequest, maxOperations: number): void {
@@ -69,8 +69,8 @@ interface Writes {
 }
 
 /**
- * A key may be written only once in a branch. As in etcd, a range that is deleted to its open end
- * does not count, and neither does one that a later transaction within deletes.
+ * A key may be written only once in a branch. As in etcd, a deleted range with an open end does not count, and neither
+ * does a range that a later nested transaction deletes.
  */
 function checkOverlaps(operations: readonly Operation[]): Writes {
   const deletes = operations.flatMap(({ requestDeleteRange: request }) =>

@@ -1,4 +1,4 @@
-/** Deletes the versions that compactions have made useless, some at a time. Reads do not notice. */
+/** Garbage collection: deletes compacted versions, a few at a time. It does not affect reads. */
 
 import { type HistoryState, valueAt } from './history.ts';
 import type { Entries, KeyRange } from './ordered-map.ts';
@@ -9,9 +9,9 @@ import { type ChangeRecord, oldKey, revisionOf, sortable, type Versions } from '
 export class Collector {
   readonly #versions: () => Versions;
   readonly #onDropped: (version: KeyValue) => void;
-  /** No changes are left before this. To skip deleted ones on a disk would take long. */
+  /** All changes before this key are deleted. Starting here avoids a slow scan over their tombstones on disk. */
   #collectedUntil = '';
-  /** Where to go on with the changes of the compacted revision. */
+  /** Where to continue among the changes of the compacted revision. */
   #droppedUntil = '';
 
   constructor(versions: () => Versions, onDropped: (version: KeyValue) => void) {
@@ -20,9 +20,9 @@ export class Collector {
   }
 
   /**
-   * What the compacted revision itself has changed is still known, because it can be watched.
+   * Keeps the changes of the compacted revision itself, because that revision can still be watched.
    *
-   * @returns whether there is more
+   * @returns whether more work remains
    */
   *collect(state: HistoryState, limit: number): Steps<boolean> {
     const compacted = sortable(state.compactRevision);
@@ -38,7 +38,7 @@ export class Collector {
     this.#versions().changes.write(useless.map(([at]) => [at, undefined]));
     const end = useless.at(-1)?.[0];
     if (end !== undefined) {
-      // A state from before a long command still has them, and must not show them again.
+      // A view from before a long command still has these changes, and they must not be collected twice.
       this.#collectedUntil = `${end}\0`;
       return true;
     }
@@ -54,8 +54,8 @@ export class Collector {
   /**
    * Deletes a version that was replaced.
    *
-   * @param isDeletion whether only the mark of a deletion is useless. If the same transaction has put
-   * the key again, there is none, and later that version is in its place
+   * @param isDeletion whether to delete it only if it is a tombstone. If the same transaction has put the key again,
+   * there is no tombstone, and that version is later stored under the same key
    */
   *#drop({ old }: HistoryState, key: string, revision: number, isDeletion = false): Steps<void> {
     const at = oldKey(key, revision);

@@ -1,4 +1,4 @@
-/** Reads what has happened to the keys, revision by revision, for watches. */
+/** Reads the events of the keyspace, revision by revision, for watches. */
 
 import type { Entries, View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
@@ -26,7 +26,7 @@ export interface HistoryState extends VersionsView {
 
 export interface History {
   readonly revisions: readonly RevisionEvents[];
-  /** Where to read on; null when this was everything. */
+  /** The revision at which to continue; null when there are no more. */
   readonly next: number | null;
 }
 
@@ -37,7 +37,7 @@ const stepBytes = 1024 * 1024;
 /**
  * Reads the events from a revision on, which must not be compacted.
  *
- * @param withPrevious whether events have the pairs from before them, which takes longer
+ * @param withPrevious whether events include the previous pairs, which takes longer
  */
 export function* readHistory(
   state: HistoryState,

@@ -1,6 +1,6 @@
 /**
- * A state machine of keys with revisions, as etcd has them. Each request that changes something
- * makes one new revision. Earlier states can be read until they are compacted.
+ * The keyspace: keys with revisions, as in etcd. Each request that changes something creates one new revision. Earlier
+ * states can be read until they are compacted.
  *
  * It is pure: the same requests give the same state and the same results on every node.
  */
@@ -45,11 +45,11 @@ export class Keyspace {
       this.#bytes -= bytesOf(version);
     },
   );
-  /** The number of changes that the revision in the making has so far. */
+  /** The number of changes so far in the revision that is being written. */
   #changes = 0;
   /** The keys that the present transaction puts, and whether it has deleted them before. */
   #puts = new Map<string, boolean>();
-  /** What there was before the request that is carried out in steps. */
+  /** The state before the request that is being applied in steps. */
   #before: (HistoryState & RangeState) | null = null;
 
   constructor(versions: Versions = versionsInMemory()) {
@@ -57,7 +57,7 @@ export class Keyspace {
     this.moveTo(versions);
   }
 
-  /** Goes on with other versions, which have the same contents. */
+  /** Switches to other versions, which have the same contents. */
   moveTo(versions: Versions): void {
     this.#versions = versions;
     this.leases.onMoved = (...moved) => versions.noteLease?.(...moved);
@@ -68,7 +68,7 @@ export class Keyspace {
     return this.#versions.load !== undefined;
   }
 
-  /** Whether a request is being carried out in steps. Then only views can be read. */
+  /** Whether a request is being applied in steps. Then only views can be read. */
   get isChanging(): boolean {
     return this.#before !== null;
   }
@@ -96,13 +96,13 @@ export class Keyspace {
     return this.#versions;
   }
 
-  /** For `Keyspace` from a snapshot. */
+  /** Sets the revisions, when the keyspace is restored from a snapshot or a backup. */
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }
 
-  /** A version was read from a snapshot, or `bytes` are on disk. */
+  /** Adds to `bytes` the size of a restored version, or that of all versions on disk. */
   noteRestored(restored: KeyValue | number): void {
     this.#bytes += typeof restored === 'number' ? restored : bytesOf(restored);
   }
@@ -119,7 +119,7 @@ export class Keyspace {
     };
   }
 
-  /** What has happened until now, for `readHistory`: to be read at once, or later. */
+  /** The history for `readHistory`. It must be read at once; use `historyView` to read it later. */
   get history(): HistoryState {
     const { live, old, changes } = this.#versions;
     return this.#before ?? { live, old, changes, compactRevision: this.#compactRevision };
@@ -144,7 +144,7 @@ export class Keyspace {
     return atOnce(readRange(this.#now(), request));
   }
 
-  /** What decides whether a request can be carried out. */
+  /** The state against which a request is checked. */
   get #checked(): Checked {
     const { live } = this.#versions;
     const [revision, compactRevision] = [this.#revision, this.#compactRevision];
@@ -167,7 +167,7 @@ export class Keyspace {
     return result;
   }
 
-  /** For `inSteps`, like the other functions with such a name; or for `atOnce`. */
+  /** Run it with `inSteps` or `atOnce`, like the other methods whose names end in `InSteps`. */
   *deleteInSteps(request: DeleteRequest): Steps<DeleteResult> {
     const result = yield* this.#delete(request, this.#newest());
     this.#endRevision();
@@ -178,15 +178,15 @@ export class Keyspace {
   *transactInSteps(request: TxnRequest): Steps<TxnResult> {
     const path = yield* choosePath(this.#newest(), request);
     this.#puts = checkPath(this.#checked, request, path);
-    const result = yield* this.#carryOut(request, path);
+    const result = yield* this.#applyPath(request, path);
     const { revision } = this.#now();
     this.#endRevision();
     return { ...result, revision };
   }
 
   /**
-   * Carries out a request while others have their turn. Until it has ended, all reads see the state
-   * from before it, and the keyspace must get no other request.
+   * Applies a request in steps, while other work runs in between. Until it has ended, all reads see the state from
+   * before it, and the keyspace must get no other request.
    *
    * @param pause is called between two steps, and may wait
    */
@@ -205,8 +205,7 @@ export class Keyspace {
   }
 
   /**
-   * Deletes some of the versions that compactions have made useless: see `Collector`. Between the
-   * steps, commands can be carried out.
+   * Deletes some compacted versions: see `Collector`. Commands may be applied between the steps.
    *
    * @returns whether there are more
    */
@@ -227,8 +226,8 @@ export class Keyspace {
   }
 
   /**
-   * The leader of a term ends leases whose time is over, each in one revision. It is ignored if a
-   * later leader counts the time by now.
+   * Expires leases for the leader of a term, each in one revision. It has no effect if a later leader has announced its
+   * term.
    *
    * @returns the new revision
    */
@@ -248,12 +247,12 @@ export class Keyspace {
       }
       this.#endRevision();
     }
-    // Until now, reads could still see keys that end with them.
+    // Remove the leases last, because reads can see their keys until now.
     for (const { id } of leases) this.leases.remove(id);
     return this.#revision;
   }
 
-  /** All changes since the last revision make one together. */
+  /** Combines all changes since the last revision into a new revision. */
   #endRevision(): void {
     if (this.#changes > 0) this.#revision++;
     this.#changes = 0;
@@ -262,7 +261,7 @@ export class Keyspace {
 
   #put({ key: given, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): PutResult {
     const before = this.#versions.live.get(given);
-    // All versions share one text.
+    // All versions of a key share one string.
     const key = before?.key ?? given;
     const revision = this.#revision + 1;
     const after: KeyValue = {
@@ -274,7 +273,7 @@ export class Keyspace {
       lease: ignoreLease && before !== undefined ? before.lease : lease,
     };
     this.#record(key, before, false);
-    // If the same transaction has deleted it, this version will need the place of that mark.
+    // If the same transaction has deleted the key, remove the tombstone: this version will need its key in `old`.
     if (before === undefined && this.#puts.get(key)) {
       this.#bytes -= bytesOf(deleted(key, revision));
       this.#versions.old.write([[oldKey(key, revision), undefined]]);
@@ -285,14 +284,16 @@ export class Keyspace {
     return { prevKv: prevKv ? before : undefined, revision };
   }
 
-  /** Sees what the same transaction has written before. */
+  /** Reads a range, including the earlier writes of the same transaction. */
   *#read(request: RangeRequest): Steps<RangeResult> {
     if (this.#before === null || isOneNewest(request)) return this.range(request);
     const state = { ...this.#now(), live: this.#newest(), old: this.#versions.old.view() };
     return yield* readRange(state, request);
   }
 
-  /** Where requests read. Between steps, the maps only answer what was loaded. */
+  /**
+   * The newest versions, for a request to read. Between steps, the maps only have the loaded keys, so it uses a view.
+   */
   #newest(): View<KeyValue> {
     const { live } = this.#versions;
     return this.#before === null ? live : live.view();
@@ -336,7 +337,7 @@ export class Keyspace {
     const { old, changes } = this.#versions;
     const revision = this.#revision + 1;
     const replaced = before?.modRevision ?? 0;
-    // A version of this same revision was never to be seen.
+    // No read can see a version that is replaced within its own revision.
     const isHidden = before !== undefined && replaced === revision;
     if (isHidden) this.#bytes -= bytesOf(before);
     else if (before !== undefined) old.set(oldKey(key, replaced), before);
@@ -345,7 +346,7 @@ export class Keyspace {
     changes.set(changeKey(revision, this.#changes++), record);
   }
 
-  *#carryOut(request: TxnRequest, { succeeded, within }: Path): Steps<TxnResult> {
+  *#applyPath(request: TxnRequest, { succeeded, within }: Path): Steps<TxnResult> {
     const responses: OperationResult[] = [];
     for (const [at, operation] of (succeeded ? request.success : request.failure).entries()) {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
@@ -356,15 +357,15 @@ export class Keyspace {
         const result = yield* this.#delete(requestDeleteRange, this.#newest());
         responses.push({ kind: 'delete', result });
       } else if (requestTxn && path) {
-        responses.push({ kind: 'txn', result: yield* this.#carryOut(requestTxn, path) });
+        responses.push({ kind: 'txn', result: yield* this.#applyPath(requestTxn, path) });
       } else throw new Error('an operation of no kind was not refused');
     }
-    // Only the outermost transaction tells its revision, as in etcd.
+    // Only the outermost transaction reports its revision, as in etcd.
     return { succeeded, responses, revision: 0 };
   }
 }
 
-/** The size of a version, with what the maps need for it. */
+/** The size of a version, including the overhead of the maps. */
 export function bytesOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): number {
   return 2 * key.length + value.length + 200;
 }

@@ -1,9 +1,9 @@
 /**
- * The leases of a keyspace, and the keys that end with each.
+ * The leases of a keyspace, and the keys attached to each.
  *
- * There is no clock here. The leader counts the time, and ends a lease by a command. Such a command
- * names the leader's term. A new leader gives every lease its whole time again, and announces its
- * term first, so that a command of an earlier leader which is still under way has no effect.
+ * There is no clock here. The leader counts the time, and ends a lease by a command that names its term. A new leader
+ * gives every lease its full TTL again. It announces its term first, so that a delayed command of an earlier leader has
+ * no effect.
  */
 
 import { RefusedRequest } from './requests.ts';
@@ -22,7 +22,7 @@ export class Leases {
   >();
   /** The term of the last leader that has ended leases, or announced that it will. */
   term = 0;
-  /** Called when a key ends with another lease than before. */
+  /** Called when a key's lease changes. */
   onMoved: (key: string, before: bigint, after: bigint) => void = () => {};
 
   get size(): number {
@@ -49,7 +49,7 @@ export class Leases {
     this.#leases.delete(id);
   }
 
-  /** A key now ends with another lease than before. 0 stands for none. */
+  /** Moves a key from one lease to another. 0 means no lease. */
   move(key: string, before: bigint, after: bigint): void {
     if (before === after) return;
     this.#leases.get(before)?.keys.delete(key);
@@ -57,7 +57,7 @@ export class Leases {
     this.onMoved(key, before, after);
   }
 
-  /** A key that was known to end with a lease. */
+  /** Attaches a restored key to its lease. */
   restoreKey(key: string, lease: bigint): void {
     this.#leases.get(lease)?.keys.add(key);
   }

@@ -26,13 +26,13 @@ interface Node<Value> extends Tree<Value> {
 
 type Leaf<Value> = Node<Value> & { readonly values: Value[] };
 
-/** A view that answers at once. */
+/** A synchronous view. */
 type MemoryView<Value> = Pick<OrderedMap<Value>, 'get' | 'read' | 'count'>;
 
 export class MemoryMap<Value> implements OrderedMap<Value> {
   #owner: object = {};
   #root: Node<Value>;
-  /** Where `get` has found the last key, which is often written next. */
+  /** The leaf in which `get` found the last key, which is often written next. */
   #foundLeaf: Leaf<Value> | null = null;
   #foundAt = 0;
   /** No key or bound is greater. Keys with revisions are appended, and need no search. */
@@ -90,7 +90,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   set(key: string, value: Value): void {
     const leaf = this.#foundLeaf;
     this.#foundLeaf = null;
-    // If no view has a leaf, none has the nodes above it.
+    // If no view shares a leaf, no view shares the nodes above it.
     if (leaf !== null && leaf.owner === this.#owner && leaf.keys[this.#foundAt] === key) {
       leaf.values[this.#foundAt] = value;
       return;
@@ -211,7 +211,7 @@ function emptyLeaf<Value>(owner: object): Node<Value> {
   return { owner, keys: noItems(), values: noItems(), children: null, size: 0 };
 }
 
-/** `[]` would be an array of numbers to V8, and the first text in it would drop compiled code. */
+/** V8 treats `[]` as an array of numbers, and the first string in it would deoptimise the code. */
 const noItems = <Item>(): Item[] => [null as Item].slice(1);
 
 function sizeOf(keys: readonly string[], children: readonly Node<unknown>[] | null): number {

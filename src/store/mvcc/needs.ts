@@ -1,11 +1,11 @@
-/** What commands will read, for versions that are not all in memory. */
+/** Computes the keys and ranges that commands will read, so that they can be loaded from disk first. */
 
 import type { KeyRange, Needs } from './ordered-map.ts';
 import { hasFilter } from './ranges.ts';
 import { type Keys, type RangeRequest, rangeOf } from './requests.ts';
 import { oldRange, type VersionNeeds } from './versions.ts';
 
-/** Whether this is the newest version of a single key, with nothing else to look at. */
+/** Whether a request reads only the newest version of a single key, without other options. */
 export const isOneNewest = (request: RangeRequest): boolean =>
   request.rangeEnd === '' &&
   request.revision <= 0 &&
@@ -13,7 +13,7 @@ export const isOneNewest = (request: RangeRequest): boolean =>
   !request.countOnly &&
   !request.keysOnly;
 
-/** The part of an operation that tells which keys it touches. */
+/** The fields of an operation that determine which keys it touches. */
 export interface Touched {
   readonly requestRange?: RangeRequest | undefined;
   readonly requestPut?: { readonly key: string } | undefined;
@@ -33,8 +33,8 @@ interface Found extends Needs {
 }
 
 /**
- * @param keys whose newest versions are read in addition
- * @param long operations that will be carried out in steps, and read their ranges in each
+ * @param keys more keys whose newest versions are read
+ * @param long operations that will be applied in steps, and read their ranges step by step
  */
 export function needsOf(
   operations: readonly Touched[],

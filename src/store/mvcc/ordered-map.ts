@@ -11,7 +11,7 @@ export interface KeyRange {
 
 export const everything: KeyRange = { from: '', to: null };
 
-/** What is left of a range behind some entries, which a read with this limit has found; or null. */
+/** The rest of a range after the entries that a read with this limit has found; null if nothing remains. */
 export function restOf({ to }: KeyRange, found: Entries<unknown>, limit: number): KeyRange | null {
   const last = found.length < limit ? undefined : found.at(-1);
   return last === undefined ? null : { from: `${last[0]}\0`, to };
@@ -24,7 +24,7 @@ export type Change<Value> = readonly [key: string, value: Value | undefined];
 
 /** The contents of a map at one moment, which later writes do not change. */
 export interface View<Value> {
-  /** A quicker way to read one key, for a map that can answer at once. */
+  /** A faster way to read one key, for a map that can answer synchronously. */
   get?(key: string): Value | undefined;
   /** The first entries of a range, or in reverse the last ones, the last first. */
   read(

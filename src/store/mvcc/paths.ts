@@ -1,6 +1,6 @@
 /**
- * What transactions read: which operations they choose, whether all of these are possible, and the
- * results of transactions that write nothing.
+ * The reading part of transactions: it chooses their branches, checks the chosen operations, and runs read-only
+ * transactions.
  */
 
 import { deleted, valueAt } from './history.ts';
@@ -20,7 +20,7 @@ import {
 } from './requests.ts';
 import type { Steps } from './steps.ts';
 
-/** Which branch a transaction takes, and those within it. */
+/** The branch that a transaction takes, and those of its nested transactions. */
 export interface Path {
   readonly succeeded: boolean;
   /** By the position of the operation. */
@@ -40,7 +40,7 @@ const missing = deleted('', 0);
 /** How many keys of a range are compared in one step. */
 const stepKeys = 1000;
 
-/** Decides all comparisons, also those of transactions within. */
+/** Evaluates all comparisons, including those of nested transactions. */
 export function* choosePath(live: View<KeyValue>, request: TxnRequest): Steps<Path> {
   let succeeded = true;
   for (const comparison of request.compare) {
@@ -75,7 +75,7 @@ const holdsForNone = (comparison: Compare): boolean =>
 /**
  * Returns the keys that the path puts.
  *
- * @throws RefusedRequest when an operation on the path cannot be carried out
+ * @throws RefusedRequest when an operation on the path cannot be applied
  */
 export function checkPath(
   state: Checked,
@@ -155,7 +155,7 @@ function comparedValues(
 }
 
 /**
- * Carries out a transaction that only reads, on a state that does not change meanwhile.
+ * Runs a read-only transaction on a state that does not change meanwhile.
  *
  * @throws RefusedRequest
  */

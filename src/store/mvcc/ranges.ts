@@ -1,8 +1,8 @@
 /**
  * Reads ranges at any revision that is not compacted.
  *
- * A large range is read in steps, so that other work can be done in between. Each step yields what
- * it reads, and gets it back when it is there.
+ * A large range is read in steps, so that other work can run in between. Each step yields a read, which may be a
+ * promise, and resumes with its result.
  */
 
 import type { Entries, KeyRange } from './ordered-map.ts';
@@ -64,7 +64,7 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
 
 /** Takes pairs in the order of their keys, some at a time. */
 export interface Taker {
-  /** After so many pairs, the others are only counted. */
+  /** Pairs beyond this number are only counted. */
   readonly limit: number;
   /** If it returns a promise, the next pairs are read when that is fulfilled. */
   take(kvs: readonly KeyValue[]): Promise<void> | void;
@@ -161,7 +161,7 @@ function nextStep(entries: Entries<KeyValue>): number {
   );
 }
 
-/** Whether it takes less to find the last version of each key than to read all. */
+/** Whether looking up the last version of each key is cheaper than reading all versions. */
 function hasManyVersions(old: Entries<KeyValue>): boolean {
   const keys = new Set(old.map(([, { key }]) => key));
   return old.length > 0 && keys.size * firstEntries <= old.length;

@@ -11,7 +11,7 @@ export interface KeyValue {
   readonly modRevision: number;
   /** The number of puts since the key was created. */
   readonly version: number;
-  /** The lease that the key ends with; 0 for none. */
+  /** The key's lease; 0 for none. */
   readonly lease: bigint;
 }
 
@@ -26,7 +26,7 @@ export const sortOrders = { none: 0, ascend: 1, descend: 2 } as const;
 export const sortTargets = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
 
 export interface RangeRequest extends Keys {
-  /** The most pairs; 0 for all. */
+  /** The maximum number of pairs; 0 for all. */
   readonly limit: number;
   /** The state to read; 0 for the newest. */
   readonly revision: number;
@@ -115,8 +115,8 @@ export interface TxnResult {
 }
 
 /**
- * Why a request has no result. It has changed nothing. Results of commands have the place of a refusal
- * in this list, so only ever add refusals at the end.
+ * The reasons for refusing a request. A refused request changes nothing. Results of commands store the index into this
+ * list, so add new refusals only at the end.
  */
 export const refusals = [
   'keyNotProvided',

@@ -1,4 +1,4 @@
-/** What a user may do. */
+/** Checks requests against the permissions of a user. */
 
 import type { AccessControl, Identity } from './access.ts';
 import type { Leases } from './leases.ts';
@@ -62,14 +62,14 @@ export class Rights {
     }
   }
 
-  /** Renews a lease, ends it or gives it another key. */
+  /** Checks the right to renew a lease, revoke it, or attach a key to it. */
   writeLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) {
       demand(this.#access.mayWrite(this.#user, only(key)));
     }
   }
 
-  /** Sees the keys of a lease. */
+  /** Checks the right to list the keys of a lease. */
   readLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) this.read(only(key));
   }

@@ -5,7 +5,7 @@ import type { Steps } from './steps.ts';
 /** How many items one step sorts or merges. */
 const stepItems = 2000;
 
-/** Tells the order of two items, as for `Array.sort`. */
+/** Compares two items, as for `Array.sort`. */
 type Compare<Item> = (one: Item, other: Item) => number;
 
 const ascending = <Item>(one: Item, other: Item): number =>

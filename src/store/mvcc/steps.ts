@@ -1,16 +1,16 @@
 /** Long work in steps, so that other work can be done in between. */
 
-/** What a step yields is waited for, and it gets the result. */
+/** The runner awaits each yielded value, and resumes the generator with the result. */
 export type Steps<Result> = Generator<unknown, Result, unknown>;
 
-/** Carries out all steps at once, on a state that need not be waited for. */
+/** Runs all steps synchronously. No step may yield a promise. */
 export function atOnce<Result>(steps: Steps<Result>): Result {
   let step = steps.next();
   while (!step.done) step = steps.next(step.value);
   return step.value;
 }
 
-/** The same, but null if something must be waited for. */
+/** Like `atOnce`, but returns null if a step yields a promise. */
 export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   let step = steps.next();
   while (!step.done) {
@@ -24,7 +24,7 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   return step.value;
 }
 
-/** Carries out steps one by one. `pause` is called between them, and may wait. */
+/** Runs steps one by one. `pause` is called between them, and may wait. */
 export async function stepByStep<Result>(
   steps: Steps<Result>,
   pause: () => Promise<void> | null,

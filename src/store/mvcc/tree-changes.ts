@@ -38,7 +38,7 @@ function nextChanges<Value>(
     if (old.isBetweenLeaves && now.isBetweenLeaves) skipShared(old, now);
     const oldKey = old.key();
     const key = now.key();
-    // `===` would load both texts from memory, also when they are one and the same.
+    // `===` would load both strings from memory, even when they are the same object.
     const isInBoth = Object.is(oldKey, key);
     if (key !== null && (isInBoth || oldKey === null || key < oldKey)) {
       const value = now.take();
@@ -70,7 +70,7 @@ function skipShared(one: Walk<unknown>, other: Walk<unknown>): void {
 
 /** Goes through the entries of a tree. */
 class Walk<Value> {
-  /** The nodes behind the current leaf, the next one last. */
+  /** The nodes after the current leaf, the next one last. */
   readonly ahead: Tree<Value>[];
   #keys: readonly string[] = [];
   #values: readonly Value[] = [];

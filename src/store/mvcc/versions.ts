@@ -1,10 +1,10 @@
 /**
- * How a keyspace keeps the versions of its keys, in three sorted maps:
+ * A keyspace keeps the versions of its keys in three sorted maps:
  *
  * - `live` has the newest version of each key that exists.
- * - `old` has the versions that were replaced, by key and revision, until they are compacted. Where
- *   a key was deleted it has a version 0.
- * - `changes` has what each revision has changed, so that a compaction finds what it makes useless.
+ * - `old` has the replaced versions, by key and revision, until they are compacted. A deletion leaves a tombstone with
+ *   version 0.
+ * - `changes` has the changes of each revision, so that garbage collection finds the versions to delete.
  */
 
 import { MemoryMap } from './memory-map.ts';
@@ -25,15 +25,15 @@ export interface Versions {
   readonly old: OrderedMap<KeyValue>;
   readonly changes: OrderedMap<ChangeRecord>;
   /**
-   * The keys that end with a lease, as they were when the versions were opened. Only there if the
-   * versions are stored by themselves, and not in the keyspace's snapshots.
+   * The keys that had a lease when the versions were opened. Defined only if the versions are stored outside the
+   * keyspace's snapshots.
    */
   leasedKeys?(): Iterable<readonly [key: string, lease: bigint]>;
-  /** A key now ends with another lease than before. 0 stands for none. */
+  /** Called when a key's lease changes. 0 means no lease. */
   noteLease?(key: string, before: bigint, after: bigint): void;
   /**
-   * Only there if the maps are partly on disk. They cannot wait for it, so they only answer what was
-   * loaded. Their views answer everything, by a promise if necessary.
+   * Defined only if the maps are partly on disk. The maps are synchronous, so they can read only loaded entries. Their
+   * views can read everything, by a promise if necessary.
    *
    * @returns a promise only if something must be read from the disk
    */
@@ -44,7 +44,7 @@ export function versionsInMemory(): Versions {
   return { live: new MemoryMap(), old: new MemoryMap(), changes: new MemoryMap() };
 }
 
-/** What commands read. */
+/** The keys and ranges that commands read. */
 export interface VersionNeeds {
   readonly live: Needs;
   readonly old: Needs;
@@ -52,7 +52,7 @@ export interface VersionNeeds {
 
 /** Can be read without waiting, later writes included. */
 export interface LoadedVersions {
-  /** From now on, the maps answer from this. */
+  /** Makes the maps read from these loaded versions. */
   enter(): void;
   release(): void;
 }
@@ -78,7 +78,7 @@ export function sortable(number: number): string {
   );
 }
 
-/** A key with an end that sorts before all keys that go on. */
+/** A key with a terminator, so that it sorts before all longer keys that begin with it. */
 export function delimited(key: string): string {
   return `${key.includes('\0') ? key.replaceAll('\0', '\0\xff') : key}\0\0`;
 }
@@ -104,5 +104,5 @@ export function revisionOf(key: string): number {
 export const changeKey = (revision: number, position: number): string =>
   joined(sortable(revision), sortable(position));
 
-/** `+` would make a pair of pointers, which the first comparison copies, and every later one follows. */
+/** `+` would create a rope, which the first comparison flattens, and every later one reaches through a pointer. */
 const joined = (first: string, second: string): string => [first, second].join('');

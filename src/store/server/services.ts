@@ -1,4 +1,4 @@
-/** All services of a member, and what they share. */
+/** All services of a member, and the objects that they share. */
 
 import type { Guard } from '../../identity/index.ts';
 import type { Clock } from '../../replica/index.ts';
@@ -52,7 +52,7 @@ export interface ServicesOptions {
   readonly drain: () => Promise<void>;
 }
 
-/** What members tell each other besides Raft's messages. The first byte says what it is about. */
+/** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
 const channels = { leases: 1, hashes: 2 } as const;
 
 export class Services {
@@ -60,7 +60,7 @@ export class Services {
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
-  /** Ends all work that goes on by itself. */
+  /** Stops all background work. */
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
 
@@ -78,7 +78,7 @@ export class Services {
   }: ServicesOptions) {
     const { machine } = member;
     const clock = new TimerScope(given);
-    // Otherwise what waits and tries again would do so for ever, and the process could not end.
+    // Otherwise timers and retries would run for ever, and the process could not exit.
     this.stop = () => clock.end();
     // Events leave together with the answer to the write. A promise costs less than `queueMicrotask`.
     const soon: Pick<Clock, 'after' | 'defer'> = {
@@ -98,7 +98,7 @@ export class Services {
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
     machine.onCompacted = () => void collectGarbage(machine);
-    // A compaction before the start may not have come to its end.
+    // Garbage collection may not have finished before the restart.
     machine.onCompacted();
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     const { retention } = flags;
@@ -128,7 +128,7 @@ export class Services {
     watchDisk({ replica: member.replica, clock, log });
     const tokens = new Tokens(clock, flags.tokenTtlMs);
     machine.onToken = (note) => {
-      // Those in the log from before the start may have ended long ago.
+      // Tokens in the log from before the start may have expired long ago.
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
     const isolation = new Isolation(member, clock);
@@ -157,7 +157,7 @@ export class Services {
     this.methods = withUsers(streamsEnd, { member, tokens, signedTokens });
   }
 
-  /** Takes what another member has sent by `tell`. */
+  /** Handles a message that another member has sent by `tell`. */
   receive(from: string, bytes: Uint8Array): void {
     const body = bytes.subarray(1);
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
@@ -165,7 +165,7 @@ export class Services {
   }
 }
 
-/** Ends leases by a command. Resolves to whether it was carried out. */
+/** Expires leases by a command. Resolves to whether it was applied. */
 function expireLeases(member: Member, term: number, ids: readonly bigint[]): Promise<boolean> {
   return new Promise((resolve) => {
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };

@@ -79,8 +79,8 @@ export const store: readonly Exhibit[] = [
     note: 'Its state is stored with a later revision than its own, and the next commands count again.',
     seen: 'https://github.com/etcd-io/etcd/issues/13766',
     file: 'store/server/machine/snapshot-format.ts',
-    find: 'yield beginning;',
-    replace: 'yield beginningOf(keyspace, isLevelled);',
+    find: 'yield header;',
+    replace: 'yield headerOf(keyspace, isLevelled);',
     caughtBy: { 'stories of the store': restarts },
   },
   {

@@ -45,7 +45,7 @@ export function authService(options: LoginOptions): Entry[] {
         }),
       ],
     );
-  /** A question that any member answers, from a state with all changes before it. */
+  /** A linearizable read, which any member can answer. */
   const read = (name: string, answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Entry => [
     service + name,
     unary((bytes, call) => {
@@ -76,7 +76,7 @@ export function authService(options: LoginOptions): Entry[] {
           const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
           change('UserChangePassword', request, call);
         };
-        // An empty one is often a mistake. With a secret that nobody knows, it lets nobody in.
+        // An empty password is often a mistake. A random secret in its place refuses every login.
         const chosen = password || newSecret().secret;
         withHash({ password: chosen, hashedPassword }, call, (hash) =>
           member.query(() => set(hash), call),

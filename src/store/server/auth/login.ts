@@ -38,7 +38,7 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   options.isolation.during(call, () => void logInAlone(options, credentials, call).catch(fail));
 }
 
-/** All members are told of the token, unless it is signed. */
+/** The token is announced to all members, unless it is signed. */
 async function logInWithMajority(
   { member, signedTokens }: LoginOptions,
   { name: user, password }: Credentials,
@@ -70,8 +70,8 @@ async function logInWithMajority(
 }
 
 /**
- * Lets root in by this member's own copy, so that it can take a backup. The majority may have a newer
- * password. So a wrong one is not refused here, and the token ends wherever the newer one is known.
+ * Authenticates root against this member's own copy, so that root can take a backup without a quorum. The majority may
+ * have a newer password. So a wrong one is not refused here, and the token is invalid wherever the newer one is known.
  */
 async function logInAlone(
   { member, tokens, signedTokens }: LoginOptions,
@@ -80,7 +80,7 @@ async function logInAlone(
 ): Promise<void> {
   const { access } = member.machine;
   if (user !== root && !access.isRoot(user)) return;
-  // With this code, other clients go on to try, because the majority may come back.
+  // This code makes other clients retry, because the majority may come back.
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
   const known = access.find(user);

@@ -11,11 +11,11 @@ const costBits = 14;
 
 const keyBytes = 32;
 
-/** Hashes take turns, because they use the threads that files need, too. */
+/** Hashes run one at a time, because they share the thread pool with file I/O. */
 let last: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
-/** The most hashes that may wait for their turn. */
+/** The maximum number of queued hashes. */
 const maxWaiting = 200;
 
 function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -54,7 +54,7 @@ const methods: ReadonlyMap<string, Method> = new Map(
 export interface SigningKeys {
   /** Its name in RFC 7518, such as RS256. */
   readonly method: string;
-  /** Null: the private key has it in it. */
+  /** Null: it is derived from the private key. */
   readonly publicKeyFile: string | null;
   /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
   readonly privateKeyFile: string | null;

@@ -12,7 +12,7 @@ export interface SigningFlags extends SigningKeys {
   readonly ttlMs: number;
 }
 
-/** What a token says of its user. */
+/** The claims of a token about its user. */
 export interface Claims {
   readonly username: string;
   /** The revision of users and roles at the login. */
@@ -21,7 +21,7 @@ export interface Claims {
   readonly exp: number;
 }
 
-/** The most tokens to remember. */
+/** The maximum number of cached tokens. */
 const maxVerified = 1000;
 
 const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
@@ -31,7 +31,7 @@ export class SignedTokens {
   readonly #header: string;
   readonly #ttlMs: number;
   readonly #nowMs: () => number;
-  /** Tokens with a right signature, because some methods take milliseconds to verify one. */
+  /** Caches tokens with a valid signature, because some methods take milliseconds to verify one. */
   readonly #verified = new Map<string, Claims>();
 
   /** @throws Error naming the key that cannot be used */

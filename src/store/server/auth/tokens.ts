@@ -1,8 +1,8 @@
 /**
- * The tokens of users who have given their password. A token is a secret, a dot, and the log index of
- * the command that has told its hash to all members. So a member knows whether it has yet to hear of
- * it. A member forgets a token that it has not seen for some minutes, and all when it stops.
- * With `--auth-token jwt`, there are signed tokens instead: see signed-tokens.ts.
+ * The tokens of users who have logged in with a password. A token is a secret, a dot, and the log index of the command
+ * that announced its hash to all members. The index shows a member whether it has applied that command yet. A member
+ * forgets a token after some minutes without use, and all tokens when it stops. With `--auth-token jwt`, there are
+ * signed tokens instead: see signed-tokens.ts.
  */
 
 import { createHash, randomBytes } from 'node:crypto';
@@ -40,7 +40,7 @@ export class Tokens {
     this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
   }
 
-  /** Returns a token that no other member hears of. */
+  /** Returns a token that only this member knows. */
   addLocal({ user, since }: Omit<TokenNote, 'digest'>, revision: number): string {
     const { secret, digest } = newSecret();
     this.add({ user, since, digest }, revision);

@@ -1,4 +1,4 @@
-/** Admits each call: finds out its user, and holds it back until the member has a state to show. */
+/** Admits each call: identifies its user, and delays the call until the member has a state to serve. */
 
 import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -12,14 +12,14 @@ import { attempt, grpcErrorOf } from '../net/unary.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
 
-/** What clients may call without a user. */
+/** The methods that clients may call without a user. */
 const withoutUser: ReadonlySet<string> = new Set([
   '/etcdserverpb.Auth/Authenticate',
   '/grpc.health.v1.Health/Check',
   '/grpc.health.v1.Health/Watch',
 ]);
 
-/** What only root may do. Others do not even learn whether a request is valid. */
+/** The methods that only root may call. Other users do not even learn whether a request is valid. */
 const onlyRoot: ReadonlySet<string> = new Set([
   drainMethod,
   ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader'].map(
@@ -29,14 +29,14 @@ const onlyRoot: ReadonlySet<string> = new Set([
   ...Object.keys(accessChanges).map((name) => `/etcdserverpb.Auth/${name}`),
 ]);
 
-/** What also a member with wrong keys answers. */
+/** The methods that a member still serves when its keys are corrupt. */
 const forOperators: ReadonlySet<string> = new Set(
   ['Maintenance/Status', 'Maintenance/Alarm', 'Cluster/MemberList'].map(
     (name) => `/etcdserverpb.${name}`,
   ),
 );
 
-/** Each watch of the stream is refused by itself. */
+/** On this stream, each watch is refused individually. */
 const watchPath = '/etcdserverpb.Watch/Watch';
 
 export interface UsersOptions {
@@ -58,7 +58,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
   if (withoutUser.has(path)) return method;
   const { member } = options;
   const { machine } = member;
-  /** A member that differs from the others only says that. */
+  /** A member with corrupt keys answers only with that error. */
   const checkKeys = (): void => {
     if (!forOperators.has(path) && machine.roster.corrupt.has(member.node))
       throw apiError('corrupt');
@@ -73,7 +73,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     const rights = member.rightsOf(call);
     if (onlyRoot.has(path)) rights?.demandRoot();
   };
-  /** Whether users are not checked. A stream may go on when they are. */
+  /** Whether authentication is disabled. A stream may continue after it is enabled. */
   const isFree = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
     return !machine.access.isEnabled;
@@ -160,10 +160,10 @@ function checkLocalToken(call: UnaryCall): void {
   throw new GrpcError(codes.unavailable, 'this token is only valid at the member that has made it');
 }
 
-/** Goes on when this member has heard of all that was acknowledged before. */
+/** Continues when this member has applied all earlier acknowledged writes. */
 function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void {
   const go = (): void => {
-    // Nobody would tell the method that its client has gone meanwhile.
+    // The method would never learn that its client has disconnected meanwhile.
     if (call.isOver) return;
     identify(call, options);
     next();
@@ -171,7 +171,7 @@ function catchUp(call: UnaryCall, options: UsersOptions, next: () => void): void
   queryAfterRestore(options.member, go, call);
 }
 
-/** The most messages that wait for the user of their stream. */
+/** The maximum number of messages that are buffered until a stream's user is identified. */
 const maxWaiting = 1000;
 
 /** Keeps the messages of a stream until it can begin. */

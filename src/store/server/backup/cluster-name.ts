@@ -1,7 +1,6 @@
 /**
- * The name of a cluster, which its members tell each other. It is the token of their flags. A
- * restored cluster has a name of its own without another flag, so that only members with the same
- * state found it together.
+ * The cluster name that members exchange when they connect. It is the token in their flags. A restored cluster gets a
+ * distinct name without another flag, so that only members with the same state found it together.
  */
 
 import { createHash } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** What a backup of a store contains, bucket by bucket, as etcd would have it in its database. */
+/** The contents of a backup, bucket by bucket, as etcd would have them in its database. */
 
 import { keyValue } from '../../api/kv.ts';
 import type { Member as MemberMessage } from '../../api/maintenance.ts';
@@ -28,7 +28,7 @@ export interface BackupOptions {
   /** Users and roles. */
   readonly access: AccessState;
   readonly members: readonly MemberMessage[];
-  /** The last entry of the log that the store has applied, and its term. */
+  /** The last applied entry of the log, and its term. */
   readonly appliedIndex: number;
   readonly term: number;
   /** Called between steps; see `stepByStep`. */
@@ -54,7 +54,7 @@ export class BackupContents {
   readonly #state: HistoryState;
   readonly #leases: readonly Lease[];
   readonly #users: ReturnType<typeof userEntries>;
-  /** What the first reading has found. */
+  /** The versions that the first pass has found. */
   #found: readonly (readonly KeyValue[])[] | null = null;
 
   constructor({ keyspace, ...options }: BackupOptions) {
@@ -95,8 +95,8 @@ export class BackupContents {
   #meta(): readonly Entry[] {
     const { appliedIndex, term } = this.#options;
     const { compactRevision } = this.#state;
-    const place = revisionKey({ main: compactRevision, sub: 0, isDeletion: false });
-    const compacted = Buffer.from(place, 'latin1');
+    const compactedKey = revisionKey({ main: compactRevision, sub: 0, isDeletion: false });
+    const compacted = Buffer.from(compactedKey, 'latin1');
     return sorted([
       entry(metaKeys.consistentIndex, Buffer.from(number64(appliedIndex), 'latin1')),
       entry(metaKeys.term, Buffer.from(number64(term), 'latin1')),
@@ -138,7 +138,7 @@ export class BackupContents {
   }
 
   async *#changes<Value>(encode: (kv: KeyValue) => Value): AsyncIterable<Iterable<EntryOf<Value>>> {
-    // What is in memory anyway need not be searched twice.
+    // If the versions are in memory anyway, keep the result for the second pass.
     const isInMemory = this.#state.live.get !== undefined;
     const found = this.#found ?? this.#versions();
     const kept: (readonly KeyValue[])[] = [];
@@ -151,7 +151,7 @@ export class BackupContents {
   }
 }
 
-/** @param last the place of the version before these */
+/** @param last the revision and position of the version before these */
 function* changeEntries<Value>(
   versions: readonly KeyValue[],
   last: { main: number; sub: number },

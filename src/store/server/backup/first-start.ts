@@ -1,6 +1,6 @@
 /**
- * Finishes a restore at the first start of its cluster. Any member proposes the command, with its own
- * time of day. The first one in the log has the effect, and later ones have none.
+ * Finishes a restore at the first start of its cluster. Any member proposes the command, with its own time of day. Only
+ * the first such command in the log has an effect.
  */
 
 import { timeOfDayMs } from '../../../common/time-of-day.ts';

@@ -1,9 +1,9 @@
 /**
  * Writes the data directory of a member whose log begins with a given state.
  *
- * The files are written to a directory within, and moved when they are complete; the one that makes
- * it a store comes last. Until then a file keeps members from starting there, because they would
- * begin with an empty store.
+ * The files are written to a subdirectory, and moved when they are complete. The identity file, which makes the
+ * directory a log store, comes last. Until then a marker file keeps members from starting there, because they would
+ * begin with an empty keyspace.
  */
 
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -49,11 +49,11 @@ export async function writeNewDirectory(directory: NewDirectory): Promise<void> 
   writeFileSync(join(path, barrier), '');
   const moved: string[] = [];
   try {
-    await writeStore({ ...directory, path: parts });
+    await writeLogStore({ ...directory, path: parts });
     const disk = nodeDisk(path);
     const names = readdirSync(parts).filter((name) => name !== identityFile);
     for (const name of [...names, identityFile]) {
-      // Only when all others are durable is the directory a store.
+      // The directory may become a log store only when all other files are durable.
       if (name === identityFile) await disk.syncNames();
       renameSync(join(parts, name), join(path, name));
       moved.push(name);
@@ -69,7 +69,7 @@ export async function writeNewDirectory(directory: NewDirectory): Promise<void> 
 }
 
 /** The state is a snapshot that ends with the first entry of the log, the same on every member. */
-async function writeStore({ path, bootstrap, machine }: NewDirectory): Promise<void> {
+async function writeLogStore({ path, bootstrap, machine }: NewDirectory): Promise<void> {
   const { node, cluster, first } = bootstrap;
   const disk = nodeDisk(path);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });

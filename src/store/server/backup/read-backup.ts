@@ -20,7 +20,7 @@ export class RestoreFault extends Error {
 export interface Restored {
   readonly keyspace: Keyspace;
   readonly access: AccessState;
-  /** Names what the state was read from, the same on every machine. */
+  /** Identifies the source of the state, the same on every machine. */
   readonly source: string;
 }
 
@@ -102,8 +102,8 @@ function storeFrom(reader: BoltReader, newestOnly: boolean): Keyspace {
   const keyspace = new Keyspace();
   const meta = new Map(reader.entries('meta'));
   const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map((key) => {
-    const place = parseRevisionKey(meta.get(key)?.toString('latin1') ?? '');
-    return place?.main ?? 0;
+    const parsed = parseRevisionKey(meta.get(key)?.toString('latin1') ?? '');
+    return parsed?.main ?? 0;
   });
   const compactRevision = Math.max(...compactions);
   for (const [, value] of reader.entries('lease')) {
@@ -116,13 +116,13 @@ function storeFrom(reader: BoltReader, newestOnly: boolean): Keyspace {
   );
   let revision = 1;
   for (const [at, value] of reader.entries('key')) {
-    const place = parseRevisionKey(at);
-    if (place === null) throw new BoltFault('its bucket named key has a key that is no revision');
-    revision = place.main;
+    const parsed = parseRevisionKey(at);
+    if (parsed === null) throw new BoltFault('its bucket named key has a key that is no revision');
+    revision = parsed.main;
     const kv = keyValue.decode(value);
     // `etcdutl snapshot restore --bump-revision` marks the revision with a pair without a key.
     if (kv.key === '') continue;
-    const { isDeletion } = place;
+    const { isDeletion } = parsed;
     loader.add({ isDeletion, kv: isDeletion ? deleted(kv.key, revision) : kv });
   }
   keyspace.restore(Math.max(revision, compactRevision), compactRevision);

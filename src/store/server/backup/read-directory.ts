@@ -1,4 +1,4 @@
-/** Reads the state of a member that has ended, from its data directory. */
+/** Reads the state of a stopped member from its data directory. */
 
 import { join } from 'node:path';
 import { load, withFiles } from '../../../replica/restoring.ts';
@@ -11,8 +11,7 @@ import { stateDirectory } from '../state/state-directory.ts';
 import { type Restored, RestoreFault } from './read-backup.ts';
 
 /**
- * Applies the whole log, also the last entries, which may not have been committed: what clients
- * were told is among them.
+ * Applies the whole log, including the last entries, which may not be committed: acknowledged writes can be among them.
  *
  * @throws RestoreFault, or StoreRefusal when the directory is damaged or in use
  */
@@ -41,7 +40,7 @@ export async function readDirectory(path: string): Promise<Restored> {
     const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
     const { keyspace, access } = machine;
     const { live, old, changes } = keyspace.versions;
-    // From now on, it is a store of its own.
+    // Detach the keyspace from the directory's engine.
     keyspace.moveTo({ live, old, changes });
     return { keyspace, access: access.save(), source: `${name}-${term}-${index}` };
   } finally {

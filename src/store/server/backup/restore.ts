@@ -12,7 +12,7 @@ import { readBackup } from './read-backup.ts';
 import { readDirectory } from './read-directory.ts';
 
 export interface RestoreOptions {
-  /** A backup, or the data directory of a member that has ended. */
+  /** A backup, or the data directory of a stopped member. */
   readonly source: string;
   readonly skipHashCheck: boolean;
   /**
@@ -50,7 +50,7 @@ export async function restore(
   const machine = new StoreMachine(() => keyspace);
   const pending = { raisesRevision: bumpRevision === null };
   machine.beginRestore(access, pending);
-  // A member that was restored otherwise would have another state at the same place of the log.
+  // A member that was restored with other options would have a different state at the same log index.
   const names = [...initialCluster.keys()].sort();
   const cluster = restoredCluster(clusterToken, [source, bumpRevision, names, pending]);
   const bootstrap = {

@@ -1,6 +1,6 @@
 /**
- * What stands in etcd's database: its buckets, and the keys and values in them. (etcd,
- * server/storage/schema and server/storage/mvcc)
+ * The schema of etcd's database: its buckets, and the keys and values in them. (etcd, server/storage/schema and
+ * server/storage/mvcc)
  */
 
 import { int, long } from '../../../rpc/protobuf/fields.ts';

@@ -56,7 +56,7 @@ export function snapshotService(member: Member, clock: Clock): [path: string, me
       kind: 'stream',
       handle: (call) => ({
         onMessage() {
-          // Without a leader, the own copy is all there is, and may have to be saved.
+          // Without a leader, this member's copy is the only one available, and may have to be saved.
           const isAlone = member.replica.leader === null;
           if (isAlone) send(call);
           else

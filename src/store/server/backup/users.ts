@@ -43,8 +43,8 @@ const keys = {
   isEnabled: 'authEnabled',
   revision: 'authRevision',
   /**
-   * etcd does not know this key. It cannot check passwords that were set in this store, and would let
-   * nobody in, so it is then told that access is not checked.
+   * etcd ignores this key. It cannot check passwords that were set in this store, and would refuse every login, so its
+   * own key then says that authentication is disabled.
    */
   isEnabledHere: 'authEnabledInRaftwright',
 } as const;

@@ -11,7 +11,7 @@ import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
 import { dialled, hostOf, isSecure } from './urls.ts';
 
-/** How often a removed member looks whether it is not needed any more, in milliseconds. */
+/** How often a removed member checks whether the cluster still needs it, in milliseconds. */
 const lookMs = 100;
 
 const isIn = ({ membership }: RaftStatus, node: string): boolean => {
@@ -19,14 +19,14 @@ const isIn = ({ membership }: RaftStatus, node: string): boolean => {
   return ([...voters, ...outgoing, ...learners] as string[]).includes(node);
 };
 
-/** Why a member is refused that was removed. Another cluster may have removed one of the same name. */
+/** The reason for refusing a removed member. It names the cluster, because another may have removed the same name. */
 const removed = (node: string, identity: string | null): string =>
   `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
 
-/** From this level on, members have TLS where their URLs say so. */
+/** From this level on, the scheme of each member's URL decides whether TLS is used. */
 const mixedTlsLevel = 3;
 
-/** Before that level, the flags of a member have decided it for all others. */
+/** Below `mixedTlsLevel`, this member's flags decide whether TLS is used with all other members. */
 function effectiveUrl(
   url: string,
   { listenPeerUrls, initialCluster }: MemberFlags,
@@ -67,7 +67,7 @@ export interface AddressBookOptions {
   readonly clock: Clock;
   /** The id of the cluster; null before it has one. */
   readonly identity: () => string | null;
-  /** Ends this member, which was removed from the cluster. */
+  /** Stops this member after its removal from the cluster. */
   readonly end: () => void;
 }
 
@@ -80,9 +80,9 @@ export class AddressBook {
   #isLeaving = false;
   #isRefused = false;
   #hasLeft = false;
-  /** The last log entry when this member first saw that it is out; null if it is in. */
+  /** The last log index when this member first saw itself outside Raft's membership; null while it is inside. */
   #outAt: number | null = null;
-  /** Removed members that are out, and the last log entry when that was first seen. */
+  /** Removed members that have left Raft's membership, with the last log index when that was first seen. */
   #leaving: ReadonlyMap<string, number> = new Map();
 
   constructor(options: AddressBookOptions) {
@@ -92,7 +92,7 @@ export class AddressBook {
     this.#level = options.bootstrap.level ?? 0;
   }
 
-  /** The cluster's level. Known before the log is read, as the addresses. */
+  /** The cluster's level. Like the addresses, it is known before the log is read. */
   get level(): number {
     return this.#level;
   }
@@ -115,12 +115,12 @@ export class AddressBook {
     this.#save();
   }
 
-  /** Calls a member at this address, without storing it. */
+  /** Dials a member at this address, without storing the address. */
   dial(node: string, url: string): void {
     this.#options.network.moveNode(node, dialled(url));
   }
 
-  /** Saves the place for the first time, when the data directory is there. */
+  /** Writes members.json for the first time. The data directory must exist. */
   begin(): void {
     this.#save();
     this.changed();
@@ -140,7 +140,7 @@ export class AddressBook {
     });
   }
 
-  /** The members may have changed. */
+  /** Called when the roster may have changed. */
   changed(): void {
     const { bootstrap, machine, log } = this.#options;
     const { roster } = machine;
@@ -177,8 +177,8 @@ export class AddressBook {
   }
 
   /**
-   * Takes members that were added while this one was away. The log does not tell them when one of them
-   * leads, because it must be known before it can send the log.
+   * Adds members that joined while this one was away. The log cannot announce such a member if it is the leader,
+   * because it must be known before it can send the log.
    */
   learn({ members }: Introduction): void {
     const { removed } = this.#options.machine.roster;
@@ -188,9 +188,9 @@ export class AddressBook {
   }
 
   /**
-   * Somebody connects. Returns whether it is a member.
+   * Called when a node connects. Returns whether it is a member.
    *
-   * @throws Error when it was removed, and is not needed any more
+   * @throws Error when the node was removed, and is no longer needed
    */
   admit(node: string): boolean {
     const { status, identity } = this.#options;
@@ -200,21 +200,21 @@ export class AddressBook {
   }
 
   /**
-   * Whether another member refuses this one because it was removed. A new member that has yet to hear of
-   * this one refuses it for another reason.
+   * Whether a refusal says that this member was removed. A new member that does not know this one yet gives a different
+   * reason.
    */
   isRemoval(reason: string): boolean {
     const { bootstrap, identity } = this.#options;
     return `${reason} `.startsWith(`${removed(bootstrap.node, identity())} `);
   }
 
-  /** This member was away when it was removed. */
+  /** Called when this member learns from a refusal that it was removed while it was away. */
   noteRemoval(): void {
     this.#isRefused = true;
     this.#leave();
   }
 
-  /** The others need this member until they have committed that it is out. */
+  /** Stops this member once its removal is committed. The others need it until then. */
   #leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
@@ -259,13 +259,13 @@ export class AddressBook {
     this.#leaving = new Map(out.map((node) => [node, this.#leaving.get(node) ?? now.lastIndex]));
   }
 
-  /** Whether it is committed that a member is out. */
+  /** Whether the removal of a member from Raft's membership is committed. */
   #isOver(node: string, now: RaftStatus): boolean {
     const seenAt = this.#leaving.get(node);
     return seenAt !== undefined && !isIn(now, node) && now.commitIndex >= seenAt;
   }
 
-  /** What this member tells one that wants to join. */
+  /** The description of the cluster for a member that wants to join. */
   introduction(isNewest: boolean): Introduction {
     const { bootstrap, machine, identity } = this.#options;
     const { roster } = machine;

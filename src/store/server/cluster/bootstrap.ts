@@ -1,6 +1,6 @@
 /**
- * A member's place in its cluster: its name among Raft's nodes, and the addresses of the others. They
- * stand in members.json, because a member needs them before it has read its log.
+ * The facts that a member needs before it can read its log: its Raft node id, and the addresses of the others. They are
+ * stored in members.json.
  */
 
 import {
@@ -26,26 +26,26 @@ import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from 
 import { hostOf, isSecure } from './urls.ts';
 
 export interface Bootstrap {
-  /** The name that all members of the cluster tell each other. */
+  /** The cluster name that members exchange when they connect. */
   readonly cluster: string;
   readonly node: string;
   /** The first members of the cluster. Raft's log begins with them. */
   readonly first: readonly string[];
   /** The other nodes that this one can reach, and where they listen: host:port. */
   readonly addresses: { readonly [node: string]: string };
-  /** Whether each of these addresses has TLS. Earlier versions have it on all or none. */
+  /** Whether each of these addresses uses TLS. In earlier versions, either all or none do. */
   readonly isSecure?: { readonly [node: string]: boolean };
   readonly isRemoved?: boolean;
   /** The cluster's level: see levels.ts. */
   readonly level?: number;
-  /** What this member has last told the others about itself: see publish.ts. */
+  /** The details that this member last published: see publish.ts. */
   readonly published?: Published | undefined;
 }
 
 export interface Published {
   readonly name: string;
   readonly peerURLs: readonly string[];
-  /** How often the member has replaced its former self. */
+  /** How often the member has rejoined with a new data directory. */
   readonly generation: number;
 }
 
@@ -63,13 +63,15 @@ export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
   fsyncSync(draft);
   closeSync(draft);
   renameSync(join(directory, `${membersFile}.tmp`), join(directory, membersFile));
-  // Without this, a power failure can undo the renaming.
+  // Without this sync, a power failure can undo the rename.
   const names = openSync(directory, 'r');
   fsyncSync(names);
   closeSync(names);
 }
 
 /**
+ * Reads the bootstrap from the data directory, or derives it from the flags and the other members' answers.
+ *
  * @param callers more addresses to ask, besides those in the flags
  * @throws Error saying what the operator can do
  */
@@ -80,7 +82,7 @@ export async function findBootstrap(
   log: Log = () => {},
   callers: readonly string[] = [],
 ): Promise<Bootstrap> {
-  const stored = await storedPlace(flags);
+  const stored = await storedBootstrap(flags);
   if (stored !== null) return stored;
   const { name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
@@ -89,22 +91,22 @@ export async function findBootstrap(
     const found = ownAmong(await ask([...others, ...callers], flags, tls, clock), flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : selfIn(found, flags);
-    // What a minority says is enough for a member that has not been replaced.
+    // An answer without a quorum is enough, unless this member is joining.
     const isSure = found?.isNewest === true || !isJoining;
     if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
       throw new Error(lostData(flags));
     }
-    // A cluster of which nobody knows yet, or one that is being founded.
+    // No member knows the cluster yet, or it is being founded.
     const isFounding = found === null || (self?.node === name && !found.identity && !isJoining);
-    if (isSure && isFounding) return statedPlace(flags);
+    if (isSure && isFounding) return statedBootstrap(flags);
     // Only a majority knows whether this member was added.
     if (
       found !== null &&
       self !== undefined &&
       (found.isNewest || (isSure && self.node === name))
     ) {
-      const bootstrap = placeOf(found, self, flags);
-      // The store in the directory will belong to this node, and not to its name.
+      const bootstrap = bootstrapOf(found, self, flags);
+      // Save it first, because the log store will belong to this node id, not to the member's name.
       await createDirectory(dataDir);
       saveBootstrap(dataDir, bootstrap);
       return bootstrap;
@@ -116,10 +118,10 @@ export async function findBootstrap(
   }
 }
 
-/** Null for a directory without a store. Once there is one, the token in the flags has no effect. */
-async function storedPlace(flags: MemberFlags): Promise<Bootstrap | null> {
+/** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
+async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
-  const stored = asRestored(readPlace(flags), statedAddresses(initialCluster));
+  const stored = asRestored(readBootstrap(flags), statedAddresses(initialCluster));
   if (stored?.isRemoved)
     throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
   if (stored !== null) {
@@ -129,9 +131,9 @@ async function storedPlace(flags: MemberFlags): Promise<Bootstrap | null> {
   }
   if (existsSync(join(dataDir, identityFile))) {
     const { cluster } = await readIdentity(nodeDisk(dataDir));
-    return { ...statedPlace(flags), cluster };
+    return { ...statedBootstrap(flags), cluster };
   }
-  // With an empty store, clients would believe that everything was deleted.
+  // Refuse etcd's directory. With an empty keyspace, clients would conclude that everything was deleted.
   const etcdFiles = join(dataDir, 'member', 'snap');
   if (!existsSync(etcdFiles)) return null;
   const command = `raftwright restore ${join(etcdFiles, 'db')} --skip-hash-check --data-dir NEW`;
@@ -141,7 +143,7 @@ async function storedPlace(flags: MemberFlags): Promise<Bootstrap | null> {
   );
 }
 
-function statedPlace({
+function statedBootstrap({
   clusterToken: cluster,
   name: node,
   initialCluster,
@@ -154,7 +156,7 @@ function statedPlace({
   };
 }
 
-/** Where the flags say that the members are. */
+/** The members' addresses according to the flags. */
 export const statedAddresses = (
   initialCluster: MemberFlags['initialCluster'],
 ): Bootstrap['addresses'] =>
@@ -172,8 +174,8 @@ function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): B
 }
 
 /**
- * Refuses a copy of another member's directory: both would vote as that member. The address shows it.
- * A member that has moved to an unused address is not refused, nor one whose flags have its first one.
+ * Refuses a copy of another member's directory, because both processes would vote as that member. The address reveals
+ * the copy. A member is accepted if it has moved to an unused address, or if its flags contain its first one.
  */
 function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
@@ -191,7 +193,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   );
 }
 
-function readPlace(flags: MemberFlags): Bootstrap | null {
+function readBootstrap(flags: MemberFlags): Bootstrap | null {
   const path = join(flags.dataDir, membersFile);
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as Bootstrap;
@@ -203,7 +205,7 @@ function readPlace(flags: MemberFlags): Bootstrap | null {
   }
 }
 
-function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Bootstrap {
+function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Bootstrap {
   const { name, advertisePeerUrls } = flags;
   const { node, peerURLs, hasStarted } = self;
   const urls = [...found.members, { node, peerURLs: advertisePeerUrls }].flatMap(
@@ -216,7 +218,7 @@ function placeOf(found: Introduction, self: IntroducedMember, flags: MemberFlags
     level: found.level ?? 0,
     addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
     isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
-    // Its former self may have had another address.
+    // The member may have had another address before it lost its data.
     ...(hasStarted && { published: { name, peerURLs, generation: 0 } }),
   };
 }

@@ -10,8 +10,8 @@ const leaderlessMs = 3000;
 const lookMs = 100;
 
 /**
- * Resolves when a member has applied its log, or ends, or there is no leader. Reads would wait for that,
- * while other members answer them at once.
+ * Resolves when the member has applied its log, has stopped, or finds no leader. Until then its reads would wait, while
+ * other members could answer them at once.
  */
 export function caughtUp(member: Member, clock: Clock, hasEnded: () => boolean): Promise<void> {
   return new Promise((resolve) => {

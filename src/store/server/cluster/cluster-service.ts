@@ -21,15 +21,14 @@ import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 import { isPeerUrl } from './urls.ts';
 
-/** How often to look whether a change is complete, in milliseconds. */
+/** How often to check whether a change is complete, in milliseconds. */
 const lookMs = 20;
 
 /** How long a call waits for that, in milliseconds. */
 const patienceMs = 7000;
 
 /**
- * The members, also those that were added and have not started yet, and those that are removed but
- * still needed: without them, the others may be too few.
+ * All members, including those that were added and have not started, and removed ones that the quorum may still need.
  */
 export function membersOf(member: Member): MemberMessage[] {
   const { committedMembership: committed } = member.replica.status();
@@ -70,7 +69,7 @@ function nodesOf({ replica, machine: { roster } }: Member): string[] {
   ];
 }
 
-/** Whether a vote counts already, and will go on to count. */
+/** Whether a node is a voter now, and stays one after the current change. */
 const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
   isIn(voters, node) && (outgoing.length === 0 || isIn(outgoing, node));
 
@@ -98,14 +97,14 @@ export function clusterService(
       connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
     }));
   };
-  /** Carries out a change, and goes on when this member's copy has it. */
+  /** Replicates a change, and calls `done` when this member has applied it. */
   const change = (
     call: UnaryCall,
     wanted: MemberChange,
     done: (revision: number) => void,
   ): void => {
     const command = Buffer.from(JSON.stringify(wanted));
-    // The change is decided by then, so no error may say that it was refused.
+    // The change is committed by then, so no error may say that it was refused.
     const later: Answering = {
       timeoutMs: call.timeoutMs,
       fail: () => call.fail(apiError('timedOut')),
@@ -123,8 +122,8 @@ export function clusterService(
     return found;
   };
   /**
-   * Answers when Raft's members are as wanted, and that is committed. Until then, the change is pending,
-   * and members that leave are still needed.
+   * Replies when the wanted membership is committed. Until then, the change is pending, and leaving members are still
+   * needed.
    */
   const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
     const untilMs = clock.now() + Math.min(call.timeoutMs, patienceMs);
@@ -156,7 +155,7 @@ export function clusterService(
         change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
           const members = membersOf(member);
           const added = members.find(({ ID }) => ID === member.idOfMember(node));
-          // It is a learner until it has the data. But etcdctl would say that it was added as one.
+          // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
           const wanted = added && { ...added, isLearner };
           call.reply(
             member.header(revision),
@@ -173,9 +172,9 @@ export function clusterService(
           const node = nodeOf(ID);
           const reply = (): void =>
             replyWhen(call, (membership) => !isIn(raftMembersOf(membership), node));
-          // An earlier call may have gone no further.
+          // An earlier call may have changed the roster and then timed out.
           if (member.machine.roster.removed.has(node)) return reply();
-          // It would have to stay, and would leave when another member comes.
+          // The last voter cannot leave now, and would leave unexpectedly when another member joins.
           if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
           if (isChecked) checkRemoval(voters(), node);
           change(call, { kind: 'remove', node }, reply);
@@ -199,7 +198,7 @@ export function clusterService(
         const promote = (): void => {
           const node = nodeOf(ID);
           if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
-          // A member tells its addresses when it starts. Raft waits until it has the data.
+          // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
           const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
           const isThere = node === member.node || guard.connectedMs(node) !== null;
           if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
@@ -207,7 +206,7 @@ export function clusterService(
             replyWhen(call, (membership) => isIn(membership.voters, node)),
           );
         };
-        // It may have told them just now.
+        // Read linearizably, because the member may have published its URLs just now.
         member.query(promote, call);
       }),
     ],

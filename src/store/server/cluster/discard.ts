@@ -1,4 +1,4 @@
-/** Deletes the store of a member that holds nothing of value, so that it can begin in another place. */
+/** Deletes the data of a member that holds nothing of value, so that it can bootstrap again. */
 
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ export function discardStore(directory: string): void {
     rmSync(join(directory, name), { recursive: true, force: true });
   remove(stateFile);
   remove(membersFile);
-  // From now on, a start takes it for a store whose creation was interrupted.
+  // After this rename, a start treats the directory as a log store whose creation was interrupted.
   renameSync(join(directory, identityFile), join(directory, identityDraft));
   remove(stateDirectory);
   for (const name of readdirSync(directory)) if (/^\d+\.(wal|snapshot)$/.test(name)) remove(name);

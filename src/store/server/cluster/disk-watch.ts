@@ -5,7 +5,7 @@ import type { Log } from '../config/logger.ts';
 
 const lookMs = 250;
 
-/** So many looks in a row without progress are a stall. */
+/** This many checks in a row without progress count as a stall. */
 const looks = 6;
 
 export interface DiskWatchOptions {
@@ -26,7 +26,7 @@ export function watchDisk({ replica, clock, log }: DiskWatchOptions): void {
     if (stalledLooks === looks)
       log('warn', 'the disk has not answered for some time', { durableIndex });
     const hasOthers = membership.voters.length > 1;
-    // Again and again, because no other voter may have been ready.
+    // Retry periodically, because no other voter may have been ready.
     if (role !== 'leader' || !hasOthers || stalledLooks % looks !== 0 || stalledLooks === 0) return;
     log('warn', 'leadership is handed over, because the disk stalls');
     void replica.transferLeadership();

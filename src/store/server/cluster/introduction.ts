@@ -1,4 +1,4 @@
-/** What a member tells about its cluster when it is asked, and how to ask it. */
+/** A member's description of its cluster, and the function that requests it. */
 
 import type { Clock } from '../../../replica/index.ts';
 import { askNode, parseAddress } from '../../../transport/index.ts';
@@ -9,11 +9,11 @@ import { dialled, hostOf } from './urls.ts';
 
 export interface Introduction {
   readonly cluster: string;
-  /** The id of the cluster; null before it has one. Earlier versions tell neither this nor `node`. */
+  /** The id of the cluster; null before it has one. Earlier versions send neither this nor `node`. */
   readonly identity?: string | null;
   /** The member that has answered. */
   readonly node?: string;
-  /** Whether a majority has confirmed that this includes all changes before. */
+  /** Whether a quorum has confirmed that this includes all earlier changes. */
   readonly isNewest: boolean;
   readonly first: readonly string[];
   readonly level?: number;
@@ -22,14 +22,14 @@ export interface Introduction {
 
 export interface IntroducedMember {
   readonly node: string;
-  /** As its operator calls it. */
+  /** The name that the operator gave it. */
   readonly name?: string | undefined;
   readonly peerURLs: readonly string[];
   /** Whether it has ever served clients. If so, it has voted, and needs its data to come back. */
   readonly hasStarted: boolean;
 }
 
-/** An introduction, and the address that has given it. */
+/** An introduction, and the address that it came from. */
 export type Answer = Introduction & { readonly url: string };
 
 /** How long to wait for one answer, in milliseconds. */
@@ -53,7 +53,7 @@ export async function ask(
   return answers.flat().sort((a, b) => Number(b.isNewest) - Number(a.isNewest));
 }
 
-/** The member that a process with these flags is. One that rejoins may have another address than before. */
+/** Finds the member that these flags describe. A rejoining member may have a new address, so its name also matches. */
 export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
   const own = [...(flags.initialCluster.get(flags.name) ?? []), ...flags.advertisePeerUrls].map(
     hostOf,
@@ -65,8 +65,8 @@ export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMembe
 }
 
 /**
- * The answer of the cluster that a member without data means. One that was added needs no token, because
- * the cluster knows its address.
+ * Picks the answer from the cluster that a member without data should join. An added member needs no token, because the
+ * cluster knows its address.
  */
 export function ownAmong(answers: readonly Answer[], flags: MemberFlags): Answer | null {
   const hasOwnToken = ({ cluster }: Answer): boolean => hasToken(cluster, flags.clusterToken);

@@ -1,14 +1,14 @@
 /**
- * Lets members of two versions form one cluster, while one after the other is upgraded.
+ * Lets members of two versions form one cluster during a rolling upgrade.
  *
- * Each version understands commands up to a level. Members tell it when they connect; the first
- * versions tell nothing, and have level 0. The cluster has the lowest level of all members:
+ * Each version understands commands up to a level. Members send their level when they connect; the first versions send
+ * nothing, and have level 0. The cluster has the lowest level of all members:
  *
- * - The leader raises it by a command in the log, when all members have a higher one. It never sinks.
- * - `Member.command` refuses commands that need a higher one. So in the log, they always stand
- *   behind the command that has raised it, and what they leave in snapshots stands behind its level.
- * - An older member stops at that command, and at such snapshots. So it never applies what it does
- *   not understand, even if it joins, or replaces a newer member, just when the level rises.
+ * - The leader raises it by a command in the log, when all members have a higher one. It never falls.
+ * - `Member.command` refuses commands that need a higher level. So such commands always follow the command that raised
+ *   the level, and their effects in a snapshot follow the snapshot's level.
+ * - An older member stops at that command, and at such snapshots. So it never applies a command that it does not
+ *   understand, even if it joins, or replaces a newer member, just when the level rises.
  * - From then on, the others accept no connection from it, so that it cannot become a voter.
  */
 
@@ -18,16 +18,16 @@ import { commandKinds } from '../machine/commands.ts';
 import type { LevelRise } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
 
-/** What members tell each other. */
+/** The details that members exchange when they connect. */
 interface About {
   readonly level: number;
-  /** Of the package, for people. */
+  /** The package version, for error messages. */
   readonly version: string;
-  /** Where the member listens to the others: see peer-discovery.ts. Earlier versions do not tell it. */
+  /** The member's peer URL: see peer-discovery.ts. Earlier versions do not send it. */
   readonly url?: string | undefined;
 }
 
-/** How often the leader looks whether all members have a higher level, in milliseconds. */
+/** How often the leader checks whether all members have a higher level, in milliseconds. */
 const lookMs = 100;
 
 const parseAbout = (about: string | null): About =>
@@ -36,7 +36,7 @@ const parseAbout = (about: string | null): About =>
 export class Levels {
   readonly #own: About;
   readonly #clusterLevel: () => number;
-  /** The levels of the other members, as they have told them last. */
+  /** The level that each other member last sent. */
   readonly #told = new Map<string, number>();
 
   /**
@@ -48,7 +48,7 @@ export class Levels {
     this.#clusterLevel = clusterLevel;
   }
 
-  /** What this member tells the others. */
+  /** The details that this member sends to the others. */
   get about(): string {
     return JSON.stringify(this.#own);
   }
@@ -67,7 +67,7 @@ export class Levels {
     );
   }
 
-  /** Another member has connected, and is no stranger. */
+  /** Records the level of a member that has connected and was accepted. */
   admit(node: string, about: string | null): void {
     this.#told.set(node, parseAbout(about).level);
   }

@@ -15,8 +15,8 @@ export interface Wanted {
 }
 
 /**
- * The next members. A new one is a learner until it answers, so that it does not count before it is
- * there. Null: nothing to do, or too few of the next voters answer to decide anything.
+ * The next membership. A new member stays a learner until it responds, so that it does not count towards a quorum too
+ * early. Null if nothing must change, or if fewer than a majority of the next voters respond.
  */
 export function nextMembers(
   status: RaftStatus,
@@ -25,7 +25,7 @@ export function nextMembers(
 ): Wanted | null {
   const { id, membership, peers, electionTicks } = status;
   if (membership.outgoing.length > 0) return null;
-  // A new leader has no silent peers yet. Those with a match index have answered it.
+  // For a new leader, every peer looks recently contacted. Only a match index shows that a peer has responded.
   const isThere = (node: string): boolean =>
     node === id ||
     peers.some(
@@ -33,7 +33,7 @@ export function nextMembers(
         peer === node && ticksSinceContact < 2 * electionTicks && matchIndex > 0,
     );
   const current: readonly string[] = [...membership.voters, ...membership.learners];
-  // A member that replaces its former self is out until its name is released: see identity/admission.ts.
+  // A rejoining member stays out until its name is released: see identity/admission.ts.
   const all = roster
     .nodesWith(membership)
     .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
@@ -58,7 +58,7 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
     const next = nextMembers(replica.status(), machine.roster, guard.cluster);
     if (next === null) return;
     isBusy = true;
-    // If it is refused, for example because another leader was elected, somebody tries again.
+    // If the change is refused, for example after an election, the current leader retries.
     void replica
       .changeMembership(next.voters.map(asNodeId), next.learners.map(asNodeId))
       .finally(() => {

@@ -1,7 +1,7 @@
 /**
  * Finds members that are not at their stored addresses, and the cluster of a member that has lost its data.
  *
- * It only suggests where to call. The guard checks who answers there.
+ * It only suggests addresses to dial. The guard verifies the node that answers.
  */
 
 import { bindingOf, type Guard } from '../../../identity/index.ts';
@@ -24,11 +24,11 @@ export interface PeerDiscoveryOptions {
   readonly hasLeader: () => boolean;
   /** Whether nothing would be lost with this member's directory. */
   readonly isDispensable: () => boolean;
-  /** This member has started in a wrong place. The member at this address knows the right one. */
+  /** Called when this member has bootstrapped wrongly. The member at `url` knows the right cluster. */
   readonly startOver: (url: string) => void;
 }
 
-/** The least time between two rounds of questions, in milliseconds. */
+/** The minimum time between two rounds of queries, in milliseconds. */
 const pauseMs = 2000;
 
 /** How long to call one address of a member before its other one is tried, in milliseconds. */
@@ -39,7 +39,7 @@ const maxCallers = 8;
 
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions;
-  /** Where each member was said to be last, and since when. */
+  /** The last reported address of each member, and when it was first reported. */
   readonly #sightings = new Map<string, { readonly url: string; readonly sinceMs: number }>();
   /** For each member, the stored address at which it has answered this process. */
   readonly #answered = new Map<string, string>();
@@ -55,7 +55,7 @@ export class PeerDiscovery {
   /** A member says that it is at this address. */
   noteSighting(node: string, url: string): void {
     const { clock, guard, addressBook, log } = this.#options;
-    // Without an identity, nobody would check who answers there.
+    // Without a cluster identity, the guard cannot verify the node at that address.
     if (guard.cluster === null || this.#sightings.get(node)?.url === url) return;
     this.#sightings.set(node, { url, sinceMs: clock.now() });
     const stored = addressBook.peers.get(node);
@@ -93,17 +93,17 @@ export class PeerDiscovery {
     if (urls.size > 0) void this.#ask([...urls]);
   }
 
-  /** A member that has replaced its former self has not answered anywhere yet. */
+  /** Includes the generation, because earlier answers do not count for a member that has rejoined. */
   #keyOf(node: string, stored: string): string {
     return `${stored} ${bindingOf(this.#options.guard.cluster, node)?.generation}`;
   }
 
-  /** A copy of a member must not take its place in a working cluster just because it is down for a moment. */
+  /** Whether to try a reported address. In a working cluster, a copy must not replace a member that is briefly down. */
   #mayFollow(node: string, stored: string): boolean {
     return !this.#options.hasLeader() || this.#answered.get(node) !== this.#keyOf(node, stored);
   }
 
-  /** The two addresses of a member take turns, because either may be outdated. */
+  /** Alternates between the stored and the reported address, because either may be outdated. */
   #nextUrl(node: string, stored: string): string {
     const sighting = this.#sightings.get(node);
     if (sighting === undefined || !this.#mayFollow(node, stored)) return stored;
@@ -124,11 +124,11 @@ export class PeerDiscovery {
     for (const { node, url } of members) if (node !== undefined) this.noteSighting(node, url);
     const [newest] = members;
     if (newest !== undefined) addressBook.learn(newest);
-    else this.#judgePlace(answers);
+    else this.#checkBootstrap(answers);
   }
 
-  /** No member of this one's cluster has answered, or it has none yet. */
-  #judgePlace(answers: readonly Answer[]): void {
+  /** Called when no member of this member's cluster has answered, or when it has no cluster yet. */
+  #checkBootstrap(answers: readonly Answer[]): void {
     const { bootstrap, flags, guard, addressBook, isDispensable, startOver } = this.#options;
     const isOwn = ({ cluster, members }: Answer): boolean =>
       cluster === bootstrap.cluster && members.some(({ node }) => node === bootstrap.node);
@@ -137,7 +137,7 @@ export class PeerDiscovery {
     const found = ownAmong(answers, flags);
     const self = found && selfIn(found, flags);
     if (!found?.identity || !self || !isDispensable()) return;
-    // A member with a cluster has founded it alone, because the others had not called it yet.
+    // If this member has a cluster, it founded that alone before the others reached it.
     if (guard.cluster === null ? found.isNewest : self.hasStarted) startOver(found.url);
   }
 }

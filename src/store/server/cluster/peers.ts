@@ -25,18 +25,18 @@ export interface PeersOptions {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly peerTls: Certificates | null;
-  /** Of the package. */
+  /** The package version. */
   readonly version: string;
   /** The data directory. */
   readonly disk: Disk;
   readonly machine: StoreMachine;
   readonly clock: Clock;
   readonly log: Log;
-  /** Ends this member, which was removed from the cluster. */
+  /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
-  /** Ends this member, which must not take part. */
+  /** Stops this member because it must not take part. */
   readonly fail: (reason: string) => void;
-  /** Ends this member, deletes its directory, and looks for its place again, also at this address. */
+  /** Stops this member, deletes its data, and bootstraps again, also asking at this address. */
   readonly startOver: (url: string | null) => void;
 }
 
@@ -44,12 +44,12 @@ export interface PeersOptions {
 const lookMs = 250;
 
 /**
- * How long to ask the others before telling what this member knows by itself, in milliseconds. A new
- * member must get that answer before it gives up: see `answerMs` in introduction.ts.
+ * How long to wait for a quorum before answering from local state, in milliseconds. A new member must get that answer
+ * before it gives up: see `answerMs` in introduction.ts.
  */
 const introductionMs = 1000;
 
-/** How long a member waits for its cluster before it says so, in milliseconds. */
+/** How long a member waits for its cluster before it logs a warning, in milliseconds. */
 const patienceMs = 5000;
 
 const waits = {
@@ -82,7 +82,7 @@ export class Peers {
     this.guard = new Guard({
       ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
       createId: () => randomBytes(16).toString('hex'),
-      // The steward gives it its vote back.
+      // Membership sync makes it a voter again.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       onChange: (standing) => this.#noteStanding(standing),
       onSaveFailed(reason) {
@@ -123,7 +123,7 @@ export class Peers {
     return this.#member?.replica.status() ?? null;
   }
 
-  /** The member runs, and its data directory is there. */
+  /** Called once the member runs and its data directory exists. */
   begin(member: Member): void {
     const { flags, peerTls, machine, clock, log } = this.#options;
     this.#member = member;
@@ -174,26 +174,26 @@ export class Peers {
       onRefused: (peer, reason) => {
         this.#refusals.note('another member refuses this one', peer, reason);
         if (!this.#addressBook.isRemoval(reason)) return;
-        // An empty directory has only guessed its name among Raft's nodes.
+        // A member that started with an empty directory has only guessed its node id.
         if (this.#isDispensable()) this.#options.startOver(null);
         else if (this.#member !== null) this.#addressBook.noteRemoval();
       },
     };
   }
 
-  /** Tells another member who belongs to the cluster. */
+  /** Describes the cluster to another member. */
   #introduce(): Promise<string> {
     return new Promise((resolve) => {
       const answer = (isNewest: boolean): void =>
         resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
       const call = { timeoutMs: introductionMs, fail: () => answer(false) };
-      // A member without a cluster has nobody to ask.
+      // A member without a cluster has no quorum to ask.
       if (this.#member === null || this.#standing === 'founding') answer(false);
       else this.#member.query(() => answer(true), call);
     });
   }
 
-  /** Whether this member has never taken part, or has always been alone and holds nothing of clients. */
+  /** Whether this member has never taken part, or has always been alone and holds no client data. */
   #isDispensable(): boolean {
     const { bootstrap, machine } = this.#options;
     const { keyspace, access, roster } = machine;
@@ -234,7 +234,7 @@ export class Peers {
   }
 }
 
-/** The address that a caller has told. Earlier versions tell none. */
+/** The address that a caller has sent. Earlier versions send none. */
 function urlIn(about: string | undefined): string | null {
   try {
     const { url } = JSON.parse(about ?? '');

@@ -1,4 +1,4 @@
-/** Tells all members where this one is. When that is known, the cluster works. */
+/** Publishes this member's name and URLs through the log. Success also shows that the cluster works. */
 
 import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
@@ -40,12 +40,12 @@ export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded'> {
   readonly addressBook: Pick<AddressBook, 'published' | 'notePublished'>;
 }
 
-/** How often to look whether there is something new to tell, in milliseconds. */
+/** How often to check for a change to publish, in milliseconds. */
 const lookMs = 250;
 
 /**
- * Tells the others when this member has replaced its former self, or has another address in its flags than
- * at its last start. So a start with unchanged flags does not undo `member update`.
+ * Publishes a renewal when this member has rejoined with a new data directory, or when its flags have another address
+ * than at its last start. So a start with unchanged flags does not undo `member update`.
  */
 export function keepPublished(options: KeepPublishedOptions): Cancel {
   const { member, flags, clock, log, guard, addressBook } = options;

@@ -14,7 +14,7 @@ export interface Voter {
   readonly connectedMs: number | null;
 }
 
-/** A voter is healthy when it has been connected for so long, in milliseconds. */
+/** A voter is healthy after it has been connected for this long, in milliseconds. */
 const healthyMs = 5000;
 
 const started = (voters: readonly Voter[]): number => voters.filter((it) => it.hasStarted).length;

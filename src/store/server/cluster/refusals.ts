@@ -1,4 +1,4 @@
-/** Logs refused connections between members: once for each cause, although they are tried again and again. */
+/** Logs refused connections between members once for each cause, however often they are retried. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../config/logger.ts';
@@ -6,7 +6,7 @@ import type { Log } from '../config/logger.ts';
 /** A cause is logged again after this time, in milliseconds. */
 const repeatMs = 60_000;
 
-/** The most causes that are logged in that time. Anyone who reaches the port can make new ones. */
+/** The maximum number of causes logged in that time. Any host that reaches the port can create new ones. */
 const maxCauses = 100;
 
 export class Refusals {
@@ -25,7 +25,7 @@ export class Refusals {
     for (const [cause, logged] of this.#logged) {
       if (atMs - logged.atMs >= repeatMs) this.#logged.delete(cause);
     }
-    // A caller has another port each time.
+    // Ignore the caller's port, which differs each time.
     const cause = `${what} ${peer} ${reason.replace(/ port \d+\)$/, '')}`;
     if (this.#logged.has(cause) || this.#logged.size >= maxCauses) return;
     this.#logged.set(cause, { atMs, peer });

@@ -1,4 +1,4 @@
-/** What an operator can do for a member that has no place in its cluster. */
+/** Advice for the operator of a member that cannot join its cluster. */
 
 import type { MemberFlags } from '../config/flags.ts';
 
@@ -20,7 +20,7 @@ export const addAgain = (flags: MemberFlags): string =>
 export const replacement = (flags: MemberFlags): string =>
   `remove ${flags.name} by "etcdctl member remove ID"; ${addAgain(flags)}`;
 
-/** For a member that has forgotten what it promised. */
+/** For a member that has lost its votes or log entries. */
 export const afterLoss = (flags: MemberFlags): string =>
   'It could vote twice. Start it on its present directory. If that is lost, start it with --rejoin ' +
   `while a majority of the members runs. Or ${replacement(flags)}`;

@@ -1,11 +1,11 @@
-/** The keys of a member: they prove to others who it is, and who its users are. */
+/** The credentials of a member: its TLS certificates, and the keys that sign its users' tokens. */
 
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
 import type { MemberFlags } from './flags.ts';
 
 export interface Credentials {
-  /** Null: members come without TLS. */
+  /** Null: members connect without TLS. */
   readonly peerTls: Certificates | null;
   readonly clientTls: Certificates | null;
   /** Null: tokens are not signed. */

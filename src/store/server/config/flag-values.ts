@@ -1,4 +1,4 @@
-/** Values that several flags have. */
+/** Parsers for the kinds of values that several flags share. */
 
 export class FlagFault extends Error {
   override readonly name: string = 'FlagFault';

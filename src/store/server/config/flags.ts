@@ -21,7 +21,7 @@ export interface MemberFlags {
   readonly listenPeerUrls: readonly URL[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
-  /** Null: clients come without TLS. */
+  /** Null: clients connect without TLS. */
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
   /** The peer addresses of all members, by name. */
@@ -29,7 +29,7 @@ export interface MemberFlags {
   readonly clusterToken: string;
   /** The cluster runs already, and this member was added to it. */
   readonly isJoining: boolean;
-  /** If this member has lost its data, it replaces its former self. */
+  /** If this member has lost its data, it rejoins under the same name. */
   readonly isRejoining: boolean;
   /** Whether to refuse changes of members that would leave no working majority. */
   readonly isReconfigChecked: boolean;
@@ -40,7 +40,7 @@ export interface MemberFlags {
   readonly maxTxnOps: number;
   /** How large the state may become, in bytes. */
   readonly quotaBytes: number;
-  /** Null: the store is compacted only by its clients. */
+  /** Null: only clients compact the keyspace. */
   readonly retention: Retention | null;
   /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
   readonly progressIntervalMs: number;
@@ -57,7 +57,7 @@ export interface MemberFlags {
   /** Keys are in memory up to this size, in bytes. A larger state is on disk. */
   readonly keysInMemoryBytes: number;
   readonly memtableBytes: number;
-  /** A client's certificate tells its user. */
+  /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members to run in this terminal; 0: this process is one. */
   readonly local: number;
@@ -123,7 +123,7 @@ const switches = {
   'enable-grpc-gateway': true,
 } as const;
 
-/** Flags with one value that the store can do. */
+/** Flags for which the store supports only these values. */
 const only: { readonly [name: string]: readonly string[] } = {
   'initial-cluster-state': ['new', 'existing'],
   logger: ['zap'],
@@ -137,7 +137,7 @@ const only: { readonly [name: string]: readonly string[] } = {
   'enable-grpc-gateway': ['true'],
 };
 
-/** What Go takes for true and false. */
+/** The spellings of true and false that Go accepts. */
 const truths: { readonly [value: string]: string } = {
   ...{ 1: 'true', t: 'true', T: 'true', TRUE: 'true', True: 'true' },
   ...{ 0: 'false', f: 'false', F: 'false', FALSE: 'false', False: 'false' },
@@ -152,7 +152,7 @@ type Values = { [name: string]: string };
 
 const isSwitch = (name: string): name is keyof typeof switches => Object.hasOwn(switches, name);
 const isKnown = (name: string): boolean => Object.hasOwn(defaults, name) || isSwitch(name);
-/** The flag that somebody probably meant. */
+/** The flag that a misspelled name probably means. */
 const meantBy = (name: string): string | null =>
   nearest(name, [...Object.keys(defaults), ...Object.keys(switches)]);
 
@@ -361,7 +361,7 @@ function retentionOf(value: (flag: keyof typeof defaults) => string): Retention 
     if (number !== null) return { mode: 'revision', revisions: number };
     throw new FlagFault(`--${name} is a number of revisions, and not ${text}`);
   }
-  // A number without a unit are hours.
+  // A number without a unit means hours.
   const ms = number === null ? duration(name, text) : number * unitsMs.h;
   return { mode: 'periodic', ms };
 }

@@ -22,16 +22,16 @@ function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<S
   };
 }
 
-/** @param snapshotCount a snapshot is due after about so many entries */
+/** @param snapshotCount a snapshot is due after about this many entries */
 export function raftSettings(snapshotCount: number, times: ElectionTimes | null): Settings {
   const { trailingEntries, snapshotBytes } = defaultSettings;
-  // A member is slower while it takes a snapshot. So they do not take them all at once.
+  // A snapshot slows a member down, so the members take theirs at different times.
   const snapshotEntries = Math.ceil(snapshotCount * (1 - randomInt(300) / 1000));
   return {
     ...defaultSettings,
     ...(times === null ? {} : electionSettings(times)),
     snapshotEntries,
-    // A start applies the log behind the last snapshot. Many small keys in it take seconds.
+    // A start applies the log after the last snapshot, which takes seconds if it has many small keys.
     snapshotBytes: snapshotBytes / 2,
     trailingEntries: Math.min(trailingEntries, snapshotEntries),
     trailingBytes: snapshotBytes,

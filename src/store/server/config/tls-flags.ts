@@ -6,7 +6,7 @@ import { FlagFault } from './flag-values.ts';
 
 /**
  * @param urls all addresses that these certificates are for
- * @param own what all certificates have in common that the member makes itself
+ * @param own the settings shared by all certificates that the member creates itself
  */
 export function tlsOf(
   whose: '' | 'peer-',

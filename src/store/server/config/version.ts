@@ -10,7 +10,7 @@ export const clusterVersion = (level: number): string => `3.6.${level}`;
  */
 export const ownLevel = 4;
 
-/** @throws Error when the members already use what this version does not know */
+/** @throws Error when the cluster's level is higher than this version understands */
 export function checkLevel(level: number): void {
   if (level <= ownLevel) return;
   throw new Error(

@@ -44,7 +44,7 @@ const changeMember = (name: string): Route =>
 const change = <Request extends object>(name: string, request: MessageType<Request>): Route =>
   route(`Auth/${name}`, request, headerResponse);
 
-/** By the path behind `/v3/`. */
+/** Keyed by the path after `/v3/`. */
 export const routes: { readonly [path: string]: Route } = {
   'kv/range': route('KV/Range', kv.rangeRequest, kv.rangeResponse),
   'kv/put': route('KV/Put', kv.putRequest, kv.putResponse),

@@ -51,7 +51,7 @@ export const isGatewayPath = (path: string): boolean => /^\/v3(?:beta)?\//.test(
 export interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
   readonly maxRequestBytes: number;
-  /** Is told of the calls of stream methods, as long as they are open. */
+  /** Tracks the open calls of stream methods. */
   readonly openStreams?: OpenStreams;
 }
 
@@ -113,10 +113,10 @@ function onlyRequest(
   };
 }
 
-/** Text that is written as soon as it has this length. */
+/** Buffered text is written when it reaches this length. */
 const writtenLength = 64 * 1024;
 
-/** What is written to a client, and about how many bytes that are. */
+/** Text for a client, and its approximate size in bytes. */
 interface Writing {
   readonly text: Iterable<string>;
   readonly bytes: number;
@@ -133,7 +133,7 @@ class JsonCall implements StreamCall {
   /** Called when nothing more is sent. */
   onOver: () => void = () => {};
   identity: StreamCall['identity'] = undefined;
-  /** Long answers are written in steps, and what comes after them waits here. */
+  /** Long answers are written in steps, and later ones wait here. */
   readonly #writings: Writing[] = [];
   #isWriting = false;
   #isClosed = false;

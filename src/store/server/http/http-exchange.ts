@@ -75,7 +75,7 @@ export function http2Exchange(
   return { exchange, receiver };
 }
 
-/** Parts that arrive one by one. Those that nobody reads are dropped. */
+/** Parts that arrive one by one. Parts without a reader are dropped. */
 class Body implements AsyncIterable<Uint8Array> {
   #parts: Uint8Array[] = [];
   #isRead = false;

@@ -1,6 +1,6 @@
 /**
- * What the client port answers besides gRPC: health, version, metrics and the JSON gateway. An address for
- * metrics has no methods, and so neither gateway nor page.
+ * The routes of the client port besides gRPC: health, version, metrics and the JSON gateway. An address for metrics has
+ * no methods, and so neither gateway nor page.
  */
 
 import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
@@ -37,7 +37,7 @@ const text = (status: number, body: string): Answer => ({
   body,
 });
 
-/** The store's page, once somebody has asked for it. */
+/** The store's page, cached at the first request. */
 let page: string | null = null;
 
 /** How long a health check waits for a quorum, in milliseconds. */
@@ -100,7 +100,7 @@ async function faultOf(
   parameters: URLSearchParams,
 ): Promise<string> {
   const excluded = parameters.getAll('exclude');
-  // Others serve their clients although the keys of one member are wrong.
+  // A corrupt member does not make the others unhealthy.
   const own = alarmsOf(member, quotaBytes).filter(({ memberID }) => memberID === member.id);
   const alarm = own.find(({ name }) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;

@@ -13,7 +13,7 @@ const textOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Long integers become texts, which mean the same in messages. */
 function parseExactly(json: string): unknown {
-  // The text is parsed as it came first, because quotes could make JSON of what is none.
+  // Parse the original text first, because the added quotes could turn invalid JSON into valid JSON.
   const rounded = JSON.parse(json);
   if (!longNumber.test(json)) return rounded;
   const quoted = (part: string): string => (/^-?\d{16,}$/.test(part) ? `"${part}"` : part);

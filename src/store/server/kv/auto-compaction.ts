@@ -1,6 +1,6 @@
 /**
- * Compacts the store by itself, as etcd's flags ask for it: it keeps the states of the last hours, or a
- * number of revisions. Only the leader does so.
+ * Compacts the keyspace automatically, as etcd's flags request: it keeps either a period of time or a number of
+ * revisions. Only the leader compacts.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -17,7 +17,7 @@ export interface AutoCompactionOptions {
   readonly compact: (revision: number) => void;
 }
 
-/** How often to compact, at most: a tenth of the retention, or this, in milliseconds. */
+/** The interval between compactions is a tenth of the retention, but at most this, in milliseconds. */
 const longestIntervalMs = 5 * 60_000;
 
 export function compactRegularly(options: AutoCompactionOptions): void {
@@ -26,7 +26,7 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     retention.mode === 'periodic'
       ? Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10))
       : longestIntervalMs;
-  /** What was the newest revision when. */
+  /** Samples of the newest revision, oldest first. */
   let known: { readonly atMs: number; readonly revision: number }[] = [];
   clock.every(intervalMs, () => {
     const newest = revision();

@@ -116,13 +116,13 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
   );
 }
 
-/** Whether all that a transaction asks for may be old. Compares alone cannot say so. */
+/** Whether all operations of a transaction allow stale reads. Compares have no such flag. */
 function isSerializable({ success, failure }: TxnRequest): boolean {
   const operations = [...success, ...failure];
   return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
 }
 
-/** Reads a view of the store in steps. */
+/** Runs a read-only transaction on a view of the keyspace, in steps. */
 async function readOnly(member: Member, request: TxnRequest, call: UnaryCall): Promise<void> {
   member.rightsOf(call)?.transact(request);
   const state = member.machine.keyspace.view();
@@ -153,7 +153,7 @@ function range(member: Member, request: RangeRequest, call: UnaryCall): void {
   longRange(member, request, call).catch((error: unknown) => call.fail(grpcErrorOf(error)));
 }
 
-/** Reads a view of the store in steps, and encodes what it has read. */
+/** Reads a range from a view of the keyspace in steps, and encodes it along the way. */
 async function longRange(member: Member, request: RangeRequest, call: UnaryCall): Promise<void> {
   const state = member.machine.keyspace.view();
   const parts: Uint8Array[] = [];

@@ -15,11 +15,11 @@ import { wait } from '../state/pauses.ts';
 export interface LeaseClockOptions {
   readonly clock: Clock;
   readonly leases: () => Leases;
-  /** Ends these leases by a command of this term. Resolves to whether it was carried out. */
+  /** Expires these leases by a command of this term. Resolves to whether it was applied. */
   readonly expire: (term: number, ids: readonly bigint[]) => Promise<boolean>;
 }
 
-/** How often to look for leases that have ended, in milliseconds. */
+/** How often to check for expired leases, in milliseconds. */
 const lookMs = 250;
 
 /** A new leader adds this to each lease. A renewal must be confirmed within this time. */
@@ -29,8 +29,8 @@ export const allowanceMs = 1000;
 const expiredAtOnce = 100;
 
 /**
- * The end of a lease that a command is ending. Even if its outcome is not known, it may be carried out at
- * any time, so this leader does not renew the lease any more.
+ * The deadline of a lease whose expiry has been proposed. Even if the outcome is unknown, the command may be applied at
+ * any time, so this leader no longer renews the lease.
  */
 const ending = Number.NEGATIVE_INFINITY;
 
@@ -45,7 +45,7 @@ export class LeaseClock {
   #lookedMs: number;
   /** When each lease ends, in `#passedMs`. */
   readonly #ends = new Map<Lease, number>();
-  /** The leases that may end in each period of `lookMs`. A renewed one moves on when it is met. */
+  /** The leases that may expire in each period of `lookMs`. A renewed lease is moved when its old period comes. */
   readonly #periods = new Map<number, Lease[]>();
   #period = 0;
   expiredCount = 0;
@@ -60,7 +60,7 @@ export class LeaseClock {
     return this.#isCounting;
   }
 
-  /** This member leads from now on; or, with null, another one may. */
+  /** Called with the term when this member becomes leader, and with null when it stops leading. */
   lead(term: number | null): void {
     if (term === this.#leading) return;
     this.#leading = term;
@@ -120,7 +120,7 @@ export class LeaseClock {
     else known.push(lease);
   }
 
-  /** Forgets a lease that is over. Another one may have its id. */
+  /** Whether a lease has ended; if so, it is forgotten. A new lease may have the same id. */
   #isOver(lease: Lease): boolean {
     const isOver = this.#options.leases().get(lease.id) !== lease;
     if (isOver) this.#ends.delete(lease);
@@ -150,7 +150,7 @@ export class LeaseClock {
     if (expired.length > 0) void this.#expire(expired);
   }
 
-  /** Ends leases, some at a time. Those that are left are met again. */
+  /** Expires leases, `expiredAtOnce` at a time. The remaining ones are scheduled again. */
   async #expire(leases: readonly Lease[]): Promise<void> {
     const term = this.#leading;
     for (let at = 0; at < leases.length && term !== null; at += expiredAtOnce) {

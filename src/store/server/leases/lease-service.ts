@@ -18,7 +18,7 @@ import { type LeaseTimes, newLeaseId } from './lease-times.ts';
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
 const ttls = { least: 2, most: 9_000_000_000 };
 
-/** The most renewals of a stream that may wait for their answers. */
+/** The maximum number of unanswered renewals on a stream. */
 const maxOpenRenewals = 100_000;
 
 export function leaseService(
@@ -60,7 +60,7 @@ export function leaseService(
           const response = { ID, TTL: isThere ? remaining : -1, ...(isThere && known) };
           call.reply(member.header(), leaseTimeToLiveResponse.encode(response));
         };
-        // This member's copy must have what the leader's has.
+        // Read linearizably, so that this member knows the lease that the leader has reported.
         const read = (remaining: number): void => member.query(() => reply(remaining), call);
         times.ask(false, ID, read, (error) => call.fail(error));
       }),

@@ -1,9 +1,9 @@
 /**
- * Renews leases at any member, without a log entry. Only the leader counts the time, so the others
- * ask it. What came together is asked together.
+ * Renews leases at any member, without a log entry. Only the leader counts the time, so the others ask it. Requests
+ * that arrive together share one message.
  *
- * Before the leader answers, a quorum confirms that it still leads. Otherwise the client could rely on
- * a lease that a newer leader has ended.
+ * Before the leader answers, a quorum confirms that it still leads. Otherwise the client could rely on a lease that a
+ * newer leader has ended.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -58,7 +58,7 @@ const patienceMs = 500;
 
 const timeoutMs = 7000;
 
-/** The most leases in one question. */
+/** The maximum number of leases in one message. */
 const maxIds = 10_000;
 
 export class LeaseTimes {
@@ -76,7 +76,7 @@ export class LeaseTimes {
     this.#options = options;
   }
 
-  /** Renews a lease, or asks what is left of it: see `LeaseClock`. */
+  /** Renews a lease, or asks for its remaining time: see `LeaseClock`. */
   ask(isRenewal: boolean, id: bigint, answer: Question['answer'], fail: Question['fail']): void {
     const untilMs = this.#options.clock.now() + timeoutMs;
     this.#add({ id, isRenewal, untilMs, answer, fail });
@@ -147,7 +147,7 @@ export class LeaseTimes {
     if (leaseClock.isCounting) member.query(read, { timeoutMs: allowanceMs, fail: () => {} });
   }
 
-  /** Takes what another member has sent by `tell`. */
+  /** Handles a message that another member has sent by `tell`. */
   receive(from: string, bytes: Uint8Array): void {
     const { number, isAnswer, isRenewal, ids, times } = leaseNote.decode(bytes);
     if (isAnswer) {

@@ -81,7 +81,7 @@ function candidacyOf(leader: LeaderKey | undefined): Candidacy {
   return { key: leader.key, lease: leader.lease, revision: leader.rev };
 }
 
-/** A method that may wait for long. `signal` is aborted when its client waits no longer. */
+/** A method that may wait a long time. `signal` is aborted when the client cancels or its deadline passes. */
 function waiting(
   all: Locks,
   handle: (request: Buffer, locks: Locks, signal: AbortSignal) => Promise<readonly Uint8Array[]>,
@@ -110,7 +110,7 @@ function clientErrorOf(error: unknown): GrpcError {
   return isOwn ? fault(message) : new GrpcError(code, message);
 }
 
-/** Tells who leads, and each change of that. */
+/** Streams the current leader of an election, and each change of leader. */
 function observe(member: Member, locks: Locks, call: StreamCall): MessageReceiver {
   const controller = new AbortController();
   call.onCancel = () => controller.abort(new Error('the client waits no longer'));

@@ -1,9 +1,8 @@
 /**
- * Locks and elections, as the client libraries for etcd make them. So both can be mixed.
+ * Locks and elections, with the same keys as etcd's client libraries use, so that both can be mixed.
  *
- * A client that wants a lock, or to lead, creates the key NAME/LEASE, which ends with the lease. The
- * client whose key was created first is the owner. Each of the others waits until the key created just
- * before its own is deleted.
+ * A client that wants a lock, or to lead, creates the key NAME/LEASE, which is attached to the lease. The client whose
+ * key was created first is the owner. Each of the others waits until the key created just before its own is deleted.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -39,11 +38,11 @@ export interface LocksOptions {
   readonly hub: WatchHub;
   readonly times: LeaseTimes;
   readonly clock: Clock;
-  /** For whom the keys are read and written. */
+  /** The user whose rights apply to reads and writes. */
   readonly identity?: Identity | undefined;
 }
 
-/** The place of a key among those of one name. */
+/** A client's key in the queue of a lock or an election. */
 export interface Candidacy {
   readonly key: string;
   readonly lease: bigint;
@@ -51,7 +50,7 @@ export interface Candidacy {
   readonly revision: number;
 }
 
-/** The time to live of a lease that the server grants by itself, in seconds. */
+/** The TTL of the lease that the server grants when the client gives none, in seconds. */
 const ownTtl = 60;
 
 export class Locks {
@@ -61,7 +60,7 @@ export class Locks {
     this.#options = options;
   }
 
-  /** The same for the client of a call. */
+  /** Returns locks that act with the rights of this user. */
   as(identity: Identity | undefined): Locks {
     return identity === undefined ? this : new Locks({ ...this.#options, identity });
   }
@@ -78,7 +77,7 @@ export class Locks {
       try {
         await this.#waitForTurn(name, candidacy, signal);
       } catch (error) {
-        // Another call with the same lease may have created it again.
+        // Another call with the same lease may have recreated the key, so delete it only at this revision.
         void this.resign(candidacy).catch(() => {});
         throw error;
       }
@@ -138,7 +137,7 @@ export class Locks {
     if (!succeeded) throw fault('election: not leader');
   }
 
-  /** Has no effect if the key is gone, or another one has taken its place. */
+  /** Has no effect if the key was deleted or recreated. */
   async resign({ key, revision }: Candidacy): Promise<void> {
     const requestDeleteRange = deleteRangeRequest.create({ key });
     await this.#ifCreatedAt(key, revision, { requestDeleteRange });
@@ -178,7 +177,7 @@ export class Locks {
         isWanted,
         isFull: () => false,
         deliver: () => end(resolve),
-        // Whatever was compacted: the caller looks again.
+        // The events were compacted, so the caller must read the keys again.
         compacted: () => end(resolve),
       };
       const cancel = (): void => end(() => reject(signal.reason));
@@ -188,7 +187,7 @@ export class Locks {
     });
   }
 
-  /** Carries out the first operation if the key was created at a revision, or else the second. */
+  /** Runs `success` if the key has this create revision, and otherwise `failure`. */
   async #ifCreatedAt(
     key: string,
     createRevision: number,

@@ -16,7 +16,7 @@ import { emptyMessage } from '../../api/maintenance.ts';
 import type { AccessControl, Permission } from '../../mvcc/access.ts';
 
 interface Change {
-  /** It stands in logs, so it must not change. */
+  /** Stored in logs, so it must not change. */
   readonly kind: number;
   /** @throws Error when the request is malformed */
   readonly check: (request: Uint8Array) => void;
@@ -48,7 +48,7 @@ export const toMessage = ({ permType, key, rangeEnd }: Permission): PermissionMe
   range_end: rangeEnd,
 });
 
-/** By the name of the method. Passwords come as hashes. */
+/** Keyed by method name. Passwords arrive as hashes. */
 export const accessChanges: { readonly [method: string]: Change } = {
   AuthEnable: change(1, emptyMessage, (access) => access.enable()),
   AuthDisable: change(2, emptyMessage, (access) => access.disable()),

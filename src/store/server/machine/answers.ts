@@ -1,4 +1,4 @@
-/** Makes etcd's messages from what the store answers. */
+/** Encodes the keyspace's results as etcd's response messages. */
 
 import { blockBytes, takeBlock } from '../../../rpc/blocks.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
@@ -22,7 +22,7 @@ const stepPairs = 1000;
 /** An encoded message in parts. */
 export type Parts = readonly Uint8Array[];
 
-/** The answers within a transaction tell their revision and nothing else about the cluster. */
+/** A response nested in a transaction has only a revision in its header. */
 const headerWith = (revision: number): ResponseHeader => ({ revision }) as ResponseHeader;
 
 function toTxnResponse({ succeeded, responses }: TxnResult): Partial<TxnResponse> {
@@ -48,7 +48,7 @@ function toResponseOp(answer: OperationResult): ResponseOp {
   return op as ResponseOp;
 }
 
-/** The tags of the fields that nearly every answer has. Each put needs a new header, so it uses no field table. */
+/** The header's field tags. Every answer needs a header, so it is encoded by hand, without a field table. */
 const tags = { header: 0x0a, revision: 0x18, raftTerm: 0x20 } as const;
 
 /**
@@ -69,17 +69,17 @@ export function encodeHeader(ids: Uint8Array, revision: number, raftTerm: number
   return bytes;
 }
 
-/** A range's answer without its header. Its memory may be used again as soon as it is sent. */
+/** A range's answer without its header. Its memory may be reused as soon as it is sent. */
 export function encodeRange({ kvs, more, count }: RangeResult): Parts {
   return [...encodeKvs(kvs), rangeResponse.encode({ more, count })];
 }
 
-/** What a pair takes besides its key and value is less: five numbers, and seven tags and lengths. */
+/** An upper bound on a pair's bytes besides its key and value: five numbers, and seven tags and lengths. */
 const otherBytes = 64;
 
 const mostBytes = ({ key, value }: KeyValue): number => key.length + value.length + otherBytes;
 
-/** The pairs of a range's answer, in parts that fit into a block each. A longer pair is a part. */
+/** The pairs of a range's answer, in parts that each fit into a block. A longer pair gets its own part. */
 export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {
   const parts: Uint8Array[] = [];
   let from = 0;
@@ -151,7 +151,7 @@ function* encodeOp(answer: OperationResult): Steps<Parts> {
   }
 }
 
-/** Encodes some pairs in each step. */
+/** Encodes up to `stepPairs` pairs in each step. */
 function* encodePairs(
   kvs: readonly KeyValue[],
   encode: (some: readonly KeyValue[]) => Uint8Array,

@@ -1,6 +1,6 @@
 /** The commands of the store's log. A command is a byte for its kind, and the client's own request. */
 
-/** The kinds of commands. They stand in logs, so they must not change. */
+/** The kinds of commands. They are stored in logs, so they must not change. */
 export const commandKinds = {
   put: 1,
   delete: 2,
@@ -12,22 +12,22 @@ export const commandKinds = {
   leaseExpire: 8,
   /** A change of users or roles: see access-changes.ts. */
   access: 9,
-  /** A user has given the password: see token-note.ts. */
+  /** A user has logged in with a password: see token-note.ts. */
   token: 10,
   /** Any command of a client, with its user: see user-command.ts. */
   asUser: 11,
-  /** A compaction that the store has decided by itself. */
+  /** An automatic compaction, which no client has requested. */
   ownCompact: 12,
   memberChange: 13,
   /** The name of a member whose keys differ from those of the others. */
   corrupt: 14,
-  /** All members understand more than before: see cluster/levels.ts. */
+  /** Raises the cluster's level: see cluster/levels.ts. */
   level: 15,
   /** Only earlier versions write it: see earlier-commands.ts. */
   puts: 16,
   /** The first start of a restored cluster: see restored-revision.ts. */
   finishRestore: 17,
-  /** A member has a new address, or has replaced its former self: see cluster/publish.ts. */
+  /** A member has a new address, or has rejoined after losing its data: see cluster/publish.ts. */
   renewal: 18,
   /** The commands of several writes: see batch.ts. */
   batch: 19,
@@ -36,8 +36,8 @@ export const commandKinds = {
 export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
 
 /**
- * The level of the cluster that each newer kind needs, because older members stop at it. They would
- * overlook a new field of a request, so a request that has one needs a kind of its own.
+ * The cluster level that each newer kind needs, because older members stop at an unknown kind. They would ignore a new
+ * field of a request, so a request with a new field needs its own kind.
  */
 export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
   [commandKinds.finishRestore, 3],

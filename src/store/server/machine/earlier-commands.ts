@@ -1,6 +1,6 @@
 /**
- * Reads commands that only earlier versions write. They stand in those versions' logs, and come from
- * their members during an upgrade. Each becomes commands of today.
+ * Reads commands that only earlier versions write. They occur in those versions' logs, and arrive from their members
+ * during an upgrade. Each is translated into current commands.
  */
 
 import { bytes, message, repeated } from '../../../rpc/protobuf/fields.ts';

@@ -1,13 +1,13 @@
 import type { MachineFiles } from '../../../machine/machine.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 
-/** What a machine needs whose keys are on disk. */
+/** The hooks that the state machine needs when its keys are on disk. */
 export interface KeyStorage {
   readonly files?: MachineFiles;
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null;
   /** Called before each command, and before each step of a long one. */
   enter(): void;
-  /** Begins a command that is to be carried out in steps. False for all others. */
+  /** Begins a command that must be applied in steps. Returns false for all other commands. */
   beginLong(keyspace: Keyspace, command: Uint8Array): boolean;
   /** Called between two steps. */
   pause(): Promise<void> | null;

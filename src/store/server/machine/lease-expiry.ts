@@ -3,7 +3,7 @@
 import { int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
-/** The leader of a term ends leases, or only announces that it counts their time. */
+/** The leader of a term expires leases. With no ids, it only announces that it has taken over their timing. */
 export interface LeaseExpiry {
   readonly term: number;
   readonly ids: readonly bigint[];

@@ -1,4 +1,4 @@
-/** Counts what the store has done since this member started, for metrics. */
+/** Counts the operations since this member started, for metrics. */
 
 import type { TxnResult } from '../../mvcc/requests.ts';
 

@@ -1,7 +1,7 @@
 /**
- * The revision with which a restored cluster begins. It must be above every revision that a client
- * has seen, also in an earlier restore of the same backup. The backup does not know these, so the
- * revision comes from the time of day. The members agree on it through the log: see first-start.ts.
+ * The first revision of a restored cluster. It must be above every revision that a client has seen, even after an
+ * earlier restore of the same backup. The backup does not record those, so the revision comes from the time of day. The
+ * members agree on it through the log: see backup/first-start.ts.
  */
 
 import { int } from '../../../rpc/protobuf/fields.ts';
@@ -9,7 +9,7 @@ import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { AccessControl } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 
-/** What the first start of a restored cluster must do. Snapshots have it. */
+/** The work that remains for the first start of a restored cluster. It is part of snapshots. */
 export interface PendingRestore {
   /** False if the operator has chosen the revision. Earlier logins end in both cases. */
   readonly raisesRevision: boolean;
@@ -31,7 +31,7 @@ const epochMs = Date.UTC(2025, 0, 1);
  */
 const revisionsPerMs = 100;
 
-/** Leaves room below 2^53, whatever a clock says. */
+/** Leaves room below 2^53, even if the clock is wrong. */
 const highest = 2 ** 52;
 
 /** The revision for a time of day, in milliseconds since 1970. */

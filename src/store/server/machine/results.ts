@@ -1,12 +1,12 @@
-/** The results of commands, as they travel between nodes and stand in sessions. */
+/** The encoding of a command's result, as it is sent between nodes and kept in sessions. */
 
 import { type Refusal, refusals } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 
 export interface StoreResult {
-  /** Why nothing has changed; null when the command was carried out. */
+  /** Why the command was refused; null when it was applied. */
   readonly refusal: Refusal | null;
-  /** The revision of the store. */
+  /** The revision of the keyspace. */
   readonly revision: number;
   /** The answer without its header. */
   readonly body: Uint8Array;
@@ -27,7 +27,7 @@ export function encodeResult(revision: number, body: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** The same for an answer in parts, which may be so many that each is a step. */
+/** Like `encodeResult`, for an answer in parts. There may be many, so it copies one part in each step. */
 export function* encodeLongResult(
   revision: number,
   parts: readonly Uint8Array[],

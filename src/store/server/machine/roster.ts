@@ -1,6 +1,6 @@
 /**
- * The members of the store, as its clients want them. The leader then changes the voters and learners of
- * Raft accordingly: see membership-sync.ts.
+ * The member list, as clients have requested it. The leader changes Raft's voters and learners to match: see
+ * cluster/membership-sync.ts.
  */
 
 import type { Membership } from '../../../raft/index.ts';
@@ -9,9 +9,9 @@ import { isPeerUrl } from '../cluster/urls.ts';
 import { checkLevel } from '../config/version.ts';
 
 export interface MemberRecord {
-  /** Its name among Raft's nodes. It is never used again after the member was removed. */
+  /** Its Raft node id. The id is never reused after the member is removed. */
   readonly node: string;
-  /** As its operator calls it. Empty until the member has started. */
+  /** The name that the operator gave it. Empty until the member has started. */
   readonly name: string;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
@@ -23,20 +23,20 @@ export type MemberChange =
   | ({ readonly kind: 'update' } & Pick<MemberRecord, 'node' | 'peerURLs'>)
   | { readonly kind: 'promote' | 'remove'; readonly node: string };
 
-/** What a member tells of itself when it has started. */
+/** The details that a member publishes when it starts. */
 export type Publication = Pick<MemberRecord, 'name' | 'clientURLs'> &
   Partial<Pick<MemberRecord, 'node' | 'peerURLs'>>;
 
-/** What a member tells of itself when it has changed: see publish.ts. */
+/** The details that a member publishes when they have changed: see cluster/publish.ts. */
 export interface Renewal {
   readonly node: string;
-  /** Null if they are the same. */
+  /** Null if they are unchanged. */
   readonly peerURLs: readonly string[] | null;
-  /** Whether it has replaced its former self. */
+  /** Whether the member has rejoined with a new data directory. */
   readonly isReplaced: boolean;
 }
 
-/** All these members understand commands and snapshots of this level: see levels.ts. */
+/** All these members understand commands and snapshots of this level: see cluster/levels.ts. */
 export interface LevelRise {
   readonly level: number;
   readonly members: readonly string[];
@@ -50,13 +50,13 @@ export interface RosterState {
   readonly level?: number;
 }
 
-/** The records of so many removed members are kept. */
+/** How many records of removed members are kept. */
 const maxLeaving = 10;
 
 export class Roster {
   readonly #members = new Map<string, MemberRecord>();
   readonly #removed = new Set<string>();
-  /** The members that were removed last, for lists: Raft may still need them. */
+  /** The most recently removed members. They stay in member lists while Raft still needs them. */
   #leaving: readonly MemberRecord[];
   readonly #corrupt = new Set<string>();
   #level: number;
@@ -85,7 +85,7 @@ export class Roster {
     return this.#members.values();
   }
 
-  /** The nodes of all members: those of Raft, and those that were added and are to join. */
+  /** The node ids of all members: those in Raft's membership, and those that were added but have not joined yet. */
   nodesWith({ voters, learners }: Membership): string[] {
     const nodes = new Set<string>([...voters, ...learners, ...this.#members.keys()]);
     return [...nodes].filter((node) => !this.#removed.has(node));
@@ -95,7 +95,7 @@ export class Roster {
     return this.#removed;
   }
 
-  /** The members whose keys differ from those of the others: see corruption-check.ts. */
+  /** The members whose keys differ from those of the others: see maintenance/corruption-check.ts. */
   get corrupt(): ReadonlySet<string> {
     return this.#corrupt;
   }
@@ -107,7 +107,7 @@ export class Roster {
 
   /** @throws Error when this version is too old */
   raise({ level, members }: LevelRise): void {
-    // A member that was added meanwhile may be older.
+    // A member that was added in the meantime may run an older version.
     if ([...this.#members.keys()].some((node) => !members.includes(node))) return;
     checkLevel(level);
     this.#level = Math.max(this.#level, level);
@@ -124,7 +124,7 @@ export class Roster {
   publish({ name, clientURLs, node = name, peerURLs }: Publication): void {
     if (this.#removed.has(node)) return;
     const known = this.#members.get(node) ?? { isLearner: false, peerURLs: [] };
-    // If they were changed since, a start with the old flags does not undo that.
+    // A restart with old flags must not undo a later update of the peer URLs.
     const isChanged = known.peerURLs.length > 0;
     const urls = isChanged ? known.peerURLs : (peerURLs ?? []);
     this.#members.set(node, { ...known, node, name, clientURLs, peerURLs: urls });
@@ -133,7 +133,7 @@ export class Roster {
   renew({ node, peerURLs, isReplaced }: Renewal): void {
     const known = this.#members.get(node);
     if (known !== undefined && peerURLs !== null) this.#members.set(node, { ...known, peerURLs });
-    // If its keys still differ, the next comparison finds that.
+    // If its keys still differ, the next corruption check reports it again.
     if (isReplaced) this.#corrupt.delete(node);
   }
 
@@ -170,7 +170,7 @@ export class Roster {
     }
   }
 
-  /** When two members remove each other, Raft still has both. Without any, it could never change again. */
+  /** Two members may remove each other while Raft still has both. A cluster without voters could never change again. */
   #checkNotLast(leaving: MemberRecord): void {
     const canVote = ({ isLearner, clientURLs }: MemberRecord): boolean =>
       !isLearner && clientURLs.length > 0;

@@ -1,4 +1,4 @@
-/** How a member stores its commands and its state. */
+/** Wraps the state machine in client sessions, and defines their stored format. */
 
 import { SessionMachine } from '../../../machine/sessions.ts';
 import { sessionFormat } from '../../../transport/index.ts';
@@ -13,7 +13,7 @@ export const storedFormat: ReturnType<typeof sessionFormat<Uint8Array, Uint8Arra
   { command: asTheyAre, result: asTheyAre },
 );
 
-/** The machine as it is replicated: a repeated command has its effect once. */
+/** The machine as it is replicated: a retried command takes effect only once. */
 export function withSessions(
   machine: StoreMachine,
 ): SessionMachine<Uint8Array, StoreQuery, Uint8Array> {

@@ -1,6 +1,6 @@
 /**
- * The snapshot of a keyspace: a mark, the two revisions, and then all entries of its three maps, each
- * as a letter and its fields. Numbers and byte strings are written as in protobuf.
+ * The snapshot format of a keyspace: a format name, the two revisions, and then all entries of its three maps, each as
+ * a tag and its fields. Numbers and byte strings are encoded as in protobuf.
  */
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
@@ -15,34 +15,32 @@ import {
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 
-/** Versions that know no levels of members refuse the second form, and do not know `kept`. */
+/** Releases without cluster levels refuse the second form, and do not know `kept`. */
 const forms = ['mvcc1', 'mvcc2'] as const;
 
-/** A part ends behind the entry that makes it longer than this. */
+/** A part ends after the entry that makes it longer than this. */
 const partBytes = 128 * 1024;
 
 /** How many entries are read at a time. */
 const partEntries = 1000;
 
-/** `kept` is the size of the versions, if they are stored by themselves. */
-const letters = { live: 1, old: 2, changes: 3, lease: 4, leaseTerm: 5, kept: 6 } as const;
+/** The tags of entries. `kept` holds the size of the versions, if they are stored outside the snapshot. */
+const tags = { live: 1, old: 2, changes: 3, lease: 4, leaseTerm: 5, kept: 6 } as const;
 
-/** Of a change, as one number. */
+/** The flags of a change, combined into one number. */
 const marks = { isDeletion: 1, hasHidden: 2 } as const;
 
 /**
- * The snapshot, part by part, of the state at the time of the call. Versions that are stored by
- * themselves are left out.
+ * The snapshot of the state at the time of the call, part by part. Versions that are stored separately are left out.
  *
- * @param isLevelled whether only versions of this program may read it that know levels of members.
- * Otherwise it has everything
+ * @param isLevelled whether only releases with cluster levels will read it. If not, it includes all versions
  */
 export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<Uint8Array> {
-  const beginning = beginningOf(keyspace, isLevelled);
+  const header = headerOf(keyspace, isLevelled);
   // Leases come before their keys.
   const leases = [
     ...encoded(keyspace.leases.all(), (writer, { id, ttl }) => {
-      writer.varint(letters.lease);
+      writer.varint(tags.lease);
       writer.byteString(String(id));
       writer.varint(ttl);
     }),
@@ -50,28 +48,28 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
   const { versions, bytes } = keyspace;
   if (isLevelled && versions.leasedKeys !== undefined) {
     const size = new Writer();
-    size.varint(letters.kept);
-    // Earlier versions of this program have subtracted too much, and a negative number cannot be read.
+    size.varint(tags.kept);
+    // Earlier releases could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
-    return [beginning, ...leases, size.finish()];
+    return [header, ...leases, size.finish()];
   }
   const live = versions.live.view();
   const old = versions.old.view();
   const changes = versions.changes.view();
   return (function* parts(): Iterable<Uint8Array> {
-    yield beginning;
+    yield header;
     yield* leases;
     yield* encoded(entriesOf(live), (writer, [, kv]) => {
-      writer.varint(letters.live);
+      writer.varint(tags.live);
       writeKeyValue(writer, kv);
     });
     yield* encoded(entriesOf(old), (writer, [key, kv]) => {
-      writer.varint(letters.old);
+      writer.varint(tags.old);
       writer.byteString(key);
       writeKeyValue(writer, kv);
     });
     yield* encoded(entriesOf(changes), (writer, [at, { key, replaced, isDeletion, hidden }]) => {
-      writer.varint(letters.changes);
+      writer.varint(tags.changes);
       writer.byteString(at);
       writer.byteString(key);
       writer.varint(replaced);
@@ -81,12 +79,12 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
   })();
 }
 
-function beginningOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
+function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
   const writer = new Writer();
   writer.byteString(forms[isLevelled ? 1 : 0]);
   writer.varint(keyspace.revision);
   writer.varint(keyspace.compactRevision);
-  writer.varint(letters.leaseTerm);
+  writer.varint(tags.leaseTerm);
   writer.varint(keyspace.leases.term);
   return writer.finish();
 }
@@ -127,7 +125,7 @@ export class SnapshotReader {
   readonly #keyspace: Keyspace;
   #rest: Uint8Array = new Uint8Array(0);
   #hasBegun = false;
-  /** Whether the versions are there already. */
+  /** Whether the versions are stored outside the snapshot. */
   #isKept = false;
 
   constructor(keyspace: Keyspace) {
@@ -155,7 +153,7 @@ export class SnapshotReader {
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
   }
 
-  /** @throws ProtobufFault when the entry is cut off. Then nothing has changed */
+  /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
   #takeOne(reader: Reader): void {
     const { leases, versions } = this.#keyspace;
     if (!this.#hasBegun) {
@@ -166,20 +164,20 @@ export class SnapshotReader {
       this.#hasBegun = true;
       return this.#keyspace.restore(revision, compactRevision);
     }
-    const letter = number(reader);
-    switch (letter) {
-      case letters.live: {
+    const tag = number(reader);
+    switch (tag) {
+      case tags.live: {
         const kv = keyValue(reader);
         versions.live.write([[kv.key, kv]]);
         leases.move(kv.key, 0n, kv.lease);
         return this.#keyspace.noteRestored(kv);
       }
-      case letters.old: {
+      case tags.old: {
         const [key, kv] = [text(reader), keyValue(reader)];
         versions.old.write([[key, kv]]);
         return this.#keyspace.noteRestored(kv);
       }
-      case letters.changes: {
+      case tags.changes: {
         const [at, key, replaced] = [text(reader), text(reader), number(reader)];
         const marked = number(reader);
         const change = { key, replaced, isDeletion: (marked & marks.isDeletion) !== 0 };
@@ -187,12 +185,12 @@ export class SnapshotReader {
         const record = isWhole ? change : { ...change, hidden: keyValue(reader) };
         return versions.changes.write([[at, record]]);
       }
-      case letters.lease:
+      case tags.lease:
         return void leases.grant(BigInt(text(reader)), number(reader));
-      case letters.leaseTerm:
+      case tags.leaseTerm:
         leases.term = number(reader);
         return;
-      case letters.kept: {
+      case tags.kept: {
         const bytes = number(reader);
         if (versions.leasedKeys === undefined)
           throw new Error('the keys of this snapshot are stored apart from it');
@@ -200,7 +198,7 @@ export class SnapshotReader {
         return this.#keyspace.noteRestored(bytes);
       }
       default:
-        throw new Error(`a snapshot has the unknown entry ${letter}`);
+        throw new Error(`a snapshot has the unknown entry ${tag}`);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The first part of a store's snapshot: the length of some JSON in four bytes, and the JSON. */
+/** The header of the state machine's snapshot: a length in four bytes, followed by that much JSON. */
 
 import type { AccessState } from '../../mvcc/access.ts';
 import type { PendingRestore } from './restored-revision.ts';
@@ -7,18 +7,18 @@ import { type Publication, Roster, type RosterState } from './roster.ts';
 export interface SnapshotHeader {
   readonly roster: RosterState;
   readonly access?: AccessState;
-  /** Only there until the first start of a restored cluster. */
+  /** Present only until the first start of a restored cluster. */
   readonly pendingRestore?: PendingRestore | undefined;
 }
 
-export function encodeSnapshotHeader(beginning: SnapshotHeader): Buffer {
-  const json = Buffer.from(JSON.stringify(beginning));
+export function encodeSnapshotHeader(header: SnapshotHeader): Buffer {
+  const json = Buffer.from(JSON.stringify(header));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(json.length);
   return Buffer.concat([length, json]);
 }
 
-/** Returns the beginning and the bytes behind it, or null if it is not complete yet. */
+/** Returns the header and the bytes after it, or null if the header is not complete yet. */
 export function decodeSnapshotHeader(
   bytes: Buffer,
 ): readonly [SnapshotHeader, rest: Buffer] | null {
@@ -27,7 +27,7 @@ export function decodeSnapshotHeader(
   if (bytes.length < end) return null;
   const found: SnapshotHeader | Publication[] = JSON.parse(bytes.toString('utf8', 4, end));
   if (!Array.isArray(found)) return [found, bytes.subarray(end)];
-  // Earlier versions only had what members published.
+  // Earlier versions stored only the list of publications.
   const roster = new Roster();
   for (const member of found) roster.publish(member);
   return [{ roster: roster.save() }, bytes.subarray(end)];

@@ -39,7 +39,7 @@ import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts
 import { type TokenNote, tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 
-/** Reads from this node's copy, when that is linearizable. */
+/** A read of this member's copy of the state. It is called when the read is linearizable. */
 export type StoreQuery = (machine: StoreMachine) => void;
 
 const nothing = new Uint8Array(0);
@@ -50,19 +50,19 @@ export class StoreMachine
   #keyspace: Keyspace;
   readonly #createKeyspace: () => Keyspace;
   #roster = new Roster();
-  /** Called after a compaction, so that the driver can delete old versions little by little. */
+  /** Called after a compaction, so that garbage collection can start. */
   onCompacted: () => void = () => {};
-  /** Called after a command, and after another state was restored. */
+  /** Called after each write that was not refused, and after a snapshot was restored. */
   onChanged: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
   onToken: (note: TokenNote) => void = () => {};
-  /** The roster may have changed. */
+  /** Called when the roster may have changed. */
   onMembers: () => void = () => {};
   #access = new AccessControl();
   #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
   readonly #disk: KeyStorage | null;
-  /** Loads what commands read. Only there if the store would have to wait for it. */
+  /** Loads the keys that these commands read. Defined only if the machine has a `KeyStorage`. */
   readonly prepare?: (commands: readonly Uint8Array[]) => Promise<void> | null;
   readonly applyInSteps?: (command: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   readonly files?: MachineFiles;
@@ -93,12 +93,12 @@ export class StoreMachine
     return this.#access;
   }
 
-  /** Whether the state is that of a backup. Clients must not see it yet. */
+  /** Whether the state is still that of a backup. Clients must not see it yet. */
   get isRestorePending(): boolean {
     return this.#pendingRestore !== undefined;
   }
 
-  /** Makes a new machine the first state of a restored cluster. */
+  /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
     this.#roster.raise({ level: neededLevels.get(commandKinds.finishRestore) ?? 0, members: [] });
     this.#access = new AccessControl(access);
@@ -135,7 +135,7 @@ export class StoreMachine
   #applyShort(command: Uint8Array): Uint8Array {
     this.#disk?.enter();
     try {
-      const result = atOnce(this.#carryOut(this.#permitted(command)));
+      const result = atOnce(this.#applyWrite(this.#permitted(command)));
       this.onChanged();
       return result;
     } catch (error) {
@@ -150,7 +150,7 @@ export class StoreMachine
     };
     disk.enter();
     try {
-      const steps = this.#carryOut(this.#permitted(command));
+      const steps = this.#applyWrite(this.#permitted(command));
       const result = await this.#keyspace.inSteps(steps, pause);
       this.onChanged();
       return result;
@@ -159,7 +159,7 @@ export class StoreMachine
     }
   }
 
-  /** @throws the error itself, if it is no refusal */
+  /** @throws the error itself, if it is not a refusal */
   #refusalOf(error: unknown): Uint8Array {
     if (error instanceof RefusedRequest)
       return encodeRefusal(error.refusal, this.#keyspace.revision);
@@ -167,9 +167,9 @@ export class StoreMachine
   }
 
   /**
-   * Takes the user off a command.
+   * Checks the rights of a command's user, and returns the command without the user.
    *
-   * @throws RefusedRequest when the user may not do this
+   * @throws RefusedRequest when the user lacks the rights
    */
   #permitted(command: Uint8Array): Uint8Array {
     const kind = command[0] ?? 0;
@@ -178,13 +178,13 @@ export class StoreMachine
       this.#checkRights(new Rights(this.#access, this.#keyspace.leases, identity), inner);
       return inner;
     }
-    // It was sent when users were not checked yet.
+    // The command was sent before authentication was enabled.
     if (this.#access.isEnabled && clientKinds.includes(kind)) throw new RefusedRequest('userEmpty');
     return command;
   }
 
-  /** Deletions are carried out in steps, all other commands in one. */
-  *#carryOut(command: Uint8Array): Steps<Uint8Array> {
+  /** Applies one write. Deletions, transactions and the end of a lease may take several steps. */
+  *#applyWrite(command: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
     const request = command.subarray(1);
     switch (command[0]) {
@@ -263,7 +263,7 @@ export class StoreMachine
     }
   }
 
-  /** @throws RefusedRequest when a user may not do this */
+  /** @throws RefusedRequest when the user lacks the rights */
   #checkRights(rights: Rights, command: Uint8Array): void {
     const request = command.subarray(1);
     switch (command[0]) {
@@ -292,14 +292,14 @@ export class StoreMachine
   }
 
   snapshotParts(): Iterable<Uint8Array> {
-    const beginning = encodeSnapshotHeader({
+    const header = encodeSnapshotHeader({
       roster: this.#roster.save(),
       access: this.#access.save(),
       pendingRestore: this.#pendingRestore,
     });
     const parts = snapshotParts(this.#keyspace, this.#roster.level > 0);
     return (function* () {
-      yield beginning;
+      yield header;
       yield* parts;
     })();
   }
@@ -313,27 +313,27 @@ export class StoreMachine
   restoreParts(): Assembler<Uint8Array, void> {
     const keyspace = this.#createKeyspace();
     const reader = new SnapshotReader(keyspace);
-    let beginning: Buffer | null = Buffer.alloc(0);
+    let header: Buffer | null = Buffer.alloc(0);
     let pendingRestore: PendingRestore | undefined;
     return {
       add: (part) => {
-        if (beginning === null) return reader.add(part);
-        beginning = Buffer.concat([beginning, part]);
-        const found = decodeSnapshotHeader(beginning);
+        if (header === null) return reader.add(part);
+        header = Buffer.concat([header, part]);
+        const found = decodeSnapshotHeader(header);
         if (found === null) return;
         const [{ roster, access }, rest] = found;
         this.#roster = new Roster(roster);
         this.#access = new AccessControl(access);
         pendingRestore = found[0].pendingRestore;
-        beginning = null;
+        header = null;
         if (rest.length > 0) reader.add(rest);
       },
       finish: () => {
         reader.finish();
-        // Until now, reads and watches have used the state from before.
+        // Reads and watches use the previous keyspace until this point.
         this.#keyspace = keyspace;
         this.#pendingRestore = pendingRestore;
-        // The member that took the snapshot may not have come to the end of its last compaction.
+        // The member that took the snapshot may not have finished its garbage collection.
         this.onCompacted();
         this.onChanged();
         this.onMembers();

@@ -1,11 +1,11 @@
-/** The request of the command that tells all members of a new token: see auth/tokens.ts. */
+/** The request of the command that announces a new token to all members: see auth/tokens.ts. */
 
 import { int, text } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
 export interface TokenNote {
   readonly user: string;
-  /** See `Identity`. The token ends when the user gets another password. */
+  /** See `Identity`. The token becomes invalid when the user's password changes. */
   readonly since: number;
   readonly digest: string;
 }

@@ -1,4 +1,4 @@
-/** What needs the operator's attention. An alarm ends by itself when its cause is gone. */
+/** A condition that needs the operator's attention. An alarm clears automatically when its cause is gone. */
 
 import type { Member } from '../member.ts';
 

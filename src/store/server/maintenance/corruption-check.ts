@@ -1,6 +1,6 @@
 /**
- * Compares the keys of all members from time to time. The leader asks each for a hash at one revision.
- * A member whose hash differs from that of a majority no longer serves clients.
+ * Compares the keys of all members periodically. The leader asks each for a hash at one revision. A member whose hash
+ * differs from the majority's stops serving clients.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -28,21 +28,21 @@ export interface CorruptionCheckOptions {
   readonly member: Member;
   readonly clock: Clock;
   readonly intervalMs: number;
-  /** Whether to compare also when this member has started. */
+  /** Whether to compare once when this member starts. */
   readonly isFirst: boolean;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
 }
 
-/** How often a member looks whether it has the revision, or a leader, in milliseconds. */
+/** How often a member checks whether it has reached the revision, or has a leader, in milliseconds. */
 const lookMs = 200;
 
-/** How long a member may be behind if it is only compared at its start, in milliseconds. */
+/** How long to wait for the revision if there is no periodic check, in milliseconds. */
 const behindMs = 600_000;
 
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
-  /** The hashes at the revision that the leader has asked for last, by member. */
+  /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
 
@@ -53,7 +53,7 @@ export class CorruptionCheck {
     if (isFirst) void this.#compareFirst();
   }
 
-  /** Asks the leader to compare, as soon as there is one. No store has a revision 0. */
+  /** Asks the leader to compare, as soon as there is one. Revision 0 marks this request, because no keyspace has it. */
   async #compareFirst(): Promise<void> {
     const { member, clock, tell } = this.#options;
     do await wait(clock, lookMs);
@@ -73,7 +73,7 @@ export class CorruptionCheck {
     void this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
-  /** Takes what another member has sent by `tell`. */
+  /** Handles a message that another member has sent by `tell`. */
   receive(from: string, bytes: Uint8Array): void {
     const { revision, isAnswer, hash } = hashNote.decode(bytes);
     if (isAnswer) return this.#add(from, revision, hash);

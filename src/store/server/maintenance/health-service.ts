@@ -1,7 +1,4 @@
-/**
- * gRPC's health protocol. A member says that it serves even when there is no leader, because a restart
- * would not help.
- */
+/** gRPC's health protocol. A member reports SERVING even without a leader, because a restart would not help. */
 
 import type { Method } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -11,7 +8,7 @@ import { unary } from '../net/unary.ts';
 const serving = 1;
 const unknownService = 3;
 
-/** The whole server is the only service that has a name here: the empty one. */
+/** The only known service is the empty name, which means the whole server. */
 const isKnown = (request: Buffer): boolean => healthCheckRequest.decode(request).service === '';
 
 export const healthService: readonly (readonly [path: string, method: Method])[] = [

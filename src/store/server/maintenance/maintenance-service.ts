@@ -1,4 +1,4 @@
-/** etcd's maintenance service, and how a member is drained. */
+/** etcd's maintenance service, and the method that drains a member. */
 
 import type { Method } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -34,7 +34,7 @@ export function maintenanceServices(
   options: MaintenanceOptions,
 ): [path: string, method: Method][] {
   const { machine, replica } = member;
-  /** Not 0, which clients take for no hash: JSON leaves it out. */
+  /** Never 0, because JSON omits it and clients would see no hash. */
   const hashAt = async (revision: number): Promise<number> =>
     (await hashOf(machine.keyspace.view(), revision)) || 1;
   return [
@@ -46,7 +46,7 @@ export function maintenanceServices(
       '/etcdserverpb.Maintenance/Alarm',
       unary((bytes, call) => {
         const { action } = alarmRequest.decode(bytes);
-        // They end by themselves, but only root may ask for it.
+        // Alarms clear automatically, but only root may request a change.
         if (action !== 0) member.rightsOf(call)?.demandRoot();
         if (action === 1) throw new GrpcError(codes.unimplemented, 'clients cannot raise alarms');
         const alarms = alarmsOf(member, options.quotaBytes).map(({ memberID, name }) => ({
@@ -55,7 +55,7 @@ export function maintenanceServices(
         call.reply(member.header(), alarmResponse.encode({ alarms }));
       }),
     ],
-    // Space comes back by itself.
+    // Does nothing, because the engine reclaims space automatically.
     [
       '/etcdserverpb.Maintenance/Defragment',
       unary((_, call) => call.reply(emptyMessage.encode({}))),

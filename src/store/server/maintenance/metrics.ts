@@ -23,7 +23,7 @@ import { apiVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import type { Services } from '../services.ts';
 
-/** What etcd calls a slow apply, in milliseconds. */
+/** etcd's threshold for a slow apply, in milliseconds. */
 const slowApplyMs = 100;
 
 export interface StoreMetrics {
@@ -32,7 +32,7 @@ export interface StoreMetrics {
   readonly calls: CallObserver;
   /** Called when the member has started. */
   attach(member: Member, services: Services, storedBytes: () => number, quotaBytes: number): void;
-  /** Counts what the members send each other. */
+  /** Counts the bytes that members exchange. */
   measured(network: Network): Network;
 }
 
@@ -74,7 +74,7 @@ export function registerStoreMetrics(
       },
     };
   };
-  /** By the paths of methods. To look them up by their labels would cost each call more. */
+  /** Keyed by method path, because a lookup by labels would cost more for each call. */
   const known = new Map<string, Calls>();
   const traffic = (name: string, help: string): Counter =>
     registry.counter({ name: `etcd_network_${name}_bytes_total`, help, unit: 'bytes' });
@@ -168,7 +168,7 @@ interface Calls {
   readonly onHandled: OnHandled;
 }
 
-/** Of all other streams, clients send only the first message. */
+/** The bidirectional streams. On all others, a client sends only one message. */
 const bothWays = ['/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseKeepAlive'];
 
 function labelsOf(path: string, { kind }: Method): CallLabels {
@@ -179,7 +179,7 @@ function labelsOf(path: string, { kind }: Method): CallLabels {
 
 type Collect = (name: string, help: string, read: ReadValue) => void;
 
-/** Registers what is read at each scrape. */
+/** Functions that register metrics whose values are read at each scrape. */
 function collectorsOf(registry: Registry): {
   readonly gauge: Collect;
   readonly counter: Collect;
@@ -257,7 +257,7 @@ function registerEtcdFamilies(
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
 }
 
-/** Gauges that are always 1, and whose labels tell something. */
+/** Gauges that are always 1, and carry their information in labels. */
 function registerIdentity(registry: Registry, member: Member): void {
   const info = (name: string, help: string, label: string, value: string): void => {
     registry

@@ -1,6 +1,6 @@
 /**
- * The port for clients. gRPC comes over HTTP/2, everything else over both versions of HTTP: the first
- * bytes of a connection tell which.
+ * The listener for clients. gRPC uses HTTP/2, and other requests use either version of HTTP. The first bytes of a
+ * connection show the version.
  */
 
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -30,10 +30,10 @@ export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams'> 
   readonly port: number;
   /** Left out: connections are not encrypted. */
   readonly tls?: Certificates;
-  /** Whether a client's certificate tells its user. */
+  /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
   readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams) => void;
-  /** Until then, connections for gRPC are not answered, so that their clients use other members. */
+  /** gRPC connections get no answer until this resolves, so that their clients use other members. */
   readonly ready: Promise<void>;
 }
 
@@ -42,8 +42,8 @@ export interface Listener {
   /** Uses other certificates for new connections. */
   renewTls(tls: Certificates): void;
   /**
-   * Ends all connections in order. Streams end at once, so that their clients go on elsewhere. Other
-   * calls have this time, in milliseconds.
+   * Closes all connections gracefully. Streams end at once, so that their clients fail over. Other calls get `graceMs`
+   * to finish.
    */
   close(graceMs: number): Promise<void>;
 }
@@ -51,11 +51,11 @@ export interface Listener {
 /** A connection is closed after this time without a request, in milliseconds. */
 const silenceMs = 30_000;
 
-/** How long a client has to agree on encryption, in milliseconds. */
+/** The time limit of a TLS handshake, in milliseconds. */
 const handshakeMs = 10_000;
 
 /**
- * Ends streams. Etcd's Go client goes on elsewhere after UNAVAILABLE, but not if it knows the text: then
+ * The error that ends streams. etcd's Go client fails over after UNAVAILABLE, unless it recognises the text: then
  * `KeepAliveOnce` fails.
  */
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
@@ -64,8 +64,8 @@ const stopped = new GrpcError(codes.unavailable, 'this member no longer serves c
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { host, port, onRequest, ready } = options;
   /**
-   * Connections without a request, and how to cancel their end. Node.js only watches those that its own
-   * server accepts.
+   * Idle connections, each with a function that cancels its timeout. Node.js only times out connections that its own
+   * HTTP server accepts.
    */
   const idle = new Map<Socket, () => void>();
   /** Over HTTP/1.1, a client may send the next request before it has the answer to the last. */
@@ -96,7 +96,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   const connections = new Set<Connection>();
   const openStreams = new Set<StreamCall>();
   let isClosing = false;
-  /** Streams that come while the front closes end, too. */
+  /** Streams that open while the listener closes are ended too. */
   const streams = {
     add: (call: StreamCall) => (isClosing ? call.abort(stopped) : openStreams.add(call)),
     delete: (call: StreamCall) => openStreams.delete(call),
@@ -119,7 +119,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
         );
         connections.add(connection);
         connection.receive(chunk);
-        // Otherwise, its calls would go on until the end.
+        // Otherwise it would accept calls until the grace period ends.
         if (isClosing) connection.close();
       });
     });

@@ -1,4 +1,4 @@
-/** A sorted map in a storage engine, which other maps share. */
+/** A sorted map in a storage engine. Several maps share the engine, each under its own key prefix. */
 
 import type {
   Loaded,
@@ -23,9 +23,9 @@ import { type RecordFormat, writeLatin1 } from './records.ts';
 /** How many entries `parts` reads at a time. */
 const partEntries = 1000;
 
-/** What the maps of an engine share. */
+/** The engine, as its maps use it. */
 export interface SharedEngine {
-  /** What was loaded. Only this can be read without waiting. */
+  /** The prefetched entries. Only these can be read synchronously. */
   readonly loaded: Loaded;
   write(changes: readonly StoredChange[]): void;
   view(): StoredView;
@@ -43,7 +43,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     this.#format = format;
   }
 
-  /** A key as it stands in the engine: one byte longer. */
+  /** The key as stored in the engine, with the map's prefix byte. */
   keyOf(key: string, bytes: Buffer = Buffer.allocUnsafe(1 + key.length)): Uint8Array {
     bytes[0] = this.#prefix;
     writeLatin1(bytes, 1, key);
@@ -55,7 +55,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     return this.#format.bytesOf(value);
   }
 
-  /** A value as it stands in the engine. */
+  /** The value as stored in the engine. */
   encode(value: Value, bytes: Buffer = Buffer.allocUnsafe(this.bytesOf(value))): Uint8Array {
     this.#format.write(bytes, value);
     return bytes;
@@ -113,7 +113,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     return value instanceof Promise ? value.then(found) : found(value);
   }
 
-  /** All entries, some at a time. */
+  /** All entries, `partEntries` at a time. */
   async *parts(): AsyncIterable<Entries<Value>> {
     const view = this.view();
     for (let rest: KeyRange | null = everything; rest !== null; ) {
@@ -132,7 +132,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   }
 }
 
-/** The newest versions of keys. They are here a second time without values, to be counted faster. */
+/** The newest versions of keys. A second map holds the keys without values, so that counting is faster. */
 export class CountedMap extends EngineMap<KeyValue> {
   readonly #keys: EngineMap<true>;
   readonly #counts: KeyCounts;

@@ -1,4 +1,4 @@
-/** The versions of a keyspace's keys in a storage engine, and which keys end with a lease. */
+/** The versions of keys in a storage engine, with an index of the keys that have a lease. */
 
 import type { Change, Engine, Loaded, View } from '../../../lsm/index.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
@@ -7,7 +7,7 @@ import { CountedMap, EngineMap, type SharedEngine } from './engine-map.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import { changeFormat, newestFormat, oldFormat, type RecordFormat } from './records.ts';
 
-/** There are only keys. */
+/** The format of a map that has keys but no values. */
 const keyFormat: RecordFormat<true> = { bytesOf: () => 0, write() {}, decode: () => true };
 
 export class EngineVersions implements Versions, SharedEngine {
@@ -19,9 +19,9 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
   readonly #engine: Engine;
   #loaded: Loaded | null = null;
-  /** The present contents, until something is written. */
+  /** A view of the current contents, shared by readers until the next write. */
   #shared: View | null = null;
-  /** What there was when others have taken the place of these versions. */
+  /** The final contents, once a snapshot has replaced these versions. */
   #last: View | null = null;
   #leasedKeys: LeasedKey[] = [];
 
@@ -29,14 +29,14 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#engine = engine;
   }
 
-  /** Reads what a keyspace needs to begin with these versions. */
+  /** Loads the leased keys, which a keyspace needs before it can use these versions. */
   async begin(): Promise<void> {
     for await (const entries of this.leased.parts()) {
       for (const leased of leasedIn(entries)) this.#leasedKeys.push(leased);
     }
   }
 
-  /** Others take the place of these versions. Their last state can still be read. */
+  /** Called when a snapshot replaces these versions. Their final state stays readable. */
   end(): void {
     this.#last = this.#engine.view();
   }
@@ -50,7 +50,7 @@ export class EngineVersions implements Versions, SharedEngine {
     return this.#last ?? this.#shared ?? this.#share();
   }
 
-  /** Many requests come in one turn, and mostly see the same. */
+  /** Requests in the same turn of the event loop usually see the same state, so they share a view. */
   #share(): View {
     const view = this.#engine.view();
     this.#shared = view;
@@ -61,7 +61,7 @@ export class EngineVersions implements Versions, SharedEngine {
   }
 
   write(changes: readonly Change[]): void {
-    // What still works on these versions, such as a compaction, has no effect any more.
+    // Ignore late writes to replaced versions, such as those of garbage collection.
     if (this.#last !== null) return;
     this.#shared = null;
     this.#engine.write(changes);
@@ -103,7 +103,7 @@ export class EngineVersions implements Versions, SharedEngine {
     };
   }
 
-  /** They are needed once, and may be many. */
+  /** Returns the list and drops it, because it is needed only once and may be long. */
   leasedKeys(): readonly LeasedKey[] {
     const keys = this.#leasedKeys;
     this.#leasedKeys = [];

@@ -1,16 +1,16 @@
-/** Deletes the versions that compactions have made useless, little by little. */
+/** Deletes compacted versions in the background, a few at a time. */
 
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
 const running = new WeakMap<StoreMachine, Promise<void>>();
 
-/** Those with another compaction since their last step has begun. */
+/** The machines that had another compaction since their current pass began. */
 const again = new WeakSet<StoreMachine>();
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Resolves when nothing useless is left. */
+/** Resolves when all compacted versions are deleted. */
 export function collectGarbage(machine: StoreMachine): Promise<void> {
   again.add(machine);
   const known = running.get(machine);
@@ -27,7 +27,7 @@ async function collectAll(machine: StoreMachine): Promise<void> {
       while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
     }
   } catch {
-    // If the disk fails, the next command ends the member. The next compaction goes on here.
+    // If the disk has failed, the next command stops the member. Otherwise the next compaction resumes this work.
   }
   running.delete(machine);
 }

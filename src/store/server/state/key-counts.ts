@@ -1,16 +1,16 @@
 /**
- * Knows how many keys there are between some of them, about one in a thousand. So a range is counted by
- * looking at its two ends only, however many keys are between them.
+ * Divides the keys into parts of about 1,000, and keeps the count of each. Counting a range then only scans the parts
+ * at its two ends.
  *
- * All keys are counted in the background when the first range is. Later, parts that have grown are
- * divided. Until a part is counted, the changes since then are noted, and added afterwards.
+ * The first count of a range starts a count of all keys in the background. Later, parts that have grown are divided.
+ * Changes that arrive while a part is being counted are recorded, and added afterwards.
  */
 
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { type Entries, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
 import { pauses } from './pauses.ts';
 
-/** How many keys a new part has, and how many make it too large. */
+/** The number of keys in a new part, and the number above which a part is divided. */
 const partKeys = 1000;
 const mostKeys = 4000;
 
@@ -19,10 +19,10 @@ type CountChange = readonly [key: string, change: number];
 
 export class KeyCounts {
   readonly #keys: () => View<unknown>;
-  /** The number of keys from each of these on, and before the next. */
+  /** Maps the first key of each part to the number of keys in that part. */
   readonly #parts = new MemoryMap<number>();
   #state: 'new' | 'begun' | 'complete' = 'new';
-  /** What has changed since a part is being counted; null when none is. */
+  /** The changes since the count of a part began; null when no part is being counted. */
   #since: CountChange[] | null = null;
 
   /** @param keys returns the present keys */
@@ -30,7 +30,7 @@ export class KeyCounts {
     this.#keys = keys;
   }
 
-  /** Notes changes that the keys have already. Otherwise a part that is divided now would miss them. */
+  /** Call this after the keys have changed. Otherwise a part that is divided now would miss the changes. */
   note(changes: readonly CountChange[]): void {
     if (this.#state === 'new') return;
     let largest = '';
@@ -48,13 +48,13 @@ export class KeyCounts {
     const [part] = this.#parts.read({ from: '', to: `${key}\0` }, 1, true);
     const [from, before] = part ?? ['', 0];
     const count = before + change;
-    // An empty part belongs to the one before it, unless that is being counted.
+    // An empty part merges into the previous one, unless a part is being counted.
     const isNeeded = count > 0 || from === '' || this.#since !== null;
     this.#parts.write([[from, isNeeded ? count : undefined]]);
     return [from, count];
   }
 
-  /** Counts a part key by key, and makes smaller ones of it. */
+  /** Counts a part key by key, and divides it into smaller parts. */
   async #divide(from: string): Promise<void> {
     const since: CountChange[] = [];
     this.#since = since;
@@ -84,7 +84,7 @@ export class KeyCounts {
     this.#state = 'complete';
   }
 
-  /** Returns a function that counts what there is now, also later. */
+  /** Returns a function that counts the keys as they are now, even when it is called later. */
   view(): View<unknown>['count'] {
     const keys = this.#keys();
     const parts = this.#state === 'complete' ? this.#parts.view() : null;
@@ -113,7 +113,7 @@ function countByParts(
   whole -= last[1];
   const ends = [
     ...(from < first[0] ? [keys.count({ from, to: first[0] })] : []),
-    // The last part may go on behind the range.
+    // The last part may extend beyond the range.
     ...(to === null ? [] : [keys.count({ from: last[0], to })]),
   ];
   if (ends.every((end) => typeof end === 'number')) return ends.reduce((a, b) => a + b, whole);

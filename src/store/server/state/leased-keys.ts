@@ -1,13 +1,13 @@
-/** A map of the keys that end with a lease: 8 bytes for the lease, and the key. */
+/** The index of keys that have a lease. An index key is the lease id in 8 bytes, followed by the key. */
 
 import type { Entries, OrderedMap } from '../../mvcc/ordered-map.ts';
 
 export type LeasedKey = readonly [key: string, lease: bigint];
 
-/** Notes that a key now ends with another lease than before. 0 stands for none. */
+/** Moves a key from one lease to another. 0 means no lease. */
 export function moveKey(map: OrderedMap<true>, key: string, before: bigint, after: bigint): void {
-  if (before !== 0n) map.write([[placeOf(before) + key, undefined]]);
-  if (after !== 0n) map.write([[placeOf(after) + key, true]]);
+  if (before !== 0n) map.write([[prefixOf(before) + key, undefined]]);
+  if (after !== 0n) map.write([[prefixOf(after) + key, true]]);
 }
 
 export function leasedIn(entries: Entries<true>): LeasedKey[] {
@@ -17,7 +17,7 @@ export function leasedIn(entries: Entries<true>): LeasedKey[] {
   ]);
 }
 
-function placeOf(lease: bigint): string {
+function prefixOf(lease: bigint): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(lease);
   return bytes.toString('latin1');

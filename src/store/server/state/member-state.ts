@@ -1,10 +1,10 @@
 /**
- * The state of a member in the storage engine. Its snapshots are those of Raft: the tables of the
- * engine, and a small rest (revisions, leases, users, members) that the machine writes. So what a
- * start finds is always as of one entry of the log, and never ahead of it.
+ * The state of a member in the storage engine. Its snapshots are Raft's snapshots: the engine's tables, and a small
+ * remainder (revisions, leases, users, members) that the machine writes. So the state found at startup always
+ * corresponds to one log entry, and is never ahead of the log.
  *
- * A small keyspace works in memory, and only writes what has changed to the engine for each snapshot. When
- * it has become too large for that, it moves to the engine while it runs.
+ * A small keyspace stays in memory, and writes its changes to the engine only for a snapshot. When it outgrows its
+ * limit, it moves to the engine while the member runs.
  */
 
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
@@ -18,10 +18,10 @@ import { type Pace, pauses } from './pauses.ts';
 import { Prefetch } from './prefetch.ts';
 import { storedChanges } from './stored-changes.ts';
 
-/** So many bytes of changes can be written to the engine without a pause. */
+/** Changes up to this size can be written to the engine without a pause. */
 const fewBytes = 128 * 1024;
 
-/** When the keyspace moves, commands wait while the last changes are written: at most so many bytes. */
+/** At the end of a move to the engine, commands wait while the last changes are written, up to this size. */
 const lastBytes = 4 * 1024 * 1024;
 
 /** Changes on their way from memory to the engine. */
@@ -33,20 +33,20 @@ interface Writing {
 }
 
 /**
- * A write passes the event loop several times. If there was always some of this work between, it would
- * take several times as long.
+ * A client's write needs several turns of the event loop. If background work ran in every turn, the write would take
+ * several times as long.
  */
 const inBackground: Pace = { workMs: 1, restMs: 3 };
 
-/** When writes wait for this work, or soon would. */
+/** The pace when writes wait for the background work, or soon will. */
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 
 export interface StateOptions extends EngineOptions {
-  /** A keyspace up to this size is in memory, in bytes. */
+  /** A keyspace up to this size stays in memory, in bytes. */
   readonly memoryBytes: number;
   /** Called when the keyspace has moved from memory to the disk. */
   readonly onMoved?: () => void;
-  /** A command that deletes more keys is carried out in steps. */
+  /** A command that deletes or reads more keys than this is applied in steps. */
   readonly shortKeys?: number;
 }
 
@@ -57,19 +57,19 @@ export class MemberState implements KeyStorage, MachineFiles {
   readonly #prefetch: Prefetch;
   readonly files: this = this;
   #machine: StoreMachine | null = null;
-  /** What the engine has; null before it is open. */
+  /** The versions in the engine; null before it is open. */
   #versions: EngineVersions | null = null;
   /** Null when the keyspace has moved to the engine. */
   #memory: MemoryVersions | null = new MemoryVersions();
   #memoryBytes: number;
-  /** The last changes that are being written to the engine from memory. */
+  /** The most recent write from memory to the engine, while it is in progress. */
   #writing: Writing | null = null;
   #hasFailed = false;
   /** Whether commands wait for the engine. */
   #isLate = false;
   /** How many bytes the engine has taken since `#writing` began. */
   #copiedBytes = 0;
-  /** Commands that wait until it has taken so many. */
+  /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
   #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
 
   constructor(disk: Disk, { memoryBytes, onMoved, shortKeys, ...options }: StateOptions) {
@@ -87,7 +87,9 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#machine;
   }
 
-  /** Whether all members can read files. Until then, snapshots have everything: see levels.ts. */
+  /**
+   * Whether all members understand snapshots with files. Until then, snapshots include all keys: see cluster/levels.ts.
+   */
   get #isShared(): boolean {
     return (this.#machine?.roster.level ?? 0) > 0;
   }
@@ -98,7 +100,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Whether changes come faster than a snapshot writes earlier ones. A start would have to apply them all
+   * Whether changes arrive faster than a snapshot writes the earlier ones. A restart would have to apply them all
    * again, and the next snapshot would take even longer.
    */
   get #isOvertaken(): boolean {
@@ -122,14 +124,14 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   async open(manifest: Uint8Array | null): Promise<StateFiles> {
     const isFirst = this.#versions === null;
-    // Until the rest is restored, others read the state from before.
+    // Readers use the previous state until the machine's part of the snapshot is restored.
     this.#versions?.end();
     const snapshot = await this.#files.open(manifest);
     const { engine } = this.#files;
     const versions = new EngineVersions(engine);
     this.#versions = versions;
     this.#writing = null;
-    // The machine has begun with the first versions, and they are empty.
+    // On the first call, reuse the empty versions with which the machine was created.
     const memory = isFirst && this.#memory !== null ? this.#memory : new MemoryVersions();
     const expectedBytes = engine.diskBytes + entryBytes * snapshot.entries;
     const isSmall =
@@ -145,7 +147,9 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#write(this.#memory, () => this.#files.save());
   }
 
-  /** Writes what the engine does not have, as it is now. The next changes wait until `then` has ended. */
+  /**
+   * Writes the changes up to now to the engine, and then calls `then`. The next write waits until that has finished.
+   */
   async #write<Result>(memory: MemoryVersions, then: () => Promise<Result>): Promise<Result> {
     const { engine } = this.#files;
     const versions = this.#opened;
@@ -153,7 +157,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const checkpoint = memory.checkpoint();
     const done = (async () => {
       await before;
-      // After a failure, the engine accepts changes again when it could write the last ones.
+      // After a failure, the engine accepts new changes only once it has flushed the earlier ones.
       if (this.#hasFailed) await engine.flush();
       this.#hasFailed = false;
       const changes = memory.changesFor(versions, checkpoint);
@@ -171,7 +175,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       throw error;
     } finally {
       if (this.#writing?.done === done) this.#writing = null;
-      // After a failure, `#move` must learn of it first.
+      // Deferred, so that `#move` handles a failure before the waiting commands go on.
       setImmediate(() => this.#release());
     }
   }
@@ -186,7 +190,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#held = null;
   }
 
-  /** For commands: see `Engine.room`. */
+  /** Makes commands wait until the engine has room: see `Engine.room`. */
   #room(): Promise<void> | null {
     const { engine } = this.#files;
     const room = engine.room();
@@ -219,8 +223,8 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Commands must be slower than the move, or it never ends. They may change half as much as is copied
-   * meanwhile, and less the more the keyspace has grown. At last, they wait until all is written.
+   * Throttles commands, because the move never ends unless it is faster than they are. Commands may change half as many
+   * bytes as are copied meanwhile, and fewer as the keyspace grows. Near the end, they wait until all is written.
    */
   #slowDown(
     keyspace: Keyspace,
@@ -241,13 +245,15 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Moves a keyspace to the engine. While much is missing there, it is written in the background, and the
-   * keyspace stays in memory. @returns whether the keyspace has moved
+   * Moves a keyspace to the engine. If many changes are unwritten, it starts writing them in the background, and the
+   * keyspace stays in memory for now.
+   *
+   * @returns whether the keyspace has moved
    */
   #move(keyspace: Keyspace, memory: MemoryVersions): boolean {
     if (this.#writing !== null) return false;
     const versions = this.#opened;
-    // If the disk refuses it, the keyspace stays in memory, and tries again when it has grown.
+    // If the write fails, the keyspace stays in memory. The move is retried after 10% of growth.
     const refuse = (): void => {
       this.#memoryBytes = 1.1 * keyspace.bytes;
     };

@@ -26,7 +26,7 @@ export interface Checkpoint {
   readonly old: Tree<KeyValue>;
   readonly changes: Tree<ChangeRecord>;
   readonly leased: Tree<true>;
-  /** The size of all writes until then. */
+  /** The size of all writes up to this checkpoint. */
   readonly changedBytes: number;
 }
 
@@ -40,7 +40,7 @@ export class MemoryVersions implements Versions {
   /** `changedBytes` of the checkpoint that the engine has. */
   #writtenBytes = 0;
 
-  /** Loads all from the engine. False if that takes more than so many bytes of memory. */
+  /** Loads all versions from the engine. Returns false if they need more than `maxBytes` of memory. */
   async fill(source: EngineVersions, maxBytes: number): Promise<boolean> {
     let left = maxBytes;
     for (const name of ['live', 'old'] as const) {
@@ -70,7 +70,7 @@ export class MemoryVersions implements Versions {
     return maps.reduce((sum, { changedBytes }) => sum + changedBytes, 0);
   }
 
-  /** The size of the writes that the engine does not have. */
+  /** The size of the writes that have not reached the engine. */
   get unwrittenBytes(): number {
     return this.changedBytes - this.#writtenBytes;
   }
@@ -85,7 +85,7 @@ export class MemoryVersions implements Versions {
     };
   }
 
-  /** What the engine lacks to be at this checkpoint, in the order of its keys. */
+  /** The changes that bring the engine to this checkpoint, in the order of the engine's keys. */
   changesFor(target: EngineVersions, checkpoint: Checkpoint): readonly MapChanges[] {
     const { live, old, changes, leased } = checkpoint;
     let skipped = 0;
@@ -100,7 +100,7 @@ export class MemoryVersions implements Versions {
     ];
   }
 
-  /** The engine is at this checkpoint now. */
+  /** Records that the engine has reached this checkpoint. */
   noteWritten({ live, old, changes, leased, changedBytes }: Checkpoint): void {
     this.live.noteWritten(live);
     this.old.noteWritten(old);
@@ -110,7 +110,7 @@ export class MemoryVersions implements Versions {
   }
 }
 
-/** A map in memory that knows what the disk has of it. The two trees share all unchanged nodes. */
+/** A map in memory that also keeps the tree last written to disk. The two trees share all unchanged nodes. */
 export class TrackedMap<Value> extends MemoryMap<Value> {
   readonly #sizeOf: (value: Value) => number;
   #written = new MemoryMap<Value | null>();
@@ -130,7 +130,8 @@ export class TrackedMap<Value> extends MemoryMap<Value> {
   override delete(key: string): void {
     super.delete(key);
     this.changedBytes += entryBytes + key.length;
-    // A compaction frees memory at once. Only the key is needed, to delete it on the disk too.
+    // Drop the value from the written tree too, so that a compaction frees memory at once. The key is enough to delete
+    // it on disk.
     if (this.#written.get(key) !== undefined) this.#written.set(key, null);
   }
 

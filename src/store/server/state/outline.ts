@@ -33,7 +33,7 @@ const txn: MessageType<TouchedByTxn> = new MessageType({
   failure: repeated(message(3, () => operation)),
 });
 
-/** @param command that of one write, not a batch */
+/** @param command the command of one write, not a batch */
 export function outlineOf(command: Uint8Array): Outline {
   switch (command[0]) {
     case commandKinds.put:

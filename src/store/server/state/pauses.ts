@@ -7,18 +7,18 @@ import type { StreamCall } from '../../../rpc/grpc/server.ts';
 export interface Pace {
   /** How long a step may take. */
   readonly workMs: number;
-  /** How long others then have the loop for themselves, at least. 0: for one turn. */
+  /** The minimum pause after a step. 0 means one turn of the event loop. */
   readonly restMs: number;
 }
 
-/** How much may wait for a slow client, in bytes, and how often to look whether it has taken that. */
+/** How many bytes may be queued for a slow client, and how often to check whether it has read them. */
 const maxWaitingBytes = 1024 * 1024;
 const slowReaderMs = 5;
 
 const answering: Pace = { workMs: 5, restMs: 0 };
 
 /**
- * Returns a function to call between two steps. It gives other work its turn when that is due, and
+ * Returns a function to call between two steps. It yields to the event loop when the step's time is used up, and
  * otherwise returns null.
  */
 export function pauses(pace: () => Pace = () => answering): () => Promise<void> | null {
@@ -40,7 +40,7 @@ export function pauses(pace: () => Pace = () => answering): () => Promise<void> 
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(ms, resolve));
 
-/** Resolves when the client has taken most of what was sent, or is gone. */
+/** Resolves when the client has read most of the queued bytes, or has disconnected. */
 export async function untilRead(call: StreamCall, clock: Clock): Promise<void> {
   while (call.waitingBytes > maxWaitingBytes && !call.isOver) await wait(clock, slowReaderMs);
 }

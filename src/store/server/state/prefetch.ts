@@ -1,5 +1,6 @@
 /**
- * Loads what the next commands read, if the keys are on disk. Each is then applied in one step, as in memory.
+ * Loads the keys that the next commands read, if they are on disk. Each short command is then applied in one step, as
+ * in memory.
  */
 
 import type { Keyspace } from '../../mvcc/keyspace.ts';
@@ -13,16 +14,16 @@ import { pauses } from './pauses.ts';
 export class Prefetch {
   readonly #shortKeys: number;
   #loaded: LoadedVersions | null = null;
-  /** Those of the next commands that will be applied in steps. */
+  /** The prepared commands that will be applied in steps. */
   #long: readonly Uint8Array[] = [];
   readonly pause: () => Promise<void> | null = pauses();
 
-  /** @param shortKeys a command that deletes more keys is applied in steps */
+  /** @param shortKeys a command that deletes or reads more keys than this is applied in steps */
   constructor(shortKeys = 1000) {
     this.#shortKeys = shortKeys;
   }
 
-  /** Loads what the next commands of the log read. Null if that is in memory. */
+  /** Loads the keys that the next commands of the log read. Returns null if no wait is needed. */
   prepare(keyspace: Keyspace, logged: readonly Uint8Array[]): Promise<void> | null {
     const commands = logged.flatMap(commandsIn);
     const outlines = commands.map(outlineOf);
@@ -43,7 +44,7 @@ export class Prefetch {
     long: readonly Outline[],
   ): Promise<void> | null {
     if (versions.load === undefined) return null;
-    // A key that gets such a lease from an earlier one of these commands is among their needs already.
+    // If an earlier one of these commands attaches a key to such a lease, that command already loads the key.
     const leased = short
       .flatMap(({ endedLeases = [] }) => endedLeases)
       .flatMap((id) => [...(leases.get(id)?.keys ?? [])]);
@@ -53,12 +54,13 @@ export class Prefetch {
     return null;
   }
 
-  /** Begins a command that is applied in steps. False for all others. */
+  /** Begins a command that must be applied in steps. Returns false for all other commands. */
   beginLong(keyspace: Keyspace, command: Uint8Array): boolean {
     // In memory, keys are counted at once, and nothing is prepared.
     if (!keyspace.isOnDisk) return isLong(keyspace, outlineOf(command), this.#shortKeys) === true;
     if (!this.#long.some((long) => Buffer.compare(long, command) === 0)) return false;
-    // The loaded versions hold all that is written meanwhile. The next commands are prepared again.
+    // Loaded versions retain every later write, so release them unless a transaction needs them. The following commands
+    // are prepared again.
     if (outlineOf(command).requestTxn !== undefined) return true;
     this.#loaded?.release();
     this.#loaded = null;
@@ -70,7 +72,7 @@ export class Prefetch {
     this.#loaded = loaded;
   }
 
-  /** Makes the maps answer from the loaded versions. A read may have used others since the last command. */
+  /** Makes the maps read from the loaded versions. A read may have switched them since the last command. */
   enter(): void {
     this.#loaded?.enter();
   }

@@ -1,2 +1,2 @@
-/** The part of a member's data directory that the storage engine uses. */
+/** The folder of the storage engine in a member's data directory. */
 export const stateDirectory = 'state';

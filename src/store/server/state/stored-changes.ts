@@ -4,11 +4,11 @@ import type { Change as StoredChange } from '../../../lsm/index.ts';
 import type { ChangeBatch } from '../../mvcc/tree-changes.ts';
 import type { EngineMap } from './engine-map.ts';
 
-/** A map of the engine, and what is to be changed in it. */
+/** A map of the engine, and the changes to write to it. */
 export type MapChanges = readonly [EngineMap<unknown>, Iterable<ChangeBatch<unknown>>];
 
 /**
- * The changes as they stand in the engine. The bytes of each are only valid until the next one.
+ * The changes, encoded for the engine. The bytes of each are valid only until the next one is taken.
  *
  * @param onTaken called with the length of each change, when the engine has taken it
  */
@@ -35,8 +35,8 @@ export function* storedChanges(
 }
 
 /**
- * The length of each key, and of its value. They are all over the memory. In a loop that does nothing else, the
- * processor loads many of them at once.
+ * The length of each key and value. They are scattered in memory, and a tight loop lets the processor load many of them
+ * at once.
  */
 function lengthsOf(map: EngineMap<unknown>, { keys, values }: ChangeBatch<unknown>): number[] {
   const lengths: number[] = [];
@@ -47,10 +47,10 @@ function lengthsOf(map: EngineMap<unknown>, { keys, values }: ChangeBatch<unknow
   return lengths;
 }
 
-/** Longer buffers are rare, and to fill one takes longer than to create it. */
+/** Longer buffers are rare, and filling one costs more than allocating it. */
 const scratchBytes = 1024;
 
-/** Hands out the same memory again and again. */
+/** Returns views of one reused buffer. */
 class Scratch {
   readonly #memory = Buffer.alloc(scratchBytes);
   readonly #byLength = new Array<Buffer | null>(scratchBytes).fill(null);

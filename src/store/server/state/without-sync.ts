@@ -1,4 +1,4 @@
-/** A disk that says that data is durable without waiting for it, for tests that lose nothing. */
+/** A disk that skips every sync. Only for tests, because a power failure loses data. */
 
 import type { Disk, DiskFile } from '../../../storage/index.ts';
 

@@ -17,7 +17,7 @@ export interface CertificateFiles {
   /** The authorities whose certificates the other side must show; null: it need not show any. */
   readonly ca: string | null;
   readonly minVersion: SecureVersion;
-  /** The member makes the certificate itself. Null: somebody else does. */
+  /** Set if the member creates the certificate itself; null if the operator provides it. */
   readonly own: OwnCertificate | null;
 }
 
@@ -82,7 +82,7 @@ const certificatesIn = (contents: string): readonly string[] =>
 /** As in etcd, the authorities need not be roots. */
 function trusted(authorities: string): string {
   const all = certificatesIn(authorities).map((authority) =>
-    // It says already what it is trusted for.
+    // This format already states the purposes of the trust.
     authority.startsWith('-----BEGIN TRUSTED ')
       ? authority
       : trustedAuthority(new X509Certificate(authority).raw),
@@ -119,7 +119,7 @@ export async function makeCertificate(
 export const validUntil = ({ cert }: Certificates): string =>
   new Date(new X509Certificate(cert).validTo).toISOString();
 
-/** Calls `use` when the files have others than before. Files that cannot be used are reported. */
+/** Calls `use` when the certificates in the files change. Files that cannot be used are reported. */
 export function followCertificates(
   files: CertificateFiles,
   { clock, log, use }: { clock: Clock; log: Log; use: (certificates: Certificates) => void },

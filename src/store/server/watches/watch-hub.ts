@@ -1,11 +1,9 @@
 /**
- * Tells watches what changes. A watch is *live* while it gets each revision as soon as this member
- * has applied it. One that begins in the past, or whose reader is slow, is *behind*: it reads the
- * history step by step until it has caught up. So nothing is kept for a slow reader, and nobody
- * waits for it.
+ * Delivers events to watches. A watch is *live* while it gets each revision as soon as this member has applied it. A
+ * watch that begins in the past, or whose reader is slow, is *behind*: it reads the history step by step until it has
+ * caught up. So a slow reader needs no buffer, and delays no other watch.
  *
- * A watch gets every event of its keys once, in the order of revisions, and those of one revision
- * together.
+ * A watch gets every event of its keys once, in the order of revisions, and those of one revision together.
  */
 
 import { messageOf } from '../../../common/message-of.ts';
@@ -23,13 +21,13 @@ export interface Watch extends KeyRange {
   /** Nothing before this revision is sent. */
   next: number;
   isWanted(event: KeyEvent): boolean;
-  /** Whether its reader takes no more now. */
+  /** Whether its reader can accept no more events for now. */
   isFull(): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
   prepare?(events: readonly KeyEvent[]): Steps<void>;
   /** Sends events of one or more revisions, as of a revision of the keyspace. */
   deliver(revision: number, events: readonly KeyEvent[]): void;
-  /** The keyspace has compacted what comes next. The watch has ended. */
+  /** Called when the watch's next revision was compacted. The watch has ended. */
   compacted(compactRevision: number): void;
 }
 
@@ -42,22 +40,22 @@ export interface WatchHubOptions {
 /** When to try again to send to slow readers, in milliseconds. */
 const slowReaderMs = 50;
 
-/** Live watches are not told more revisions than this at once. */
+/** With more new revisions than this at once, live watches fall behind and catch up in steps. */
 const maxLiveRevisions = 1000;
 
-/** Nor more changes. One revision may have millions. */
+/** The same limit for changes, because one revision may have millions. */
 const maxLiveChanges = 10_000;
 
 /** How many events are compared with the watches at once. */
 const stepEvents = 1000;
 
 /**
- * How many watches that are behind read the history together. When a member ends, others get all its
- * watches at once, and most of them have missed little.
+ * How many watches that are behind read the history together. When a member stops, all its watches move to the others
+ * at once, and most have missed little.
  */
 const groupSize = 10_000;
 
-/** After so many events for a group, it reads no further before it gets them. */
+/** A group stops reading at this many events, until they are delivered. */
 const groupEvents = 100_000;
 
 export class WatchHub {
@@ -65,7 +63,7 @@ export class WatchHub {
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
   #keyspace: Keyspace;
-  /** The live watches know everything up to this revision. */
+  /** The live watches have all events up to this revision. */
   #seen: number;
   #isAdvanceDue = false;
   #isCatchingUp = false;
@@ -88,7 +86,7 @@ export class WatchHub {
     return this.#behind.size;
   }
 
-  /** The revision up to which live watches know everything. */
+  /** The revision up to which live watches have all events. */
   get revision(): number {
     this.advance();
     return this.#seen;
@@ -104,12 +102,12 @@ export class WatchHub {
     if (!this.#live.delete(watch)) this.#behind.delete(watch);
   }
 
-  /** Whether the watch knows everything up to `revision`, and begins before that. */
+  /** Whether the watch has all events up to `revision`, and does not begin in the future. */
   isCurrent(watch: Watch): boolean {
     return !this.#behind.has(watch) && watch.next <= this.#seen + 1;
   }
 
-  /** The keyspace has changed. Tells the live watches after the current work. */
+  /** Called when the keyspace has changed. Defers the delivery to live watches. */
   changed(): void {
     if (this.#isAdvanceDue) return;
     this.#isAdvanceDue = true;
@@ -119,7 +117,7 @@ export class WatchHub {
     });
   }
 
-  /** Tells the live watches everything that they do not know yet. */
+  /** Delivers all new events to the live watches. */
   advance(): void {
     const keyspace = this.#options.keyspace();
     const isReplaced = keyspace !== this.#keyspace;
@@ -134,7 +132,7 @@ export class WatchHub {
     this.#seen = revision;
   }
 
-  /** Whether so much has changed that it must be told in steps. */
+  /** Whether there are too many changes to deliver in one step. */
   #isMuch({ changes }: HistoryState): boolean {
     const count = changes.count({ from: sortable(this.#seen + 1), to: null });
     return !(count instanceof Promise) && count > maxLiveChanges;
@@ -182,7 +180,7 @@ export class WatchHub {
     watch.deliver(revision, events);
   }
 
-  /** A live watch has to read on from `revision` by itself. */
+  /** Moves a live watch to those that are behind. It continues at `revision`. */
   #lose(watch: Watch, revision: number): void {
     this.#live.delete(watch);
     watch.next = Math.max(watch.next, revision);
@@ -210,7 +208,7 @@ export class WatchHub {
     this.#failures = 0;
   }
 
-  /** Says it once. A single failure may soon be over, or come from the end of this member. */
+  /** Logs only the second failure. A single one may be transient, or come from this member's shutdown. */
   #noteFailure(error: unknown): null {
     this.#failures++;
     if (this.#failures === 2) {
@@ -220,7 +218,7 @@ export class WatchHub {
     return null;
   }
 
-  /** Some watches that can read on. The next call returns others, if there are any. */
+  /** A group of watches whose readers have room. The next call returns others, if there are any. */
   #readyGroup(): Watch[] {
     const group: Watch[] = [];
     for (const watch of this.#behind) {
@@ -265,7 +263,7 @@ export class WatchHub {
       if (!this.#behind.has(watch) || watch.isFull()) continue;
       const events = news.get(watch);
       if (events !== undefined) this.#send(watch, revision, events);
-      // One that begins later, or has missed nothing, only goes back to the live ones.
+      // A watch that begins later, or has missed nothing, just becomes live again.
       watch.next = Math.max(watch.next, known + 1);
       // It may have ended with these events.
       if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
@@ -273,7 +271,7 @@ export class WatchHub {
     return true;
   }
 
-  /** The next events for these watches, and where to read on. */
+  /** The next events for these watches, and the revision at which to continue. */
   *#newsFor(
     index: WatchIndex<Watch>,
     state: HistoryState,

@@ -1,8 +1,8 @@
 /**
- * Finds the watches that a change concerns.
+ * Finds the watches whose range contains a key.
  *
- * Most watches are of one key or of all keys with one prefix. Both are found by looking up the
- * beginnings of the changed key, so their number does not matter. Other ranges are tried one by one.
+ * Most watches cover one key or one prefix. Both are found by looking up the changed key and its prefixes, so their
+ * number does not matter. Other ranges are tried one by one.
  */
 
 import { afterPrefix } from '../../api/prefix.ts';

@@ -30,10 +30,10 @@ export interface WatchServiceOptions {
   readonly progressIntervalMs: number;
 }
 
-/** A reader that leaves so much unread gets nothing more until it has caught up. */
+/** A reader with more unread bytes than this gets no more events until it has caught up. */
 const maxUnreadBytes = 1024 * 1024;
 
-/** The most watches of a member. */
+/** The maximum number of watches on a member. */
 const maxWatches = 1_000_000;
 
 export function watchService(
@@ -82,7 +82,7 @@ class WatchStream implements MessageReceiver {
     if (createRequest !== undefined) this.#create(createRequest);
     else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== undefined) {
-      // Its client may ask because of a write that this member's copy does not have yet.
+      // The client may be asking about a write that this member has not applied yet.
       this.#member.queryOwn(() => this.#tellProgress(), Number.POSITIVE_INFINITY);
     }
   }
@@ -92,7 +92,7 @@ class WatchStream implements MessageReceiver {
     this.#endIfDone();
   }
 
-  /** Many clients send one request, say that it was the last, and then listen. */
+  /** Many clients send one request, close their side of the stream, and keep listening. */
   #endIfDone(): void {
     if (!this.#hasAllRequests || this.#watches.size > 0) return;
     this.#close();
@@ -147,7 +147,7 @@ class WatchStream implements MessageReceiver {
     this.send({ watchId: id, canceled: true }, this.#member.revision);
   }
 
-  /** Answers only when all watches know everything up to the revision. */
+  /** Answers only when all watches have all events up to the revision. */
   #tellProgress(): void {
     const { hub } = this.#options;
     const { revision } = hub;
@@ -156,7 +156,7 @@ class WatchStream implements MessageReceiver {
     this.send({ watchId: -1 }, revision);
   }
 
-  /** Tells clients that asked for it how far a watch is that had nothing to send. */
+  /** Sends a progress notification for each idle watch that has requested them. */
   notifyIdle(): void {
     const { hub } = this.#options;
     const { revision } = hub;
@@ -195,7 +195,7 @@ class WatchStream implements MessageReceiver {
 /** The encoded events of a message. */
 type Encoded = readonly Uint8Array[];
 
-/** So many events become one part of a message. */
+/** This many events are joined into one part of a message. */
 const joinedEvents = 1000;
 
 class StreamWatch implements Watch {
@@ -292,7 +292,7 @@ class StreamWatch implements Watch {
 /** The tag of `events` in a response: field 11, with a length. */
 const eventsTag = 11 * 8 + 2;
 
-/** Events as bytes, without and with the pair before. Many watches get the same event. */
+/** Encoded events, without and with the previous pair. They are cached, because many watches get the same event. */
 const encodings = [new WeakMap<KeyEvent, Buffer>(), new WeakMap<KeyEvent, Buffer>()] as const;
 
 function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {

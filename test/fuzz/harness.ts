@@ -10,6 +10,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createRandom, type Random } from '../../src/raft/index.ts';
+import { cpuMs, work } from '../cost.ts';
 import { describe, shrink } from './shrink.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -28,20 +29,6 @@ export interface Target<Input> {
 
 /** No input may cost more of the processor than a fixed piece of work so many times. */
 const maxWorks = 40;
-
-/** What somebody does costs so much of the processor, in milliseconds. */
-async function cpuMs(action: () => void | Promise<void>): Promise<number> {
-  const before = process.cpuUsage();
-  await action();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1000;
-}
-
-/** Takes some 80 ms, and longer on a slower machine, as an input does. */
-function work(): void {
-  const texts = Array.from({ length: 100_000 }, (_, at) => `text ${at}`);
-  if (JSON.parse(JSON.stringify(texts)).length !== texts.length) throw new Error('JSON is broken');
-}
 
 export function fuzz<Input>(target: Target<Input>): void {
   test(target.name, { timeout: 2 ** 31 - 1 }, () => run(target));

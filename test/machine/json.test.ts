@@ -7,6 +7,7 @@ import {
   parseJson,
   stringifyJson,
 } from '../../src/machine/json.ts';
+import { costInWorks } from '../cost.ts';
 
 test('values come back as they came, numbers that a double would change included', () => {
   const texts = [
@@ -125,10 +126,10 @@ test('the canonical text is the same for equal values, and for no others', () =>
   );
 });
 
-test('a long number with many zeros is compared in time that grows with its length only', () => {
+test('a long number with many zeros is compared in time that grows with its length only', async () => {
   const zeros = '0'.repeat(1_000_000);
-  const before = process.cpuUsage();
-  assert.notEqual(canonicalJson(parseJson(`1${zeros}1`)), canonicalJson(parseJson(`1${zeros}2`)));
-  const { user } = process.cpuUsage(before);
-  assert.ok(user < 5_000_000, `${user / 1000} ms`); // it was minutes
+  const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
+  const works = await costInWorks(() => assert.notEqual(canonical(1), canonical(2)));
+  // Quadratic time would be minutes, or thousands of works.
+  assert.ok(works < 100, `${works} works`);
 });

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
-import process from 'node:process';
 import { test } from 'node:test';
 import { Connection } from '../../src/rpc/http2/connection.ts';
 import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
 import { preface, settings } from '../../src/rpc/http2/protocol.ts';
 import type { Stream } from '../../src/rpc/http2/stream.ts';
+import { costInWorks } from '../cost.ts';
 import { FakeSocket } from './fake-socket.ts';
 
 /** What a client sends: its settings, and a request. Its streams take so much data without credit. */
@@ -165,13 +165,13 @@ test('a client takes 300,000 messages that wait for it in little time', async ()
   const writer = new FrameWriter(credit as unknown as Socket);
   writer.windowUpdate(1, 32_768);
   writer.flush();
-  const start = process.cpuUsage();
-  for (let taken = 0; taken < 6_000_000; taken += 32_768) {
-    connection.receive(Buffer.concat(credit.written));
-  }
-  const { user, system } = process.cpuUsage(start);
+  const works = await costInWorks(() => {
+    for (let taken = 0; taken < 6_000_000; taken += 32_768) {
+      connection.receive(Buffer.concat(credit.written));
+    }
+  });
   await new Promise((resolve) => setImmediate(resolve));
   assert.ok(Buffer.concat(socket.written).length > 6_000_000);
-  // Otherwise, it takes a minute.
-  assert.ok(user + system < 5_000_000, `${user + system} µs`);
+  // Quadratic time would be a minute, or a thousand works.
+  assert.ok(works < 100, `${works} works`);
 });

@@ -6,6 +6,7 @@ import {
   type Operation,
   readJsonlHistory,
 } from '../../../src/lab/checker/index.ts';
+import { costInWorks } from '../../cost.ts';
 
 const invoke = '{"process":0,"type":"invoke","f":"write","key":"k","value":1}';
 const ok = '{"process":0,"type":"ok","f":"write","key":"k","value":1}';
@@ -241,12 +242,12 @@ test('a history without operations is malformed, and no line is to blame', () =>
   }
 });
 
-test('a long number with many zeros is read in time that grows with its length only', () => {
+test('a long number with many zeros is read in time that grows with its length only', async () => {
   const value = `1${'0'.repeat(1_000_000)}1`;
-  const before = process.cpuUsage();
-  readJsonlHistory([`{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`]);
-  const { user } = process.cpuUsage(before);
-  assert.ok(user < 5_000_000, `${user / 1000} ms`); // it was minutes
+  const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
+  const works = await costInWorks(() => readJsonlHistory([event]));
+  // Quadratic time would be minutes, or thousands of works.
+  assert.ok(works < 100, `${works} works`);
 });
 
 test('a value may be a string of many millions of characters', () => {

@@ -10,6 +10,7 @@ import { keyValue } from '../../../src/store/api/kv.ts';
 import { leaseGrantResponse } from '../../../src/store/api/lease.ts';
 import { connect, type StoreClient, Watch } from '../../../src/store/client/index.ts';
 import type { Subscription } from '../../../src/store/client/watching.ts';
+import { hangMs } from '../../process.ts';
 import { framed } from '../../rpc/framed.ts';
 
 /** A client of a server that answers each call with the next of these. */
@@ -30,7 +31,7 @@ async function connectTo(
   server.on('session', (session) => t.after(() => session.destroy()));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
-  const store = connect({ endpoints: [`127.0.0.1:${port}`], timeoutMs: 60_000 });
+  const store = connect({ endpoints: [`127.0.0.1:${port}`], timeoutMs: hangMs });
   t.after(() => {
     store.close();
     server.close();
@@ -40,18 +41,28 @@ async function connectTo(
 
 test('a thousand writes at once to a server that takes a hundred', async (t) => {
   const server = createServer({ settings: { maxConcurrentStreams: 100 } });
-  const store = await connectTo(t, server, () => ({ message: Buffer.alloc(0) }));
+  let calls = 0;
+  const store = await connectTo(t, server, () => {
+    calls++;
+    return { message: Buffer.alloc(0) };
+  });
   await Promise.all(Array.from({ length: 1000 }, (_, at) => store.put(`${at}`, 'x')));
+  assert.equal(calls, 1000);
 });
 
 test('a lease begins when the server that grants it was asked, and not an earlier one', async (t) => {
-  const startMs = performance.now();
-  const store = await connectTo(t, createServer(), () =>
-    performance.now() - startMs < 2000
-      ? { status: '14', text: 'etcdserver: no leader' }
-      : { message: leaseGrantResponse.encode({ ID: 1n, TTL: 2 }) },
-  );
-  const lease = await store.lease(2);
+  const ttlSeconds = 20;
+  // Time passes only during the first attempt, and that takes longer than the lease lasts.
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  let attempts = 0;
+  const store = await connectTo(t, createServer(), () => {
+    if (++attempts > 1) return { message: leaseGrantResponse.encode({ ID: 1n, TTL: ttlSeconds }) };
+    nowMs += 1000 * (ttlSeconds + 1);
+    return { status: '14', text: 'etcdserver: no leader' };
+  });
+  const lease = await store.lease(ttlSeconds);
+  assert.equal(attempts, 2);
   assert.equal(lease.signal.aborted, false);
 });
 

@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
+import { hangMs } from '../../process.ts';
 import { post } from '../server/members.ts';
 import { testWithEach } from './stores.ts';
 
-const timeoutMs = 60_000;
+const timeoutMs = hangMs;
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
@@ -71,31 +72,40 @@ testWithEach('a user can do what they may, and nothing else', async (start) => {
 
 testWithEach(
   'a program does not notice that its login ends, or that users count',
-  async (start) => {
-    const url = await start({ flags: ['--auth-token-ttl', '1'] });
+  async (start, t) => {
+    const url = await start();
     const port = portOf(url);
     await addUsers(port);
-    const root = { name: 'root', password: 'root-secret' };
-    const store = connect({ endpoints: [url], auth: root, timeoutMs });
-    const use = async (): Promise<void> => {
-      const watch = store.watch('a');
+    const asRoot = async (path: string, request: object): Promise<void> => {
+      const root = { name: 'root', password: 'root-secret' };
+      // Without access control, there is no token.
+      const token = (await post(port, 'auth/authenticate', root)).body['token'];
+      const { status, body } = await post(port, path, request, token?.toString());
+      assert.equal(status, 200, `${path}: ${JSON.stringify(body)}`);
+    };
+    const auth = { name: 'anna', password: 'anna-secret' };
+    const store = connect({ endpoints: [url], auth, timeoutMs });
+    t.after(() => store.close());
+    // Setting a password ends the user's token, as its expiry would.
+    const endLogin = () => asRoot('auth/user/changepw', auth);
+    const use = async (value: string): Promise<void> => {
+      const watch = store.watch('anna/a');
       await watch.ready;
-      await store.put('a', 'x');
-      assert.equal((await watch.next()).value?.value, 'x');
-      // Longer than the token lives.
-      await new Promise((resolve) => setTimeout(resolve, 2500));
-      const second = store.watch('a');
+      await store.put('anna/a', value);
+      assert.equal((await watch.next()).value?.value, value);
+      await endLogin();
+      const second = store.watch('anna/a');
       await second.ready;
-      await Promise.all(Array.from({ length: 5 }, () => store.get('a')));
+      await endLogin();
+      const values = await Promise.all(Array.from({ length: 5 }, () => store.get('anna/a')));
+      assert.deepEqual(values, Array(5).fill(value));
       await watch.return();
       await second.return();
     };
-    await use();
-    const { body } = await post(port, 'auth/authenticate', root);
-    await post(port, 'auth/disable', {}, String(body['token']));
-    await use();
-    await post(port, 'auth/enable', {});
-    await use();
-    store.close();
+    await use('with users');
+    await asRoot('auth/disable', {});
+    await use('without users');
+    await asRoot('auth/enable', {});
+    await use('with users again');
   },
 );

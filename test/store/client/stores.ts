@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
 import { Child } from '../../process.ts';
 import { Members } from '../server/members.ts';
@@ -12,7 +12,10 @@ import type { Authority, Certificate } from './certificates.ts';
 
 /** For tests that need etcd. */
 export const needsEtcd: { readonly skip: false | string } = {
-  skip: spawnSync('etcd', ['--version']).status === 0 ? false : 'etcd is not installed',
+  skip:
+    spawnSync('etcd', ['--version']).status === 0
+      ? false
+      : 'etcd is not installed: make integration',
 };
 
 export interface StoreOptions {
@@ -62,7 +65,10 @@ export const startEtcd: StartStore = async (options = {}) => {
 };
 
 /** A test with this store, and one with etcd. */
-export function testWithEach(name: string, work: (start: StartStore) => Promise<void>): void {
-  test(name, () => work(startOwn));
-  test(`${name}; with etcd`, needsEtcd, () => work(startEtcd));
+export function testWithEach(
+  name: string,
+  work: (start: StartStore, t: TestContext) => Promise<void>,
+): void {
+  test(name, (t) => work(startOwn, t));
+  test(`${name}; with etcd`, needsEtcd, (t) => work(startEtcd, t));
 }

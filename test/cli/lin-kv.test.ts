@@ -214,6 +214,7 @@ test('targets that cannot be written are no reason to fail', async () => {
   await child.until(({ stderr }) => stderr.includes('no target for Prometheus'));
   child.write(message({ type: 'write', msg_id: 2, key: 1, value: 2 }));
   await child.until(({ lines }) => lines.length > 1);
+  assert.match(child.lines[1] ?? '', /"write_ok"/);
 });
 
 test('a metrics port that is taken is no reason to fail', async () => {

@@ -1,6 +1,8 @@
 /** The measured load of the processors. */
 
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { measureProcessorLoad } from '../../src/maelstrom/processor-load.ts';
@@ -30,11 +32,21 @@ test('processors that tell nothing count as idle', async () => {
   assert.equal(load(), 0);
 });
 
-test("this machine's processors say something sensible", async () => {
+test('the load counts all processors, and every kind of work', async (t) => {
+  const none = { user: 0, nice: 0, sys: 0, irq: 0, idle: 0 };
+  let processors = [none, none];
+  t.mock.method(os, 'cpus', () => processors.map((times) => ({ times })));
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
   const clock = new VirtualClock();
   const load = measureProcessorLoad(clock);
-  // Their times are counted in steps of 10 ms.
-  for (let turn = 0, at = performance.now(); turn < 1e9 && performance.now() < at + 50; turn++);
+  processors = [
+    { user: 400, nice: 200, sys: 100, irq: 50, idle: 250 },
+    { ...none, idle: 1000 },
+  ];
   await clock.advance(1000);
-  assert.ok(load() >= 0 && load() <= 1, String(load()));
+  assert.equal(load(), 750 / 2000);
 });

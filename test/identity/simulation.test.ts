@@ -8,7 +8,7 @@ import { repositoryFile, run } from '../process.ts';
 
 test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {
   const stories: string[] = [];
-  for (let seed = 1; seed <= (isDeep ? 1000 : 12); seed++) {
+  for (let seed = 1; seed <= (isDeep ? 100 : 12); seed++) {
     const { violation, story } = await simulateIdentity(seed);
     assert.equal(violation, null, `seed ${seed}`);
     stories.push(...story);

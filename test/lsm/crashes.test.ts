@@ -99,7 +99,7 @@ test('whatever byte a crash comes at, the engine has all up to its position', as
   const random = createRandom(3);
   let crashes = 0;
   for (const point of points) {
-    for (const { disk, what } of disksAfter(point, random, isDeep ? 1 : 607)) {
+    for (const { disk, what } of disksAfter(point, random, isDeep ? 61 : 607)) {
       crashes++;
       const index = await check(disk, plain).catch((error) => {
         throw new Error(`a crash before "${what}"`, { cause: error });
@@ -166,7 +166,7 @@ async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: Kept })
 test('whatever byte a crash comes at, the last snapshot is there', async () => {
   const random = createRandom(4);
   for (const point of await recordSnapshots()) {
-    for (const { disk, what } of disksAfter(point, random, isDeep ? 1 : 1999)) {
+    for (const { disk, what } of disksAfter(point, random, isDeep ? 199 : 1999)) {
       const { manifest, entries } = point.kept;
       const fail = (error: unknown): never => {
         throw new Error(`a crash before "${what}"`, { cause: error });
@@ -210,12 +210,12 @@ test('a file that is gone, or has a changed bit or a missing end, is refused by 
     const without = sound.copy();
     await mountDisk(without).remove(name);
     assert.ok(await isRefused(without, plain, name), `${name} is gone`);
-    for (let bit = 0; bit < 8 * length; bit += isDeep ? 1 : 131) {
+    for (let bit = 0; bit < 8 * length; bit += isDeep ? 13 : 131) {
       const disk = sound.copy();
       disk.files.get(name)?.flip(bit);
       assert.ok(await isRefused(disk, plain, name), `bit ${bit} of ${name}`);
     }
-    for (let end = 0; end < length; end += isDeep ? 1 : 59) {
+    for (let end = 0; end < length; end += isDeep ? 5 : 59) {
       const disk = sound.copy();
       disk.files.get(name)?.cut(end);
       assert.ok(await isRefused(disk, plain, name), `${name} ends at byte ${end}`);

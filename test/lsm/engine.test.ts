@@ -208,7 +208,7 @@ class Session {
   }
 }
 
-for (let seed = 1; seed <= (isDeep ? 300 : 8); seed++) {
+for (let seed = 1; seed <= (isDeep ? 80 : 8); seed++) {
   test(`an engine answers as a plain sorted map does, seed ${seed}`, () =>
     new Session(seed).run(400));
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { explore, type World, worlds } from '../../../src/lab/exploration/index.ts';
+import { deepUnless } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 
 const guide = repositoryFile('docs/simulation.md');
@@ -43,8 +44,8 @@ for (const world of worlds) {
   const expected = documented().get(world.name);
   // A fault of the core can make a world far larger than it is.
   const most = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
-  const isLarge = (expected?.states ?? 0) > largest;
-  test(`no state of ${world.name} breaks a rule: ${world.aim}`, { skip: isLarge }, () => {
+  const depth = deepUnless((expected?.states ?? 0) <= largest);
+  test(`no state of ${world.name} breaks a rule: ${world.aim}`, depth, () => {
     const { verdict, figures } = explore(world, { maxStates: most });
     const tale = verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
     assert.equal(verdict.kind, 'complete', tale.join('\n'));
@@ -53,11 +54,13 @@ for (const world of worlds) {
   });
 }
 
-test('the table in the guide is written anew', { skip: !isUpdate }, () => {
+function writeTable(): void {
   const text = readFileSync(guide, 'utf8')
     .replaceAll(rows, '')
     .replace(/\n{3,}/g, '\n\n');
   const ruler = '| --- | ---: | ---: | ---: | ---: | --- |\n';
   assert.ok(text.includes(ruler), 'the table has a head');
   writeFileSync(guide, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
-});
+}
+
+if (isUpdate) test('the table in the guide is written anew', writeTable);

@@ -7,7 +7,7 @@ import type { SeedResult } from '../../../src/lab/simulation/run-seed.ts';
 import { soak } from '../../../src/lab/simulation/soak.ts';
 import { deep, isDeep } from '../../deep.ts';
 
-const [from = 1, to = from] = (process.env['SIMULATION_SEEDS'] ?? (isDeep ? '1..100' : '1..4'))
+const [from = 1, to = from] = (process.env['SIMULATION_SEEDS'] ?? (isDeep ? '1..500' : '1..4'))
   .split('..')
   .map(Number);
 

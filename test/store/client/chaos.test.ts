@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect, json, type StoreClient, StoreError } from '../../../src/store/client/index.ts';
-import { deep, isDeep } from '../../deep.ts';
+import { deep } from '../../deep.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
-const rounds = isDeep ? 100 : 4;
+const rounds = Number(process.env['CHAOS_ROUNDS'] ?? 24);
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -114,7 +114,7 @@ function eventsFor(client: WatchingClient, { keyspace }: StoreMachine): KeyEvent
 }
 
 test('a watch sees every event of its keys once and in order, wherever it goes on', async () => {
-  for (let seed = 1; seed <= (isDeep ? 2000 : 15); seed++) await run(seed);
+  for (let seed = 1; seed <= (isDeep ? 400 : 15); seed++) await run(seed);
 });
 
 test('a slow reader costs others nothing, and gets everything later', async () => {

@@ -1,12 +1,14 @@
 # Everything here needs Node.js (20.19 or newer), git and make; npm brings the compiler and the linter.
+# `make integration` and `make deep` also need Go, which builds etcd and bbolt.
 
 SOURCES := $(shell find src test examples -name node_modules -prune -o -name '*.ts' -print 2>/dev/null)
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
+ETCD_TOOLS := test/etcd/bin/.built
 
-.PHONY: help run maelstrom test tools unit fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum bench profile bench-storage torture clean
+.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum bench profile bench-storage torture clean
 
 help: ## show this list
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 16
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 22
 
 run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
 	bin/raftwright test -w lin-kv --bin bin/lin-kv --node-count 5 --time-limit 20 --rate 100 \
@@ -15,16 +17,24 @@ run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
 maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)
 
-test: tools check unit ## install, build, check types, lint, format and import rules, and run all tests
+test: tools check unit ## install, build, check types, lint, format and import rules, and run the usual tests
 
-tools: ## install the Debian packages that some tests need: chromium, prometheus with promtool, etcdctl
+tools: ## as root, install the Debian packages that some tests need: chromium, prometheus, etcdctl, openssl, gcc
 	@sh test/tools.sh
 
 check: build ## lint and format
 	npx --no-install biome ci .
 
-unit: build ## run all tests, nothing else
-	node dist/test/run.js
+unit: build ## run the usual tests, nothing else
+	node dist/test/run.js unit
+
+integration: build $(ETCD_TOOLS) ## two versions in one cluster, restore, failover, install from git, real etcd and bbolt
+	@sh test/tools.sh --demand openssl
+	node dist/test/run.js integration
+
+$(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
+	sh test/etcd/build.sh
+	@touch $@
 
 fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other
 	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/fuzz/*.test.js
@@ -72,10 +82,9 @@ theatre: build ## write docs/theatre/index.html anew: the core in a page, to be 
 soak: build ## simulate many seeds on all cores: make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
 
-deep: build api ## all tests with more inputs, 10,000 seeds, every state of all small worlds
-	DEEP=1 node dist/test/run.js
-	bin/raftwright simulate --seeds 1..10000
-	bin/raftwright explore
+deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds; half an hour
+	@sh test/tools.sh --demand
+	node dist/test/run.js deep
 
 explore: build ## visit every state of all small worlds, some minutes; see docs/simulation.md
 	bin/raftwright explore
@@ -99,4 +108,4 @@ torture: build ## minutes of kills and failing system calls on real processes: m
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/storage/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
-	rm -rf dist node_modules store test/api-reference/node_modules
+	rm -rf dist node_modules store test/api-reference/node_modules test/etcd/bin

@@ -1,6 +1,6 @@
 /** What `make deep` runs in addition to `make test`. */
 
-/** True in `make deep`. */
+/** True in `make deep`, and in `make integration`, which runs a part of its files. */
 export const isDeep: boolean = process.env['DEEP'] === '1';
 
 interface Depth {

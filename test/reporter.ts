@@ -1,22 +1,38 @@
-/** The output of `make test`: the report of Node.js, followed by the names of the failed tests. */
+/**
+ * The output of `make test`: the report of Node.js, followed by the reasons of skipped tests and the names
+ * of failed ones. These come last, so that a log of which only the end was kept still has them.
+ */
 
 import { relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { spec, type TestEvent } from 'node:test/reporters';
 
-/** In the last lines, so that a log of which only the end was kept still has them. */
-export default async function* report(
+/** Unless tests `maySkip`, a skipped test counts as failed, and sets the exit code. */
+export async function* report(
   events: AsyncIterable<TestEvent>,
+  maySkip: boolean,
 ): AsyncGenerator<string, void> {
   const failures: string[] = [];
+  const skips = new Map<string, number>();
+  function noteSkip(name: string, reason: string): void {
+    if (maySkip) skips.set(reason, (skips.get(reason) ?? 0) + 1);
+    else failures.push(`  ${name}: must not be skipped, but ${reason}`);
+  }
   async function* noted(): AsyncGenerator<TestEvent> {
     for await (const event of events) {
       if (event.type === 'test:fail') failures.push(...nameOf(event.data));
+      if (event.type === 'test:pass' && event.data.skip) {
+        const { name, skip } = event.data;
+        noteSkip(name, skip === true ? 'it does not apply here' : skip);
+      }
       yield event;
     }
   }
   yield* Readable.from(noted()).pipe(new spec());
-  if (failures.length > 0) yield `\n${failures.length} failed:\n${failures.join('\n')}\n`;
+  for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
+  if (failures.length === 0) return;
+  process.exitCode = 1;
+  yield `\n${failures.length} failed:\n${failures.join('\n')}\n`;
 }
 
 /** Nothing for a suite or a test that failed only because one within it did. */

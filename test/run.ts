@@ -1,14 +1,19 @@
 /**
- * `make unit`: runs all tests. Those of a folder that need no process of their own share one, because
- * starting a process takes longer than most test files.
+ * `node dist/test/run.js [unit|integration|deep]` runs a suite of tests. Those of a folder that need no
+ * process of their own share one, because starting a process takes longer than most test files.
  */
 
 import { readdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { run } from 'node:test';
+import type { TestEvent } from 'node:test/reporters';
 import { fileURLToPath } from 'node:url';
-import { isDeep } from './deep.ts';
-import report from './reporter.ts';
+import { repositoryFile } from './process.ts';
+import { report } from './reporter.ts';
+import { filesOf, suites } from './suites.ts';
+
+const suite = suites.find((name) => name === (process.argv[2] ?? 'unit'));
+if (suite === undefined) throw new Error(`the suite must be one of ${suites.join(', ')}`);
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 
@@ -38,6 +43,9 @@ const shared: readonly string[] = [
 /** These take longest, so they begin first. */
 const longest: readonly string[] = [
   'lab/store/run',
+  'lab/exploration',
+  'lab/simulation',
+  'museum',
   'lab/testbed',
   'package',
   'lab/theatre',
@@ -45,9 +53,8 @@ const longest: readonly string[] = [
   'guide',
 ];
 
-const files = readdirSync(here, { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.test.js') && (isDeep || !file.endsWith('.deep.test.js')))
-  .sort();
+const compiled = readdirSync(here, { recursive: true, encoding: 'utf8' });
+const files = filesOf(suite, compiled.filter((file) => file.endsWith('.test.js')).sort());
 
 /** Writes a file that imports all tests of a folder. */
 function together(folder: string): string {
@@ -67,15 +74,22 @@ const rank = (path: string): number => {
 const alone = files
   .filter((file) => !shared.includes(dirname(file)))
   .map((file) => join(here, file));
-const all = [...shared.map(together), ...alone].sort((a, b) => rank(a) - rank(b));
+const folders = shared.filter((folder) => files.some((file) => dirname(file) === folder));
+const all = [...folders.map(together), ...alone].sort((a, b) => rank(a) - rank(b));
 
 // With this variable, Node.js parses all root certificates at each start, which triples its cost. Tests start
-// many processes, and only deep ones reach a registry.
-if (!isDeep) delete process.env['NODE_EXTRA_CA_CERTS'];
+// many processes, and none reaches a registry.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+if (suite !== 'unit') {
+  process.env['DEEP'] = '1';
+  process.env['PATH'] = `${repositoryFile('test/etcd/bin')}${delimiter}${process.env['PATH']}`;
+}
+// With twelve rounds, each kind of fault meets each member once.
+if (suite === 'integration') process.env['CHAOS_ROUNDS'] = '12';
 
 run({ files: all, concurrency: 3 })
   .on('test:fail', () => {
     process.exitCode = 1;
   })
-  .compose(report)
+  .compose((events: AsyncIterable<TestEvent>) => report(events, suite !== 'integration'))
   .pipe(process.stdout);

@@ -40,7 +40,9 @@ test('what was written is read again', () => {
 
 const hasBbolt = spawnSync('bbolt', ['version']).status === 0;
 
-test('bbolt finds no fault', { skip: hasBbolt ? false : 'bbolt is not installed' }, () => {
+test('bbolt finds no fault', {
+  skip: hasBbolt ? false : 'bbolt is not installed: make integration',
+}, () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-bolt-'));
   const path = join(directory, 'file');
   for (const [name, buckets] of Object.entries(examples)) {

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { build } from 'esbuild';
+import { isDeep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 
 /** The last commit of the version before this one. Change it with each release. */
@@ -17,13 +18,16 @@ export const earlierLevel = 2;
 const root = repositoryFile('');
 const isKnown = spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0;
 
-/** The options of tests that need the earlier version. */
+const advice = `the clone has no commit ${commit}: run \`git fetch --unshallow\``;
+
+/** The options of tests that need the earlier version. Only `make test` skips them without it. */
 export const withHistory: { readonly skip: string | false } = {
-  skip: isKnown ? false : `the clone has no commit ${commit}`,
+  skip: isKnown || isDeep ? false : advice,
 };
 
 /** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
 export async function earlierVersion(): Promise<string> {
+  if (!isKnown) throw new Error(advice);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));
   const archive = join(directory, 'archive.tar');

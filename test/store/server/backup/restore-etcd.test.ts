@@ -21,7 +21,7 @@ import { Members } from '../members.ts';
 const hasEtcd = ['etcd --version', 'etcdutl version'].every(
   (command) => spawnSync('/bin/sh', ['-c', command]).status === 0,
 );
-const skip = hasEtcd ? false : 'etcd and etcdutl are not installed';
+const skip = hasEtcd ? false : 'etcd and etcdutl are not installed: make integration';
 
 test('etcd has every revision of a store, and the store then has those of etcd', {
   skip,

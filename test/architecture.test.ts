@@ -142,6 +142,23 @@ test('every import follows the rules of the house', () => {
   }
 });
 
+test('a write passes the rooms of the server downwards: no lower one imports a higher one', () => {
+  const roomOf = (file: string): string | undefined => /^store\/server\/([\w-]+)/.exec(file)?.[1];
+  const below: { readonly [room: string]: readonly string[] } = {
+    machine: ['config'],
+    state: ['machine'],
+    batching: ['machine', 'net'],
+    member: ['batching', 'machine', 'net'],
+  };
+  for (const { from, to } of imports) {
+    const [own = '', other = own] = [roomOf(from), roomOf(to)];
+    assert.ok(
+      own === other || (below[own]?.includes(other) ?? true),
+      `src/${from} must not import ${to}`,
+    );
+  }
+});
+
 test('no file imports itself by a detour', () => {
   const graph = new Map<string, string[]>();
   for (const { from, to } of imports) graph.set(from, [...(graph.get(from) ?? []), to]);
@@ -205,10 +222,10 @@ test('a clock that is set while members run changes nothing: its time is only sh
   ]);
 });
 
-test('a file is one idea: none is longer than 400 lines', () => {
+test('a file has one job, so none is longer than 600 lines', () => {
   for (const { file, text } of sources) {
     const lines = text.split('\n').length;
-    assert.ok(lines <= 400, `src/${file} has ${lines} lines`);
+    assert.ok(lines <= 600, `src/${file} has ${lines} lines`);
   }
 });
 

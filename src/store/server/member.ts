@@ -32,7 +32,7 @@ export interface MemberOptions {
   readonly cluster: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: StoreMachine;
-  /** Where the first members listen, until they tell it themselves. */
+  /** The addresses of the first members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
   /** Default: real time, and batches begin at the end of the event loop's turn. */
   readonly clock?: Pick<Clock, 'now' | 'defer'>;
@@ -43,7 +43,7 @@ export interface MemberOptions {
 /** Takes the result of an operation, or why there is none. */
 export interface Answering {
   readonly timeoutMs: number;
-  /** Who the client is, when that is known. */
+  /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
   metadata?(name: string): string | undefined;
   fail(error: { readonly code: number; readonly message: string }): void;
@@ -58,7 +58,7 @@ export class Member {
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
   /** The current term. */
   raftTerm: number;
-  /** Whether this member has had all that was acknowledged before its start. */
+  /** Whether this member has applied all that was acknowledged before its start. */
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
@@ -69,7 +69,7 @@ export class Member {
   readonly #neededLevels: ReadonlyMap<CommandKind, number>;
   /** Reads that wait until this member's copy has what it has acknowledged. */
   readonly #ownReads = new Set<() => void>();
-  /** The beginning of each header. */
+  /** The encoded ids of the cluster and this member, which begin each header. */
   #ids: Uint8Array = new Uint8Array(0);
   readonly #writes: WriteBatches;
 
@@ -86,18 +86,17 @@ export class Member {
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
       isSupported: () => this.supports(commandKinds.batch),
-      maxTimeoutMs: requestTimeoutMs,
       clock: options.clock ?? { now: realClock.now, defer: grouping.add },
     });
   }
 
-  /** Notes who leads. The owner tells each change. */
+  /** Notes the leader and the term. `serve` calls it at each change. */
   follow(leader: string | null, term: number): void {
     this.raftTerm = term;
     if (leader === null) for (const read of this.#ownReads) read();
   }
 
-  /** Notes the identity of the cluster and its members. The owner tells each change. */
+  /** Notes the identity of the cluster and its members. `serve` calls it at each change. */
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.takesPart = kind === 'admitted' || kind === 'unidentified';
@@ -106,7 +105,7 @@ export class Member {
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
   }
 
-  /** What ids are made from. A cluster that has run without an identity keeps those that clients know. */
+  /** The text that ids are made from. A cluster that has run without an identity keeps those that clients know. */
   get #origin(): string {
     return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
   }
@@ -131,7 +130,7 @@ export class Member {
     return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
   }
 
-  /** An answer's first field. What follows it is added behind. */
+  /** The first field of an answer. The other fields follow it. */
   header(revision: number = this.machine.keyspace.revision): Uint8Array {
     return encodeHeader(this.#ids, revision, this.raftTerm);
   }
@@ -161,7 +160,7 @@ export class Member {
             encodeUserCommand({ identity: call.identity, command: sent }),
           )
         : sent;
-    this.#writes.add(command, call.timeoutMs, (outcome) => {
+    this.#writes.add(command, Math.min(call.timeoutMs, requestTimeoutMs), (outcome) => {
       if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
       this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
       attempt(call, () => {
@@ -173,7 +172,7 @@ export class Member {
     });
   }
 
-  /** Carries out a client's command, and replies with its answer. */
+  /** Applies a client's command, and replies with its answer. */
   answer(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
@@ -184,8 +183,8 @@ export class Member {
   }
 
   /**
-   * What a client may read, or null if users are not checked. Commands are checked when they are
-   * carried out.
+   * The rights of a client, or null if users are not checked. Commands are checked when they are
+   * applied.
    *
    * @throws GrpcError when the user is not known
    */
@@ -205,7 +204,7 @@ export class Member {
 
   /**
    * Calls `read` when this member's copy has everything that this member has acknowledged, because
-   * clients expect to see at least their own writes. Without a leader they see what is here.
+   * clients expect to see at least their own writes. Without a leader they see the copy as it is.
    */
   queryOwn(read: () => void, timeoutMs: number): void {
     if (this.replica.leader === null || this.hasAcknowledged) return read();

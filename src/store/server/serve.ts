@@ -42,16 +42,16 @@ import { stateDirectory } from './state/state-directory.ts';
 import { withoutSync } from './state/without-sync.ts';
 import { type Certificates, followCertificates } from './tls/certificates.ts';
 
-/** What gRPC messages may have beyond the longest request, in bytes. */
+/** A gRPC message may exceed the longest request by this many bytes. */
 const grpcOverheadBytes = 512 * 1024;
 
-/** Larger results do not fit into a message between members, so each takes its own. In bytes. */
+/** Larger results do not fit into a message between members, so each member uses its own. In bytes. */
 const largeResultBytes = 15 * 1024 * 1024;
 
 /** How long open calls have when the member ends, in milliseconds. */
 const graceMs = 3000;
 
-/** A busy member handles what all its clients have sent, and then writes and sends it together. */
+/** A busy member handles the requests of all its clients, and then writes and sends once. */
 const clock: Clock = { ...realClock, defer: working.add };
 
 export interface RunningMember {
@@ -109,7 +109,7 @@ class Running implements RunningMember {
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
   #member: Member | null = null;
   #services: Services | null = null;
-  /** Not null if this member ends to look for its place again, also at these addresses. */
+  /** Not null if this member ends to look for its cluster again, also at these addresses. */
   wrongCluster: { readonly callers: readonly string[] } | null = null;
 
   constructor(setup: Setup) {

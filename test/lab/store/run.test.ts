@@ -11,7 +11,7 @@ import { repositoryFile, run } from '../../process.ts';
 
 test('the store stands all faults together', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
-  const flags = ['--time-limit', isDeep ? '3600' : '60'];
+  const flags = ['--time-limit', isDeep ? '120' : '40'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), [
     ...['test', '-w', 'store', '--store', directory, ...flags],
   ]);

@@ -8,11 +8,10 @@
 
 import type { Clock, Outcome } from '../../../replica/index.ts';
 import { defaultMaxOpenRequests } from '../../../replica/replica-options.ts';
-import { mediumBytes } from '../../../replica/turns.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 
-/** The limit of a batch. Commands up to this size pass larger ones on their way to the leader. */
-export const maxBatchBytes: number = mediumBytes;
+/** The limit of a batch. LevelDB lets a small write wait for as many bytes. */
+export const maxBatchBytes: number = 128 * 1024;
 
 /**
  * A write counts as its length and this many bytes, for the work of applying it. That limits the writes in a
@@ -29,15 +28,12 @@ export interface WriteBatchesOptions {
   ) => Promise<Outcome<Uint8Array>>;
   /** Whether all members understand batches. Until then, each write is a full one. */
   readonly isSupported: () => boolean;
-  /** No write waits longer for its outcome, in milliseconds. */
-  readonly maxTimeoutMs: number;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
   readonly clock: Pick<Clock, 'now' | 'defer'>;
 }
 
 interface Write {
   readonly command: Uint8Array;
-  readonly arrivalMs: number;
   readonly deadlineMs: number;
   readonly done: (outcome: Outcome<Uint8Array>) => void;
 }
@@ -63,8 +59,7 @@ export class WriteBatches {
     }
     this.#openWrites++;
     const { clock, isSupported } = this.#options;
-    const arrivalMs = clock.now();
-    const write = { command, arrivalMs, deadlineMs: arrivalMs + timeoutMs, done };
+    const write = { command, deadlineMs: clock.now() + timeoutMs, done };
     const bytes = sizeOf(write);
     if (bytes >= maxBatchBytes || !isSupported()) return void this.#send([write]);
     if (this.#nextBytes + bytes > maxBatchBytes) void this.#send(this.#takeNext());
@@ -91,13 +86,13 @@ export class WriteBatches {
 
   /** Resolves when all these writes have their outcome. */
   async #send(waiting: readonly Write[]): Promise<void> {
-    const { clock, submit, maxTimeoutMs } = this.#options;
+    const { clock, submit } = this.#options;
     const nowMs = clock.now();
     const writes: Write[] = [];
     let bytes = 0;
     let deadlineMs = nowMs;
     for (const write of waiting) {
-      if (Math.min(write.deadlineMs, write.arrivalMs + maxTimeoutMs) <= nowMs) {
+      if (write.deadlineMs <= nowMs) {
         this.#end(write, { kind: 'refused', reason: 'timedOut' });
         continue;
       }
@@ -106,10 +101,9 @@ export class WriteBatches {
       // One impatient client must not end the wait of the others.
       deadlineMs = Math.max(deadlineMs, write.deadlineMs);
     }
-    const [oldest] = writes;
-    if (oldest === undefined) return;
-    const timeoutMs = Math.min(deadlineMs, oldest.arrivalMs + maxTimeoutMs) - nowMs;
-    const outcome = await submit(batchOf(writes.map(({ command }) => command)), timeoutMs, bytes);
+    if (writes.length === 0) return;
+    const batch = batchOf(writes.map(({ command }) => command));
+    const outcome = await submit(batch, deadlineMs - nowMs, bytes);
     if (outcome.kind !== 'done') {
       for (const write of writes) this.#end(write, outcome);
       return;

@@ -67,10 +67,15 @@ export class BatchResult {
   }
 }
 
-/** The result of each write in the result of `batchOf`. Null for one that was left out. */
+/** The result of each write in the result of `batchOf`. One that was left out is null or missing. */
 export function resultsIn(result: Uint8Array, writes: number): readonly (Uint8Array | null)[] {
   if (writes === 1) return [result];
-  return split(result, 0).map((each) => (each.length === 0 ? null : each));
+  try {
+    return split(result, 0).map((each) => (each.length === 0 ? null : each));
+  } catch {
+    // A malformed answer of the leader must not end this member.
+    return [];
+  }
 }
 
 const joinedBytes = (parts: readonly Uint8Array[]): number =>

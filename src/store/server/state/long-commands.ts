@@ -9,28 +9,24 @@ import { type Keys, rangeOf } from '../../mvcc/requests.ts';
 import type { Outline } from './outline.ts';
 
 /**
- * Whether a command deletes or reads more than `shortKeys` keys. It is a promise if they must be counted
- * on a disk.
+ * How many keys a command deletes or reads in ranges and by leases. It is a promise if they must be counted on a
+ * disk.
  */
-export function isLong(
-  keyspace: Keyspace,
-  outline: Outline,
-  shortKeys: number,
-): boolean | Promise<boolean> {
-  let keys = 0;
-  for (const id of outline.endedLeases ?? []) keys += keyspace.leases.get(id)?.keys.size ?? 0;
+export function countKeys(keyspace: Keyspace, outline: Outline): number | Promise<number> {
   const requests = requestsIn(outline);
   // A key may have any number of earlier versions.
-  const isEarlier = requests.some(({ revision = 0 }) => revision > 0);
+  if (requests.some(({ revision = 0 }) => revision > 0)) return Number.POSITIVE_INFINITY;
+  const leased = (outline.endedLeases ?? []).map((id) => keyspace.leases.get(id)?.keys.size ?? 0);
   const ranges = requests.filter(({ rangeEnd }) => rangeEnd !== '').map(rangeOf);
-  if (keys > shortKeys || isEarlier || ranges.length === 0) return keys > shortKeys || isEarlier;
+  if (ranges.length === 0) return sum(leased);
   const { live } = keyspace.isOnDisk ? keyspace.view() : keyspace.versions;
-  const counts = ranges.map((range) => live.count(range));
-  const areMany = (known: readonly number[]): boolean =>
-    known.reduce((sum, count) => sum + count, 0) > shortKeys;
-  const isKnown = counts.every((count): count is number => typeof count === 'number');
-  return isKnown ? areMany(counts as number[]) : Promise.all(counts).then(areMany);
+  const counts = [...leased, ...ranges.map((range) => live.count(range))];
+  return counts.every((count) => typeof count === 'number')
+    ? sum(counts)
+    : Promise.all(counts).then(sum);
 }
+
+const sum = (counts: readonly number[]): number => counts.reduce((all, count) => all + count, 0);
 
 /** A part of a command that may have a range. */
 type Request = Keys & { readonly revision?: number };

@@ -7,7 +7,7 @@ import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
 import { commandsIn } from '../machine/batch.ts';
-import { isLong } from './long-commands.ts';
+import { countKeys } from './long-commands.ts';
 import { type Outline, outlineOf } from './outline.ts';
 import { pauses } from './pauses.ts';
 
@@ -16,9 +16,11 @@ export class Prefetch {
   #loaded: LoadedVersions | null = null;
   /** The prepared commands that will be applied in steps. */
   #long: readonly Uint8Array[] = [];
+  /** How many keys the short commands since the last long one have touched. */
+  #touchedKeys = 0;
   readonly pause: () => Promise<void> | null = pauses();
 
-  /** @param shortKeys a command that deletes or reads more keys than this is applied in steps */
+  /** @param shortKeys short commands delete or read at most this many keys without a pause */
   constructor(shortKeys = 1000) {
     this.#shortKeys = shortKeys;
   }
@@ -27,15 +29,24 @@ export class Prefetch {
   prepare(keyspace: Keyspace, logged: readonly Uint8Array[]): Promise<void> | null {
     const commands = logged.flatMap(commandsIn);
     const outlines = commands.map(outlineOf);
-    const load = (areLong: readonly boolean[]): Promise<void> | null => {
+    const load = (counts: readonly number[]): Promise<void> | null => {
+      this.#touchedKeys = 0;
+      const areLong = counts.map((count) => !this.#fits(count));
       this.#long = commands.filter((_, at) => areLong[at]);
       const short = outlines.filter((_, at) => !areLong[at]);
       const long = outlines.filter((_, at) => areLong[at]);
       return this.#load(keyspace, short, long);
     };
-    const areLong = outlines.map((outline) => isLong(keyspace, outline, this.#shortKeys));
-    if (!areLong.some((known) => known instanceof Promise)) return load(areLong as boolean[]);
-    return Promise.all(areLong).then((known) => load(known) ?? undefined);
+    const counts = outlines.map((outline) => countKeys(keyspace, outline));
+    if (counts.every((count) => typeof count === 'number')) return load(counts);
+    return Promise.all(counts).then((known) => load(known) ?? undefined);
+  }
+
+  /** Whether a command that touches this many keys is short. Many such commands share the limit. */
+  #fits(keys: number): boolean {
+    if (this.#touchedKeys + keys > this.#shortKeys) return false;
+    this.#touchedKeys += keys;
+    return true;
   }
 
   #load(
@@ -57,7 +68,11 @@ export class Prefetch {
   /** Begins a command that must be applied in steps. Returns false for all other commands. */
   beginLong(keyspace: Keyspace, command: Uint8Array): boolean {
     // In memory, keys are counted at once, and nothing is prepared.
-    if (!keyspace.isOnDisk) return isLong(keyspace, outlineOf(command), this.#shortKeys) === true;
+    if (!keyspace.isOnDisk) {
+      if (this.#fits(countKeys(keyspace, outlineOf(command)) as number)) return false;
+      this.#touchedKeys = 0;
+      return true;
+    }
     if (!this.#long.some((long) => Buffer.compare(long, command) === 0)) return false;
     // Loaded versions retain every later write, so release them unless a transaction needs them. The following commands
     // are prepared again.

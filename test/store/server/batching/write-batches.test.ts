@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
 import {
   deleteRangeRequest,
+  deleteRangeResponse,
   type PutRequest,
   putRequest,
   putResponse,
@@ -28,7 +29,9 @@ import {
 import { decodeResult } from '../../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { type Answering, Member, requestTimeoutMs } from '../../../../src/store/server/member.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { repositoryFile } from '../../../process.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
@@ -195,16 +198,54 @@ test('a batch has the time of its most patient write, and leaves out those witho
   assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 3], 1800]);
 });
 
-test('no write waits longer than the limit for all requests', async () => {
+test('a write that has waited long does not shorten the time of a new one', async () => {
   const { log, time, put, sizes } = setUp();
   for (const key of 'abc') {
+    time.ms += 3000;
     void put({ key }, { timeoutMs: Number.POSITIVE_INFINITY });
     await sizes();
-    time.ms += 1000;
   }
   log[0]?.lose();
-  assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 2], requestTimeoutMs - 2000]);
+  assert.deepEqual([await sizes(), log[1]?.timeoutMs], [[1, 2], requestTimeoutMs]);
 });
+
+test('a malformed result leaves the outcome of its writes unknown', async () => {
+  const { machine, put, commitAll } = setUp();
+  machine.apply = () => Uint8Array.of(9, 0);
+  const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
+  await commitAll();
+  assert.deepEqual(await answers, [timedOut, timedOut]);
+});
+
+for (const [where, memoryBytes] of Object.entries({ 'in memory': 1e9, 'on disk': 0 })) {
+  test(`many short deletions in a batch share the limit of one step, ${where}`, async () => {
+    const state = new MemberState(new MemoryDisk(), { memoryBytes, shortKeys: 4 });
+    const machine = state.createMachine();
+    await state.open(null);
+    const apply = async (commands: readonly Uint8Array[]) => {
+      const batch = batchOf(commands);
+      await machine.prepare?.([batch]);
+      const result = machine.applyInSteps?.(batch);
+      return { isAtOnce: !(result instanceof Promise), result: await result };
+    };
+    await apply([allAreNew]);
+    const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
+    await apply(keys.map((key) => commandOf(commandKinds.put, putRequest.encode({ key }))));
+    assert.equal(machine.keyspace.isOnDisk, memoryBytes === 0);
+    const { isAtOnce, result = Uint8Array.of() } = await apply(
+      [...'abcde'].map((key) =>
+        commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}3` })),
+      ),
+    );
+    assert.ok(!isAtOnce);
+    const answers = resultsIn(result, 5).map((each) => decodeResult(each as Uint8Array));
+    assert.deepEqual(
+      answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
+      [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
+    );
+    await state.close();
+  });
+}
 
 test('results beyond the limit are left out, and the first never is', () => {
   const results = new BatchResult(Uint8Array.of(commandKinds.batch), 3);

@@ -147,7 +147,7 @@ test('a write passes the rooms of the server downwards: no lower one imports a h
   const below: { readonly [room: string]: readonly string[] } = {
     machine: ['config'],
     state: ['machine'],
-    batching: ['machine', 'net'],
+    batching: ['machine'],
     member: ['batching', 'machine', 'net'],
   };
   for (const { from, to } of imports) {

@@ -3,8 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { portOf } from '../store/server/cluster/urls.ts';
 import type { MemberFlags } from '../store/server/config/flags.ts';
+import { portOf } from '../store/server/config/urls.ts';
 
 export async function runLocal({
   local,

@@ -5,11 +5,11 @@ import type { Clock } from '../../../replica/index.ts';
 import type { TcpNetwork } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
+import { dialled, hostOf, isSecure } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
-import { dialled, hostOf, isSecure } from './urls.ts';
 
 /** How often a removed member checks whether the cluster still needs it, in milliseconds. */
 const lookMs = 100;

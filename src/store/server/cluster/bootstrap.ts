@@ -18,12 +18,12 @@ import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
+import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 import { wait } from '../state/pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
 import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from './remedies.ts';
-import { hostOf, isSecure } from './urls.ts';
 
 export interface Bootstrap {
   /** The cluster name that members exchange when they connect. */

@@ -14,12 +14,12 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
+import { isPeerUrl } from '../config/urls.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import type { Answering, Member } from '../member.ts';
 import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
-import { isPeerUrl } from './urls.ts';
 
 /** How often to check whether a change is complete, in milliseconds. */
 const lookMs = 20;

@@ -4,8 +4,8 @@ import type { Clock } from '../../../replica/index.ts';
 import { askNode, parseAddress } from '../../../transport/index.ts';
 import { hasToken } from '../backup/cluster-name.ts';
 import type { MemberFlags } from '../config/flags.ts';
+import { dialled, hostOf } from '../config/urls.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { dialled, hostOf } from './urls.ts';
 
 export interface Introduction {
   readonly cluster: string;

@@ -8,10 +8,10 @@ import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
+import { dialled } from '../config/urls.ts';
 import type { AddressBook } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { type Answer, ownAmong, selfIn } from './introduction.ts';
-import { dialled } from './urls.ts';
 
 export interface PeerDiscoveryOptions {
   readonly bootstrap: Bootstrap;

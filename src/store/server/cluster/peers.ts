@@ -8,6 +8,7 @@ import type { Disk } from '../../../storage/index.ts';
 import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
+import { dialled, isPeerUrl, isSecure } from '../config/urls.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
 import type { Certificates } from '../tls/certificates.ts';
@@ -19,7 +20,6 @@ import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { Refusals } from './refusals.ts';
 import { afterLoss } from './remedies.ts';
-import { dialled, isPeerUrl, isSecure } from './urls.ts';
 
 export interface PeersOptions {
   readonly bootstrap: Bootstrap;

@@ -5,11 +5,11 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../config/logger.ts';
+import { hostOf } from '../config/urls.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
 import type { AddressBook } from './address-book.ts';
-import { hostOf } from './urls.ts';
 
 export interface PublishOptions {
   readonly member: Member;

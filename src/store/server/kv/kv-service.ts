@@ -18,13 +18,13 @@ import { readTransaction } from '../../mvcc/paths.ts';
 import { takeAnswer } from '../../mvcc/ranges.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
-import { ReadBatches } from '../batching/read-batches.ts';
 import { encodeKvs, encodeRange, encodeTxn } from '../machine/answers.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { pauses } from '../state/pauses.ts';
+import { ReadBatches } from './read-batches.ts';
 
 export interface KvLimits {
   readonly maxRequestBytes: number;

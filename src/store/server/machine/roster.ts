@@ -5,7 +5,7 @@
 
 import type { Membership } from '../../../raft/index.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
-import { isPeerUrl } from '../cluster/urls.ts';
+import { isPeerUrl } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 
 export interface MemberRecord {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
-import { ReadBatches } from '../../../../src/store/server/batching/read-batches.ts';
+import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
 import type { Answering } from '../../../../src/store/server/member.ts';
 
 function setUp() {

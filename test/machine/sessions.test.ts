@@ -208,7 +208,7 @@ test('a snapshot of a machine without sessions, or half of one, is refused with 
   assert.throws(() => copy.restore(new TextEncoder().encode('["k","v"]')), /without sessions/);
   assert.throws(() => copy.restore(new Uint8Array()), /without sessions/);
   assert.throws(() => copy.restore(snapshot.subarray(0, 12)), /ends in the middle/);
-  const tooLong = Uint8Array.from([...snapshot.subarray(0, 9), ...new Array(9).fill(255)]);
+  const tooLong = Uint8Array.from([...snapshot.subarray(0, 9), ...new Array(10).fill(255)]);
   assert.throws(() => copy.restore(tooLong), /too long/);
   assert.deepEqual(copy.snapshot(), new Sums().snapshot(), 'and nothing is changed');
 });

@@ -95,7 +95,7 @@ const asBuffer = (bytes: Uint8Array): Buffer =>
 
 function readNumber(cursor: Cursor): number {
   const number = readLeb128(cursor);
-  if (!Number.isSafeInteger(number)) throw new Error('a stored record has a damaged number');
+  if (!Number.isFinite(number)) throw new Error('a stored record is cut off or damaged');
   return number;
 }
 

@@ -231,13 +231,12 @@ for (const [where, memoryBytes] of Object.entries({ 'in memory': 1e9, 'on disk':
     await apply([allAreNew]);
     const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
     await apply(keys.map((key) => commandOf(commandKinds.put, putRequest.encode({ key }))));
-    assert.equal(machine.keyspace.isOnDisk, memoryBytes === 0);
     const { isAtOnce, result = Uint8Array.of() } = await apply(
       [...'abcde'].map((key) =>
         commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}3` })),
       ),
     );
-    assert.ok(!isAtOnce);
+    assert.deepEqual([isAtOnce, machine.keyspace.isOnDisk], [false, memoryBytes === 0]);
     const answers = resultsIn(result, 5).map((each) => decodeResult(each as Uint8Array));
     assert.deepEqual(
       answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),

@@ -240,17 +240,17 @@ test('a removed member ends when the others can do without it, even if it was aw
     lastIndex: 1,
     commitIndex: 1,
   };
-  const directory = (node: string, known: Roster, end = () => {}): AddressBook =>
+  const addressBook = (node: string, known: Roster, end = () => {}): AddressBook =>
     new AddressBook({
-      ...{ place: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, clock, end },
+      ...{ bootstrap: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, clock, end },
       ...{ log: () => {}, machine: { roster: known }, network: {}, status: () => status },
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
       identity: () => 'x',
     } as unknown as ConstructorParameters<typeof AddressBook>[0]);
   const ended: string[] = [];
-  const other = directory('a', roster);
-  const present = directory('b', roster, () => ended.push('present'));
-  const away = directory('b', new Roster(), () => ended.push('away'));
+  const other = addressBook('a', roster);
+  const present = addressBook('b', roster, () => ended.push('present'));
+  const away = addressBook('b', new Roster(), () => ended.push('away'));
   const connect = async (): Promise<void> => {
     for (const removed of [present, away]) {
       // A member that was added just now does not know it.

@@ -10,7 +10,7 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
   const corrupt = new Set<string>();
   const member = {
     ...{ node: 'a', id: 1n, idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
-    machine: { roster: { corrupt }, store: { bytes: 0 } },
+    machine: { roster: { corrupt }, keyspace: { bytes: 0 } },
     query: (read: () => void) => read(),
     isLearner: false,
   };

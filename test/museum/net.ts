@@ -31,7 +31,7 @@ export function isOfFileStore(file: string): boolean {
 
 /** Whether a file is the networked store's alone. */
 export function isOfServer(file: string): boolean {
-  return /^(mvcc|server)\//.test(file);
+  return file.startsWith('store/');
 }
 
 /** Whether a file only runs where nodes connect and are known by their directories. */

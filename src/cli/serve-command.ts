@@ -8,6 +8,7 @@ import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags
 import { logAbove } from '../store/server/config/logger.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { serve } from '../store/server/serve.ts';
+import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { letSmallHeapGrow } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';
@@ -88,6 +89,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   }
   if (flags.local > 0) return await runLocal(flags);
   letSmallHeapGrow();
+  compileEarly();
   const running = await serve(flags, log, version).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: messageOf(withAdvice(error, dataDir)), 'data-dir': dataDir };

@@ -277,10 +277,15 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-for (let seed = 1; seed <= (isDeep ? 60 : 10); seed++) {
+const seeds = isDeep ? 60 : 10;
+
+for (let seed = 1; seed <= seeds; seed++) {
   test(`members with their state on disk agree after faults, seed ${seed}`, () => run(seed));
 }
 
-test('the runs had all faults', () => {
-  for (const [what, count] of Object.entries(seen)) assert.ok(count >= 5, `${count} ${what}`);
+test('the runs had all faults', async () => {
+  const isRare = (): boolean => Object.values(seen).some((count) => count < 5);
+  // Background work pauses by real time, so a seed has different faults on different machines.
+  for (let seed = seeds + 1; seed <= seeds + 100 && isRare(); seed++) await run(seed);
+  assert.ok(!isRare(), JSON.stringify(seen));
 });

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { run } from '../../../process.ts';
 import { own } from '../../../transport/certificates.ts';
 import { Members, post, program } from '../members.ts';
@@ -38,10 +37,11 @@ test('without the check, such a removal has an unknown outcome, and is shown unt
   const members = await Members.start(3, ['--strict-reconfig-check=false']);
   const [port] = members.ports;
   const id = BigInt((await headerAt(members.ports[1])).member_id).toString(16);
-  await members.kill(2);
-  // A leader that has heard the dead member lately begins the change, and then loses its majority.
+  // A leader that has heard the dead member lately would begin the change, and lose its majority.
+  // After a restart of the others, no leader has heard it.
+  for (const at of [2, 1, 0]) await members.kill(at);
+  await Promise.all([members.restart(0), members.restart(1)]);
   await put(port, 'x');
-  await setTimeout(4000);
   const ctl = (...args: string[]) =>
     run(program, ['ctl', ...args, '--endpoints', `127.0.0.1:${port}`]);
   let said = '';

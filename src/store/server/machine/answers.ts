@@ -77,7 +77,9 @@ export function encodeRange({ kvs, more, count }: RangeResult): Parts {
 /** An upper bound on a pair's bytes besides its key and value: five numbers, and seven tags and lengths. */
 const otherBytes = 64;
 
-const mostBytes = ({ key, value }: KeyValue): number => key.length + value.length + otherBytes;
+/** An upper bound on the encoded size of a pair. */
+export const mostBytes = ({ key, value }: KeyValue): number =>
+  key.length + value.length + otherBytes;
 
 /** The pairs of a range's answer, in parts that each fit into a block. A longer pair gets its own part. */
 export function encodeKvs(kvs: readonly KeyValue[]): Uint8Array[] {

@@ -17,6 +17,7 @@ import {
 import type { KeyEvent } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
+import { mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';
@@ -299,14 +300,15 @@ function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {
   const encoded = encodings[hasPrevKv ? 1 : 0];
   const earlier = encoded.get(known);
   if (earlier !== undefined) return earlier;
-  const { isDeletion, kv, prevKv } = known;
-  const writer = new Writer();
+  const { isDeletion, kv } = known;
+  const prevKv = hasPrevKv ? known.prevKv : undefined;
+  const writer = new Writer(Buffer.allocUnsafe(mostBytes(kv) + (prevKv ? mostBytes(prevKv) : 0)));
   writer.varint(eventsTag);
   writer.sized(() =>
     event.write(writer, {
       type: isDeletion ? eventTypes.delete : eventTypes.put,
       kv,
-      ...(hasPrevKv && { prevKv }),
+      prevKv,
     }),
   );
   const bytes = writer.finish();

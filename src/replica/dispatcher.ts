@@ -28,7 +28,7 @@ import {
   Requests,
 } from './requests.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
-import { lightBytes, mediumBytes, Turns } from './turns.ts';
+import { lightBytes, Turns } from './turns.ts';
 
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;
@@ -63,8 +63,7 @@ export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
   readonly #requests = new Requests<Command, Query, Result>((request) => this.#ended(request));
   readonly #session = new OwnSession();
-  readonly #mediumTurns = new Turns<Request<Command, Query, Result>>();
-  readonly #largeTurns = new Turns<Request<Command, Query, Result>>();
+  readonly #turns = new Turns<Request<Command, Query, Result>>();
   #opening: Request<Command, Query, Result> | null = null;
   #leader: NodeId | null = null;
   #nextAttempt: number;
@@ -155,15 +154,11 @@ export class Dispatcher<Command, Query, Result> {
     if (operation?.kind === 'query') {
       return this.#giveToCore(request, (answer) => read(operation.query, answer));
     }
-    if (!this.#turnsOf(request).take(request)) return;
+    if (!this.#turns.take(request)) return;
     const command = this.#toSessionCommand(request);
     if (command === null) return;
     if (leader !== id) return this.#forward(request, leader, command);
     this.#giveToCore(request, (answer) => propose(command, bytes, answer));
-  }
-
-  #turnsOf({ bytes }: Request<Command, Query, Result>): Turns<Request<Command, Query, Result>> {
-    return bytes <= mediumBytes ? this.#mediumTurns : this.#largeTurns;
   }
 
   /** Gives a request to the own core at most once, because the core always answers. */
@@ -392,7 +387,7 @@ export class Dispatcher<Command, Query, Result> {
 
   #ended(request: Request<Command, Query, Result>): void {
     this.#releaseNumber(request);
-    this.#turnsOf(request).end(request);
+    this.#turns.end(request);
     if (request === this.#opening) this.#opening = null;
   }
 }

@@ -6,24 +6,45 @@
 /** Commands up to this size are sent at once, and may be sent twice without harm; in bytes. */
 export const lightBytes = 1024;
 
-/** Large commands up to this size have a queue of their own, so that they pass larger ones; in bytes. */
-export const mediumBytes: number = 16 * 1024;
+/** The largest command of each queue, in bytes. A command waits only for others of its own queue. */
+const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
 
 /** The most bytes of a queue that are on their way at a time. One command is always allowed. */
 const maxBytes = 2 * 1024 * 1024;
 
-export class Turns<Item extends { readonly bytes: number }> {
+interface Sized {
+  readonly bytes: number;
+}
+
+export class Turns<Item extends Sized> {
+  readonly #queues = queueLimits.map(() => new Queue<Item>());
+
+  /**
+   * Whether the item may be sent now. It keeps its turn until `end`. Otherwise it joins its queue
+   * and may ask again.
+   */
+  take(item: Item): boolean {
+    return item.bytes <= lightBytes || this.#queueOf(item).take(item);
+  }
+
+  /** Ends the item's turn, or removes it from its queue. */
+  end(item: Item): void {
+    this.#queueOf(item).end(item);
+  }
+
+  #queueOf({ bytes }: Item): Queue<Item> {
+    return this.#queues[queueLimits.findIndex((limit) => bytes <= limit)] as Queue<Item>;
+  }
+}
+
+class Queue<Item extends Sized> {
   readonly #given = new Set<Item>();
   #givenBytes = 0;
   /** In the order of arrival. */
   readonly #waiting = new Set<Item>();
 
-  /**
-   * Whether the item may be sent now. It keeps its turn until `end`. Otherwise it joins the queue
-   * and may ask again.
-   */
   take(item: Item): boolean {
-    if (item.bytes <= lightBytes || this.#given.has(item)) return true;
+    if (this.#given.has(item)) return true;
     this.#waiting.add(item);
     const [first] = this.#waiting;
     const hasRoom = this.#givenBytes === 0 || this.#givenBytes + item.bytes <= maxBytes;
@@ -34,7 +55,6 @@ export class Turns<Item extends { readonly bytes: number }> {
     return true;
   }
 
-  /** Ends the item's turn, or removes it from the queue. */
   end(item: Item): void {
     this.#waiting.delete(item);
     if (this.#given.delete(item)) this.#givenBytes -= item.bytes;

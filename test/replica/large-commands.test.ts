@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RaftNode, startNode } from '../../src/embedding/index.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { maxBatchBytes } from '../../src/store/server/batching/write-batches.ts';
 import { deepUnless } from '../deep.ts';
 import { LonelyFollower } from './lonely-follower.ts';
 import { NarrowNetwork } from './narrow-network.ts';
@@ -101,15 +102,18 @@ for (const [bytesPerMs, slowestMs] of [
   );
 }
 
-test('a command of some kilobytes passes a burst of large ones', async () => {
-  const cluster = await startCounts(100_000);
-  const [follower] = cluster.followers;
-  assert.ok(follower !== undefined);
-  const burst = Array.from({ length: 20 }, () => follower.command(large));
-  const medium = follower.command('x'.repeat(15_000));
-  await slowestSmall(cluster, [...burst, medium]);
-  assert.ok((await medium) < burst.length / 2, `it was command number ${await medium}`);
-});
+// A node adds a few bytes to each command.
+for (const bytes of [15_000, maxBatchBytes - 100]) {
+  test(`a command of ${bytes} bytes passes a burst of large ones`, async () => {
+    const cluster = await startCounts(100_000);
+    const [follower] = cluster.followers;
+    assert.ok(follower !== undefined);
+    const burst = Array.from({ length: 20 }, () => follower.command(large));
+    const medium = follower.command('x'.repeat(bytes));
+    await slowestSmall(cluster, [...burst, medium]);
+    assert.ok((await medium) < burst.length / 2, `it was command number ${await medium}`);
+  });
+}
 
 test('after a break only what was lost is sent again', async () => {
   const cluster = await startCounts(10_000);

@@ -10,12 +10,13 @@
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import { Slabs } from '../../../common/slabs.ts';
+import type { Steps } from '../../mvcc/steps.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
 
 /**
- * Small commands can have huge results, and a buffer has a limit. Later results of a batch are left out
- * when the earlier ones have this many bytes. Their commands are still applied.
+ * Small commands can have huge results. When a batch's results have this many bytes, later ones are left
+ * out. Those writes are still applied, and their clients get a timeout.
  */
 const maxResultBytes = 512 * 1024 * 1024;
 
@@ -29,7 +30,9 @@ export function batchOf(commands: readonly Uint8Array[]): Uint8Array {
   if (commands.length === 1) return logMemory.keep(commands[0] as Uint8Array);
   const batch = logMemory.take(1 + joinedBytes(commands));
   batch[0] = commandKinds.batch;
-  return join(commands, batch, 1);
+  let at = 1;
+  for (const command of commands) at = writePart(batch, at, command);
+  return batch;
 }
 
 /**
@@ -54,16 +57,27 @@ export class BatchResult {
     this.#maxBytes = maxBytes;
   }
 
+  /** The size of all results so far. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   add(result: Uint8Array): void {
     this.#results.push(this.#bytes < this.#maxBytes ? result : leftOut);
     this.#bytes += result.length;
   }
 
-  /** The earlier command `puts` has the result of its last put. */
-  encode(): Uint8Array {
+  /** Copies one result in each step. The earlier command `puts` has the result of its last put. */
+  *encode(): Steps<Uint8Array> {
     const results = this.#results;
     if (!this.#isBatch) return results.at(-1) ?? leftOut;
-    return join(results, Buffer.allocUnsafe(joinedBytes(results)), 0);
+    const bytes = Buffer.allocUnsafe(joinedBytes(results));
+    let at = 0;
+    for (const result of results) {
+      at = writePart(bytes, at, result);
+      yield;
+    }
+    return bytes;
   }
 }
 
@@ -81,14 +95,11 @@ export function resultsIn(result: Uint8Array, writes: number): readonly (Uint8Ar
 const joinedBytes = (parts: readonly Uint8Array[]): number =>
   parts.reduce((sum, { length }) => sum + leb128Bytes(length) + length, 0);
 
-function join(parts: readonly Uint8Array[], bytes: Buffer, start: number): Buffer {
-  let at = start;
-  for (const part of parts) {
-    at = writeLeb128(bytes, at, part.length);
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+/** Writes a part behind its length, and returns the position after it. */
+function writePart(bytes: Buffer, start: number, part: Uint8Array): number {
+  const at = writeLeb128(bytes, start, part.length);
+  bytes.set(part, at);
+  return at + part.length;
 }
 
 function split(bytes: Uint8Array, start: number): Uint8Array[] {

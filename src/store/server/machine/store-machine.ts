@@ -17,7 +17,7 @@ import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
-import { atOnce, type Steps } from '../../mvcc/steps.ts';
+import { atOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
@@ -43,6 +43,9 @@ import { decodeUserCommand } from './user-command.ts';
 export type StoreQuery = (machine: StoreMachine) => void;
 
 const nothing = new Uint8Array(0);
+
+/** A batch is applied without a pause until its results have this many bytes. */
+const shortResultBytes = 4 * 1024 * 1024;
 
 export class StoreMachine
   implements SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
@@ -76,8 +79,7 @@ export class StoreMachine
     this.#disk = disk;
     if (disk === null) return;
     this.prepare = (commands) => disk.prepare(this.#keyspace, commands);
-    this.applyInSteps = (command) =>
-      this.#applyAll(disk, commandsIn(command), new BatchResult(command));
+    this.applyInSteps = (command) => this.#applyAll(disk, command);
     if (disk.files !== undefined) this.files = disk.files;
   }
 
@@ -108,28 +110,41 @@ export class StoreMachine
   apply(command: Uint8Array): Uint8Array {
     const results = new BatchResult(command);
     for (const write of commandsIn(command)) results.add(this.#applyShort(write));
-    return results.encode();
+    return atOnce(results.encode());
   }
 
-  /** Like `apply`, but it lets other work run during a long command. */
-  #applyAll(
-    disk: KeyStorage,
-    commands: readonly Uint8Array[],
-    results: BatchResult,
-  ): Uint8Array | Promise<Uint8Array> {
-    for (const [at, command] of commands.entries()) {
-      if (!disk.beginLong(this.#keyspace, command)) {
-        results.add(this.#applyShort(command));
-        continue;
-      }
-      return this.#applyLong(disk, command).then(async (result) => {
-        results.add(result);
-        const rest = commands.slice(at + 1);
-        if (rest.length > 0) await disk.prepare(this.#keyspace, rest);
-        return this.#applyAll(disk, rest, results);
-      });
+  /** Like `apply`, but it lets other work run during a long write, and between large results. */
+  #applyAll(disk: KeyStorage, batch: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    const writes = commandsIn(batch);
+    const results = new BatchResult(batch);
+    for (const [at, write] of writes.entries()) {
+      const result = this.#applyOne(disk, write);
+      if (result instanceof Promise || results.bytes > shortResultBytes)
+        return this.#applyRest(disk, results, result, writes.slice(at + 1));
+      results.add(result);
     }
-    return results.encode();
+    return atOnce(results.encode());
+  }
+
+  /** Finishes a batch with pauses. A long write releases the loaded keys, so each later one loads its own. */
+  async #applyRest(
+    disk: KeyStorage,
+    results: BatchResult,
+    current: Uint8Array | Promise<Uint8Array>,
+    rest: readonly Uint8Array[],
+  ): Promise<Uint8Array> {
+    results.add(await current);
+    for (const write of rest) {
+      await disk.pause();
+      await disk.prepare(this.#keyspace, [write]);
+      results.add(await this.#applyOne(disk, write));
+    }
+    return await stepByStep(results.encode(), () => disk.pause());
+  }
+
+  #applyOne(disk: KeyStorage, write: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    const isLong = disk.beginLong(this.#keyspace, write);
+    return isLong ? this.#applyLong(disk, write) : this.#applyShort(write);
   }
 
   #applyShort(command: Uint8Array): Uint8Array {

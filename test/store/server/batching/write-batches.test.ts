@@ -13,6 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { maxBatchBytes } from '../../../../src/store/server/batching/write-batches.ts';
 import {
   BatchResult,
@@ -217,44 +218,77 @@ test('a malformed result leaves the outcome of its writes unknown', async () => 
   assert.deepEqual(await answers, [timedOut, timedOut]);
 });
 
+/** A machine whose commands are long if they touch more than four keys. */
+async function openMachine(memoryBytes: number) {
+  const state = new MemberState(new MemoryDisk(), { memoryBytes, shortKeys: 4 });
+  const machine = state.createMachine();
+  await state.open(null);
+  const apply = async (commands: readonly Uint8Array[]) => {
+    const batch = batchOf(commands);
+    await machine.prepare?.([batch]);
+    const result = machine.applyInSteps?.(batch);
+    const results = resultsIn((await result) as Uint8Array, commands.length);
+    const answers = results.map((each) => decodeResult(each as Uint8Array));
+    return { isAtOnce: !(result instanceof Promise), answers };
+  };
+  await apply([allAreNew]);
+  return { state, machine, apply };
+}
+
+const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
+  commandOf(commandKinds.put, putRequest.encode(fields));
+
+const deletionOf = (key: string): Uint8Array =>
+  commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
+
 for (const [where, memoryBytes] of Object.entries({ 'in memory': 1e9, 'on disk': 0 })) {
   test(`many short deletions in a batch share the limit of one step, ${where}`, async () => {
-    const state = new MemberState(new MemoryDisk(), { memoryBytes, shortKeys: 4 });
-    const machine = state.createMachine();
-    await state.open(null);
-    const apply = async (commands: readonly Uint8Array[]) => {
-      const batch = batchOf(commands);
-      await machine.prepare?.([batch]);
-      const result = machine.applyInSteps?.(batch);
-      return { isAtOnce: !(result instanceof Promise), result: await result };
-    };
-    await apply([allAreNew]);
+    const { state, machine, apply } = await openMachine(memoryBytes);
     const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
-    await apply(keys.map((key) => commandOf(commandKinds.put, putRequest.encode({ key }))));
-    const { isAtOnce, result = Uint8Array.of() } = await apply(
-      [...'abcde'].map((key) =>
-        commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}3` })),
-      ),
-    );
+    await apply(keys.map((key) => putCommand({ key })));
+    const { isAtOnce, answers } = await apply([...'abcde'].map(deletionOf));
     assert.deepEqual([isAtOnce, machine.keyspace.isOnDisk], [false, memoryBytes === 0]);
-    const answers = resultsIn(result, 5).map((each) => decodeResult(each as Uint8Array));
     assert.deepEqual(
       answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
       [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
     );
     await state.close();
   });
+
+  test(`a batch with large results is applied with pauses, ${where}`, async () => {
+    const { state, apply } = await openMachine(memoryBytes);
+    const keys = [...'abcdefgh'];
+    for (const key of keys) await apply([putCommand({ key, value: key.repeat(2 ** 20) })]);
+    const { isAtOnce, answers } = await apply(keys.map((key) => putCommand({ key, prevKv: true })));
+    assert.equal(isAtOnce, false);
+    const previous = answers.map(({ body }) => putResponse.decode(body).prevKv?.value);
+    assert.ok(keys.every((key, at) => previous[at] === key.repeat(2 ** 20)));
+    await state.close();
+  });
 }
+
+test('a batch of long writes prepares each of them at most twice', async (t) => {
+  const { state, apply } = await openMachine(0);
+  const prefixes = [...'abcdefghij'];
+  await apply(prefixes.flatMap((key) => [...'12345'].map((at) => putCommand({ key: key + at }))));
+  const { mock } = t.mock.method(state, 'prepare');
+  const { answers } = await apply(prefixes.map(deletionOf));
+  assert.ok(answers.every(({ body }) => deleteRangeResponse.decode(body).deleted === 5));
+  const prepared = mock.calls.flatMap(({ arguments: [, commands] }) =>
+    commands.flatMap(commandsIn),
+  );
+  assert.ok(prepared.length <= 2 * prefixes.length, `${prepared.length} writes were prepared`);
+  await state.close();
+});
 
 test('results beyond the limit are left out, and the first never is', () => {
   const results = new BatchResult(Uint8Array.of(commandKinds.batch), 3);
   for (const text of ['long', 'a']) results.add(Buffer.from(text));
-  assert.deepEqual(resultsIn(results.encode(), 2), [Buffer.from('long'), null]);
+  assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
 });
 
 test('a batch and its result keep their form', () => {
-  const put = (key: string) => commandOf(commandKinds.put, putRequest.encode({ key }));
-  const batch = Buffer.from(batchOf([put('a'), put('b')]));
+  const batch = Buffer.from(batchOf([putCommand({ key: 'a' }), putCommand({ key: 'b' })]));
   assert.equal(batch.toString('hex'), '1304010a016104010a0162');
   const result = Buffer.from(new StoreMachine().apply(batch));
   assert.equal(result.toString('hex'), '0900400000000000000009004008000000000000');

@@ -84,7 +84,12 @@ export class Keyspace {
   }
 
   get keyCount(): number {
-    return this.#versions.live.count(everything);
+    return this.count(everything);
+  }
+
+  /** The number of keys in a range, in the newest revision. */
+  count(range: KeyRange): number {
+    return this.#versions.live.count(range);
   }
 
   /** About how much memory all versions take. */

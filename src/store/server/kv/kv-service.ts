@@ -144,8 +144,7 @@ function range(member: Member, request: RangeRequest, call: UnaryCall): void {
   const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   const isShort =
     isNewest &&
-    (request.rangeEnd === '' ||
-      Math.min(most, keyspace.versions.live.count(rangeOf(request))) <= shortRange);
+    (request.rangeEnd === '' || Math.min(most, keyspace.count(rangeOf(request))) <= shortRange);
   if (isShort || (isNewest && request.countOnly)) {
     const result = keyspace.range(request);
     return call.reply(member.header(result.revision), ...encodeRange(result));

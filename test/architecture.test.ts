@@ -204,7 +204,7 @@ test('time and chance come in at one place each', () => {
   // The library for calls stands alone.
   const timers = ['replica/clock.ts', 'rpc/timers.ts'];
   assert.deepEqual(where(/\bsetTimeout\(|\bsetInterval\(/), timers);
-  // Whether a signed token is valid depends on the time of day, and nothing else does.
+  // Only signed tokens, certificates, metrics and the first revision after a restore need the time of day.
   const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
   assert.deepEqual(where(/Date\.now\(/).sort(), timeOfDay.sort());
   assert.deepEqual(where(/Math\.random\(/), []);

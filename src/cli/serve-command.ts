@@ -46,7 +46,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)
   --heartbeat-interval MS, --election-timeout MS
                                  how long members wait for a leader (as the network allows)
-  --snapshot-count N             the most log entries between two snapshots (100000)
+  --snapshot-count N             take a snapshot after about N log entries (100000)
   --max-request-bytes N          the longest request (1572864)
   --max-txn-ops N                the most operations in a transaction (128)
   --quota-backend-bytes N        how large the state may become; -1: no limit (2147483648)

@@ -98,9 +98,9 @@ export class Connection implements StreamConnection {
     return !this.#isEnded && !this.#isClosing && !this.#socket.destroyed;
   }
 
-  /** Whether a client does not read its answers. What waits for credit does not count: that must be read. */
+  /** Whether a client does not read its answers. Data that only waits for credit is no reason to stop reading. */
   #isFull(): boolean {
-    // If both sides waited for each other, it could be for ever.
+    // A client never stops reading, because both sides could then wait forever.
     if (!this.#options.isServer || !this.output.isBusy) return false;
     return this.output.waitingBytes + this.sendWindow.waitingBytes > maxUnreadBytes;
   }
@@ -119,7 +119,7 @@ export class Connection implements StreamConnection {
     return stream;
   }
 
-  /** Handles the first `length` bytes of a chunk from the other side. */
+  /** Handles a chunk from the other side. */
   receive(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
@@ -353,7 +353,7 @@ export class Connection implements StreamConnection {
   close(): void {
     if (this.#isClosing || this.#isEnded) return;
     this.output.goAway(maxStreamId, errors.noError, '');
-    // What the other side sent before it saw the frame has come when it answers the ping.
+    // When the ping is answered, all frames that the peer sent before it saw GOAWAY have arrived.
     this.#onPong = () => {
       this.#onPong = null;
       this.#isClosing = true;

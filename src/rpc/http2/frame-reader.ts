@@ -33,7 +33,7 @@ export class FrameReader {
   }
 
   /**
-   * Takes the first `chunkBytes` of a chunk, and does not keep the chunk.
+   * Reads a chunk, and does not keep it.
    *
    * @throws ConnectionFault when these are no frames
    */

@@ -8,7 +8,7 @@ import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
 
 const firstBytes = 2048;
 
-/** What is longer than this goes to the socket in blocks. */
+/** Longer output goes to the socket in blocks. */
 const maxShortBytes = 16 * 1024;
 
 const none = Buffer.alloc(0);

@@ -39,7 +39,7 @@ export const pagesOf = (bytes: number): number => Math.ceil(bytes / pageBytes);
 export const entryBytes = (key: string, valueBytes: number): number =>
   elementBytes + key.length + valueBytes;
 
-/** Whether an entry goes to the next leaf, because this one has so many bytes already. */
+/** Whether an entry begins a new leaf, because it does not fit behind `leafBytes`. */
 export const beginsLeaf = (leafBytes: number, entry: number): boolean =>
   leafBytes > pageHeaderBytes && leafBytes + entry > pageBytes;
 

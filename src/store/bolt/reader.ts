@@ -16,7 +16,7 @@ import {
 export interface BoltSource {
   /** The size of the file. */
   readonly bytes: number;
-  /** Reads so many bytes, which are there. The result stays as it is. */
+  /** Reads a range that lies within the file. Later reads do not change the result. */
   read(offset: number, bytes: number): Buffer;
 }
 

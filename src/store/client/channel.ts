@@ -103,7 +103,7 @@ export class Channel {
   }
 
   /**
-   * What each call must have with it.
+   * The metadata to send with each call.
    *
    * @throws StoreError when the user cannot log in
    */

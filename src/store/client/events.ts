@@ -60,7 +60,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
       isReady = resolve;
       this.#isRefused = reject;
     });
-    // Who does not wait for this sees the error in the loop.
+    // A caller that does not await `ready` gets the error in its loop.
     this.ready.catch(() => {});
     this.#subscription = {
       ...keys,

@@ -1,12 +1,12 @@
-/** Notices that a server is gone without a word, or is stopped. */
+/** Detects a server that is paused, or gone without closing its connection. */
 
 import type { Socket } from 'node:net';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { after } from '../../rpc/timers.ts';
 
 /**
- * Time is counted in ticks of so many milliseconds. If this process was held up, what has come
- * meanwhile is read before the next tick, so that the server is not blamed.
+ * The length of a tick. After a stall of this process, waiting input is read before the next tick, so
+ * the stall does not count as the server's silence.
  */
 const tickMs = 1000;
 

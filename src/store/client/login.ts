@@ -25,7 +25,7 @@ export class Login {
   }
 
   /**
-   * What each call must have with it.
+   * The metadata to send with each call.
    *
    * @throws StoreError when the name or the password is wrong
    */

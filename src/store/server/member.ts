@@ -18,7 +18,7 @@ import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { encodeUserCommand } from './machine/user-command.ts';
 import { attempt, grpcErrorOf } from './net/unary.ts';
 
-/** How long a request may take, in milliseconds, unless its client waits less. */
+/** The deadline of a request, in milliseconds, unless its client's is sooner. A batch has the latest of its writes. */
 export const requestTimeoutMs = 7000;
 
 /** A name as a number, as etcd identifies members and clusters. Never 0. */

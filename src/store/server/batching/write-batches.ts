@@ -10,7 +10,10 @@ import type { Clock, Outcome } from '../../../replica/index.ts';
 import { defaultMaxOpenRequests } from '../../../replica/replica-options.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 
-/** The limit of a batch. LevelDB lets a small write wait for as many bytes. */
+/**
+ * The limit of a batch. LevelDB has the same one after a small write. Batches pass larger writes that wait at the
+ * replica: see replica/turns.ts.
+ */
 export const maxBatchBytes: number = 128 * 1024;
 
 /**
@@ -26,7 +29,7 @@ export interface WriteBatchesOptions {
     timeoutMs: number,
     bytes: number,
   ) => Promise<Outcome<Uint8Array>>;
-  /** Whether all members understand batches. Until then, each write is a full one. */
+  /** Whether all members understand batches. Until then, each write is sent alone, at once. */
   readonly isSupported: () => boolean;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
   readonly clock: Pick<Clock, 'now' | 'defer'>;

@@ -113,7 +113,7 @@ export async function findBootstrap(
     }
     const reason = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
     if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) throw new Error(reason);
-    if (asked === 1) log('info', 'waiting for a place in the cluster', { reason });
+    if (asked === 1) log('info', 'waiting to join the cluster', { reason });
     await wait(clock, pauseMs);
   }
 }

@@ -42,7 +42,7 @@ export class Prefetch {
     return Promise.all(counts).then((known) => load(known) ?? undefined);
   }
 
-  /** Whether a command that touches this many keys is short. Many such commands share the limit. */
+  /** Adds a command's keys to `#touchedKeys`. Returns false instead if that would exceed the limit. */
   #fits(keys: number): boolean {
     if (this.#touchedKeys + keys > this.#shortKeys) return false;
     this.#touchedKeys += keys;

@@ -17,7 +17,8 @@
  * Nodes are never removed, and each new one gets a higher position than all before it. So a position
  * is also a moment: the contents at a moment are the nodes below the position that was free then.
  * That is all a view needs. While a view exists, a key that is written again gets another node, in
- * front of the older one. Without a view, its node gets the new value.
+ * front of the older one. Without a view, its node gets the new value. Each node points to the oldest
+ * one of its key, so a scan skips all versions in one step.
  *
  * Keys are often written in their order, in several groups that differ in the first byte: the maps
  * that share an engine. So the place of the last write of each group is remembered. If the next key
@@ -29,16 +30,16 @@ import { compareBytes, copyBytes } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 
 // A node: the length of its key, where its value starts in bytes, the value's length or `deleted`,
-// and the key itself. Before these are the next nodes: that of level 0 last.
+// the oldest node of its key, and the key itself. Before these are the next nodes: that of level 0
+// last.
 const keyLengthOf = 0;
 const valueStartOf = 1;
 const valueLengthOf = 2;
-const keyOf = 3;
+const oldestOf = 3;
+const keyOf = 4;
 const nextOf = -1;
 
 const deleted = -1;
-/** Added to the key's length if the next node is an older version of this key. */
-const olderFlag = 2 ** 30;
 const maxLevels = 12;
 /** Room for the changes that fill it, because to move it to a larger array takes milliseconds. */
 const spareBytes = 2 ** 21;
@@ -101,7 +102,7 @@ export class Memtable {
     const found = this.#isBehindFinger(key) ? none : this.#search(key, 0, key.length);
     const isKnown = this.#isFound;
     const isFree = isKnown && found >= this.#seen;
-    const node = isFree ? found : this.#insert(key, isKnown);
+    const node = isFree ? found : this.#insert(key, isKnown ? found : none);
     // A new value comes behind its node, and that of an older node behind all others.
     const valueStart = isFree ? 4 * this.#used : this.#keyStart(node) + key.length;
     this.numbers[node + valueStartOf] = valueStart;
@@ -133,12 +134,17 @@ export class Memtable {
     return true;
   }
 
-  /** Inserts a node after those that the last search has passed. */
-  #insert(key: Uint8Array, hasOlder: boolean): number {
+  /**
+   * Inserts a node after those that the last search has passed.
+   *
+   * @param older the newest node of this key so far, or `none`
+   */
+  #insert(key: Uint8Array, older: number): number {
     const { numbers } = this;
     const levels = this.#drawLevels();
     const node = this.#used + levels;
-    numbers[node + keyLengthOf] = key.length + (hasOlder ? olderFlag : 0);
+    numbers[node + keyLengthOf] = key.length;
+    numbers[node + oldestOf] = older === none ? node : this.#oldest(older);
     copyBytes(key, 0, key.length, this.bytes, this.#keyStart(node));
     for (; this.#levels < levels; this.#levels++) this.#before[this.#levels] = head;
     for (let level = 0; level < levels; level++) {
@@ -233,11 +239,11 @@ export class Memtable {
   }
 
   #keyLength(node: number): number {
-    return (this.numbers[node + keyLengthOf] as number) & (olderFlag - 1);
+    return this.numbers[node + keyLengthOf] as number;
   }
 
-  #hasOlder(node: number): boolean {
-    return (this.numbers[node + keyLengthOf] as number) >= olderFlag;
+  #oldest(node: number): number {
+    return this.numbers[node + oldestOf] as number;
   }
 
   /** Compares the key of a node with another one. */
@@ -265,7 +271,7 @@ export class Memtable {
   versionAt(node: number, moment: number): number {
     let version = node;
     while (version >= moment) {
-      if (!this.#hasOlder(version)) return 0;
+      if (this.#oldest(version) === version) return 0;
       version = this.numbers[version + nextOf] as number;
     }
     return version;
@@ -278,9 +284,7 @@ export class Memtable {
 
   /** The newest version of the key after that of `node`, or 0. */
   after(node: number): number {
-    let version = node;
-    while (this.#hasOlder(version)) version = this.numbers[version + nextOf] as number;
-    return this.numbers[version + nextOf] as number;
+    return this.numbers[this.#oldest(node) + nextOf] as number;
   }
 
   /** The newest version of the last key before that of `node`, or 0. */

@@ -66,3 +66,28 @@ test('keys that come in order, in several groups, are found like all others', ()
     }
   }
 });
+
+test('a scan skips all versions of a key in one step', () => {
+  const memtable = new Memtable(10_000);
+  const set = (key: string, value: string): void => {
+    const bytes = Buffer.from(key);
+    memtable.set(bytes, hashKey(bytes, 0, bytes.length), Buffer.from(value));
+  };
+  set('lock', 'first');
+  set('next', 'only');
+  const first = memtable.moment();
+  for (let version = 0; version < 100; version++) {
+    set('lock', `${version}`);
+    memtable.moment();
+  }
+  assert.deepEqual(Object.fromEntries(contents(memtable, first)), { lock: 'first', next: 'only' });
+  let reads = 0;
+  memtable.numbers = new Proxy(memtable.numbers, {
+    get(numbers, at) {
+      reads++;
+      return Reflect.get(numbers, at);
+    },
+  });
+  assert.deepEqual(Object.fromEntries(contents(memtable, always)), { lock: '99', next: 'only' });
+  assert.ok(reads < 100, `the scan read ${reads} numbers`);
+});

@@ -53,8 +53,8 @@ export const slowLinks: readonly Exhibit[] = [
     title: 'small commands wait behind all large ones',
     note: 'A burst is sent at once, and fills the links and the log.',
     file: 'replica/turns.ts',
-    find: 'if (item.bytes <= lightBytes || this.#given.has(item)) return true;',
-    replace: 'if (item.bytes > 0 || this.#given.has(item)) return true;',
+    find: 'item.bytes <= lightBytes || this.#queueOf(item).take(item);',
+    replace: 'item.bytes > 0 || this.#queueOf(item).take(item);',
     caughtBy: {
       stories: largeCommand(
         'at 100 MB/s a burst through a follower is sent once, and small commands pass it',

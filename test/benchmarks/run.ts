@@ -54,8 +54,9 @@ function head(): string {
 - Commit: ${commit}
 - Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}
 
-Machines differ, so compare each figure with the bound or the peer beside it. A *bound* is the best that any program
-could reach, or a bare program that does only the necessary work. The command under a heading repeats that section.
+Machines differ, and the speed of a shared virtual machine can halve from one minute to the next. So compare each
+figure with the bound or the peer beside it. A *bound* is the best that any program could reach, or a bare program
+that does only the necessary work. The command under a heading repeats that section.
 `;
 }
 

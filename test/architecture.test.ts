@@ -218,7 +218,7 @@ test('a clock that is set while members run changes nothing: its time is only sh
     'cli/node-watch.ts',
     'maelstrom/log-line.ts',
     'observe/metrics/process-families.ts',
-    'store/server/config/logger.ts',
+    'store/server/log/logger.ts',
   ]);
 });
 

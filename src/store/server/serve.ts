@@ -8,7 +8,6 @@ import { messageOf } from '../../common/message-of.ts';
 import { Registry } from '../../observe/metrics/index.ts';
 import { asNodeId, membershipOf, type RoleChange } from '../../raft/index.ts';
 import {
-  type Cancel,
   type Clock,
   joinObservers,
   Replica,
@@ -16,6 +15,7 @@ import {
   type SessionCommand,
   type SessionResult,
 } from '../../replica/index.ts';
+import { TimerScope } from '../../replica/timer-scope.ts';
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../../storage/index.ts';
 import { withLoading } from '../../storage/with-loading.ts';
 import { type Connection, connect } from '../../transport/index.ts';
@@ -26,10 +26,11 @@ import { Peers } from './cluster/peers.ts';
 import { publish } from './cluster/publish.ts';
 import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
-import type { Log } from './config/logger.ts';
 import { raftSettings } from './config/raft-settings.ts';
 import { portOf } from './config/urls.ts';
 import { answerHttp } from './http/http-routes.ts';
+import type { Log } from './log/logger.ts';
+import { Problems } from './log/problems.ts';
 import { checkCommand } from './machine/check-command.ts';
 import { storedFormat, withSessions } from './machine/sessions.ts';
 import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
@@ -104,7 +105,9 @@ class Running implements RunningMember {
   readonly #ending = new Ending();
   readonly #seed = randomInt(2 ** 32);
   readonly #listeners: Listener[] = [];
-  readonly #timers: Cancel[] = [];
+  /** The timers that end with this member. */
+  readonly #timers = new TimerScope(clock);
+  readonly #problems: Problems;
   #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
   #member: Member | null = null;
@@ -116,6 +119,7 @@ class Running implements RunningMember {
     this.#setup = setup;
     const { flags, log, version, bootstrap } = setup;
     const { dataDir } = flags;
+    this.#problems = new Problems(this.#timers, log);
     this.#metrics = registerStoreMetrics(this.#registry, version, clock);
     const diskOf = (path: string, observer?: DiskObserver): Disk => {
       const disk = nodeDisk(path, observer, { neverWaits: true });
@@ -137,6 +141,7 @@ class Running implements RunningMember {
     this.#metrics.wal.onOpen?.(() => this.#logStore.logUsage);
     this.#peers = new Peers({
       ...{ ...setup, clock, disk: diskOf(dataDir), machine: this.#machine },
+      problems: this.#problems,
       leave: () => void this.stop(),
       fail: (reason) => {
         this.#noteFailure(reason);
@@ -263,6 +268,7 @@ class Running implements RunningMember {
       );
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
+      problems: this.#problems,
       guard: this.#peers.guard,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
@@ -309,20 +315,20 @@ class Running implements RunningMember {
     const { peerTls, clientTls } = flags;
     if (peerTls !== null) {
       const use = (renewed: Certificates): void => this.#peers.network.renewTls(renewed);
-      this.#timers.push(followCertificates(peerTls, { clock, log, use }));
+      followCertificates(peerTls, { clock: this.#timers, log, use });
     }
     if (clientTls !== null) {
       const use = (renewed: Certificates): void => {
         for (const listener of this.#listeners) listener.renewTls(renewed);
       };
-      this.#timers.push(followCertificates(clientTls, { clock, log, use }));
+      followCertificates(clientTls, { clock: this.#timers, log, use });
     }
   }
 
   async #endServing(): Promise<void> {
     this.#services?.stop();
     this.#peers.stop();
-    for (const cancel of this.#timers.splice(0)) cancel();
+    this.#timers.end();
     await this.#closeListeners();
   }
 

@@ -14,7 +14,6 @@ import { clusterService } from './cluster/cluster-service.ts';
 import { watchDisk } from './cluster/disk-watch.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
 import type { MemberFlags } from './config/flags.ts';
-import type { Log } from './config/logger.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { rangeStream } from './kv/range-stream.ts';
@@ -23,6 +22,8 @@ import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
 import { Locks } from './locks/locks.ts';
+import type { Log } from './log/logger.ts';
+import type { Problems } from './log/problems.ts';
 import { commandKinds } from './machine/commands.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
@@ -46,6 +47,7 @@ export interface ServicesOptions {
   /** Sends bytes to `receive` of another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
+  readonly problems: Problems;
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member serves no clients any more. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import type { KeyEvent } from '../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
-import type { Log } from '../../../src/store/server/config/logger.ts';
+import type { Log } from '../../../src/store/server/log/logger.ts';
 import type { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hub.ts';
 

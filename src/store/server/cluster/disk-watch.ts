@@ -1,7 +1,7 @@
 /** Hands over leadership when the leader's disk stalls, so that the cluster does not depend on it. */
 
 import type { Clock, Replica } from '../../../replica/index.ts';
-import type { Log } from '../config/logger.ts';
+import type { Log } from '../log/logger.ts';
 
 const lookMs = 250;
 

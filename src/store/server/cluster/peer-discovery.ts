@@ -7,8 +7,8 @@
 import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import type { Log } from '../config/logger.ts';
 import { dialled } from '../config/urls.ts';
+import type { Log } from '../log/logger.ts';
 import type { AddressBook } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { type Answer, ownAmong, selfIn } from './introduction.ts';

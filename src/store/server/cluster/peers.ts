@@ -7,8 +7,9 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
 import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import type { Log } from '../config/logger.ts';
 import { dialled, isPeerUrl, isSecure } from '../config/urls.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
 import type { Certificates } from '../tls/certificates.ts';
@@ -32,6 +33,7 @@ export interface PeersOptions {
   readonly machine: StoreMachine;
   readonly clock: Clock;
   readonly log: Log;
+  readonly problems: Problems;
   /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
   /** Stops this member because it must not take part. */

@@ -1,7 +1,7 @@
 /** Logs refused connections between members once for each cause, however often they are retried. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Log } from '../config/logger.ts';
+import type { Log } from '../log/logger.ts';
 
 /** A cause is logged again after this time, in milliseconds. */
 const repeatMs = 60_000;

@@ -6,7 +6,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import { bool, int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import type { Log } from '../config/logger.ts';
+import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { wait } from '../state/pauses.ts';

@@ -8,7 +8,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
-import type { Log } from '../config/logger.ts';
+import type { Log } from '../log/logger.ts';
 import { selfSigned, trustedAuthority } from './self-signed.ts';
 
 export interface CertificateFiles {

@@ -13,7 +13,7 @@ import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
-import type { Log } from '../config/logger.ts';
+import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../state/pauses.ts';
 import { WatchIndex } from './watch-index.ts';
 

@@ -1,0 +1,125 @@
+/**
+ * The states of a member that need a person. Each is logged with its cause and its remedy when it begins, again now and
+ * then, and when it ends.
+ */
+
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Log } from './logger.ts';
+
+export interface Problem {
+  /** A fixed sentence, by which people search their logs. */
+  readonly what: string;
+  readonly cause: string;
+  /** What a person can do about it. */
+  readonly remedy: string;
+  /** The name of the other member that it concerns. */
+  readonly peer?: string;
+  /** More fields of the log line. */
+  readonly details?: { readonly [name: string]: unknown };
+}
+
+export interface OpenProblem extends Problem {
+  readonly key: string;
+  /** For how long it has lasted, in milliseconds. */
+  readonly ageMs: number;
+}
+
+interface Entry {
+  problem: Problem;
+  readonly sinceMs: number;
+  loggedMs: number;
+  /** How often it has happened since its last line; always 0 for a state. */
+  times: number;
+  readonly cancelReminder: Cancel;
+  cancelEnd: Cancel;
+}
+
+/** A problem that lasts is logged again after this time, in milliseconds. */
+const reminderMs = 10 * 60_000;
+
+/** A cause that alternates with another one is logged at most this often, in milliseconds. */
+const newCauseMs = 30_000;
+
+/** A series of events has ended after this time without one, in milliseconds. */
+const quietMs = 60_000;
+
+/** The most series of events at once. Outsiders can begin them. */
+const maxSeries = 100;
+
+export class Problems {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #open = new Map<string, Entry>();
+
+  constructor(clock: Clock, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** The problems that have not ended, oldest first. */
+  get open(): OpenProblem[] {
+    const nowMs = this.#clock.now();
+    return [...this.#open].map(([key, { problem, sinceMs }]) => ({
+      key,
+      ageMs: nowMs - sinceMs,
+      ...problem,
+    }));
+  }
+
+  /** Says whether a state holds, and why. Calls that say nothing new log nothing. */
+  set(key: string, problem: Problem | null): void {
+    const entry = this.#open.get(key);
+    if (problem === null) return this.#end(key);
+    if (entry === undefined) return void this.#begin(key, problem);
+    const isNew = problem.what !== entry.problem.what || problem.remedy !== entry.problem.remedy;
+    if (isNew && this.#clock.now() - entry.loggedMs < newCauseMs) return;
+    entry.problem = problem;
+    if (isNew) this.#warn(entry);
+  }
+
+  /** Notes an event, such as a refused connection. Events with one key are a series, which is logged like a state. */
+  note(key: string, problem: Problem): void {
+    const known = this.#open.get(key);
+    if (known === undefined && this.#open.size >= maxSeries) return;
+    const entry = known ?? this.#begin(key, problem);
+    if (known !== undefined) entry.times++;
+    entry.problem = problem;
+    entry.cancelEnd();
+    entry.cancelEnd = this.#clock.after(quietMs, () => this.#end(key));
+  }
+
+  #begin(key: string, problem: Problem): Entry {
+    const sinceMs = this.#clock.now();
+    const entry: Entry = {
+      problem,
+      sinceMs,
+      loggedMs: sinceMs,
+      times: 0,
+      cancelReminder: this.#clock.every(reminderMs, () => this.#warn(entry)),
+      cancelEnd: () => {},
+    };
+    this.#open.set(key, entry);
+    this.#warn(entry);
+    return entry;
+  }
+
+  #warn(entry: Entry): void {
+    const { what, peer, cause, remedy, details } = entry.problem;
+    const times = entry.times || undefined;
+    this.#log('warn', what, { peer, ...details, cause, remedy, times });
+    entry.loggedMs = this.#clock.now();
+    entry.times = 0;
+  }
+
+  #end(key: string): void {
+    const entry = this.#open.get(key);
+    if (entry === undefined) return;
+    this.#open.delete(key);
+    entry.cancelReminder();
+    entry.cancelEnd();
+    const { what, peer } = entry.problem;
+    const lasted = `${Math.round((this.#clock.now() - entry.sinceMs) / 1000)}s`;
+    const times = entry.times || undefined;
+    this.#log('info', 'a problem has ended', { problem: what, peer, lasted, times });
+  }
+}

@@ -1,4 +1,5 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { ifStillRunning } from '../rpc/timers.ts';
 
 /**
@@ -16,6 +17,15 @@ export function tuneGarbageCollector(): void {
   setFlagsFromString('--no-parallel-scavenge');
 }
 
+/** From this budget on, the garbage that V8 allows is only a small part of it. In bytes. */
+const roomyBytes = 768 * 1024 * 1024;
+
+/** Sets the garbage collector up for a store with this memory budget, in bytes. */
+export function fitGarbageCollector(budgetBytes: number): void {
+  if (budgetBytes >= roomyBytes) letSmallHeapGrow();
+  else keepGarbageSmall(budgetBytes);
+}
+
 /** A heap below this size may grow to four times its size between two full collections. */
 const smallHeapBytes = 64 * 1024 * 1024;
 
@@ -23,11 +33,44 @@ const smallHeapBytes = 64 * 1024 * 1024;
  * V8 collects a small heap each time it has grown by a few megabytes, and then drops some compiled
  * code. A store's heap grows with every write, so this lets it pass the small sizes in large steps.
  */
-export function letSmallHeapGrow(): void {
+function letSmallHeapGrow(): void {
   setFlagsFromString('--heap-growing-percent=300');
   const look = (): void => {
     if (getHeapStatistics().used_heap_size < smallHeapBytes) ifStillRunning(1000, look);
     else setFlagsFromString('--heap-growing-percent=0');
+  };
+  look();
+}
+
+/** How often to look at the memory, in milliseconds. */
+const lookMs = 20;
+
+/**
+ * Whatever the limit of the process, V8 lets its young generation grow to 32 MiB, and 64 MiB of dead buffers pile up.
+ * Node.js has no setting for the second, and only one at its start for the first.
+ */
+function keepGarbageSmall(budgetBytes: number): void {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const usedBytes = (): number => {
+    const { used_heap_size, external_memory } = getHeapStatistics();
+    return used_heap_size + external_memory;
+  };
+  let leastBytes = usedBytes();
+  let mayGrow = true;
+  const look = (): void => {
+    ifStillRunning(lookMs, look);
+    const young = mayGrow && getHeapSpaceStatistics().find((it) => it.space_name === 'new_space');
+    if (young && young.space_size >= budgetBytes / 32) {
+      setFlagsFromString('--semi-space-growth-factor=1');
+      mayGrow = false;
+    }
+    const bytes = usedBytes();
+    leastBytes = Math.min(leastBytes, bytes);
+    // A collection stops everything, so it is forced only if it may free much, and memory is getting short.
+    if (bytes - leastBytes < budgetBytes / 10 || bytes < budgetBytes / 3) return;
+    collect();
+    leastBytes = usedBytes();
   };
   look();
 }

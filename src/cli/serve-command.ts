@@ -10,7 +10,7 @@ import { logAbove } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
 import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
-import { letSmallHeapGrow } from './garbage-collector.ts';
+import { fitGarbageCollector } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';
 import { version } from './version.ts';
 
@@ -50,8 +50,10 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --max-request-bytes N          the longest request (1572864)
   --max-txn-ops N                the most operations in a transaction (128)
   --quota-backend-bytes N        how large the state may become; -1: no limit (2147483648)
-  --keys-in-memory-bytes N       a larger state is on disk (268435456)
-  --memtable-bytes N             changes of keys on disk are written at this size (16777216)
+  --memory-bytes SIZE            the memory that it may use, such as 512MiB (the limit of its
+                                 container or of Node.js's heap). Other limits follow from it
+  --keys-in-memory-bytes SIZE    a larger state is on disk (1/16 of the memory, up to 256MiB)
+  --memtable-bytes SIZE          changes of keys on disk are written at this size (1/64, up to 16MiB)
   --auto-compaction-mode MODE    periodic or revision (periodic)
   --auto-compaction-retention R  keep the states of this time (1h), or so many revisions (0: all)
   --watch-progress-notify-interval D  how often idle watches tell the revision, if asked (10m)
@@ -88,7 +90,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     log('warn', 'unrecognized environment variable', { 'environment-variable': variable });
   }
   if (flags.local > 0) return await runLocal(flags);
-  letSmallHeapGrow();
+  fitGarbageCollector(flags.memory.budgetBytes);
   compileEarly();
   const running = await serve(flags, log, version).catch((error: unknown) => {
     const { dataDir } = flags;

@@ -130,6 +130,11 @@ export class Engine {
     return bytesOf(this.#levels.current.tables.flat());
   }
 
+  /** The number of these tables. Each has an open file. */
+  get tableCount(): number {
+    return this.#levels.current.tables.reduce((sum, { length }) => sum + length, 0);
+  }
+
   /**
    * Makes these changes together, in memory. They become durable with a later flush.
    *

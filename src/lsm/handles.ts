@@ -19,8 +19,15 @@ export interface View {
   /**
    * The first entries of a range, or in reverse the last ones, the last first. To read a long range
    * in parts, go on after the last key.
+   *
+   * @param isEnough is told the length of each entry, in bytes, and may end the read after it
    */
-  read(range: KeyRange, limit: number, isReverse?: boolean): Entries | Promise<Entries>;
+  read(
+    range: KeyRange,
+    limit: number,
+    isReverse?: boolean,
+    isEnough?: (bytes: number) => boolean,
+  ): Entries | Promise<Entries>;
   /** The number of keys in a range. It reads all of them, but copies nothing. */
   count(range: KeyRange): number | Promise<number>;
   /** Ends the view. Its files can be removed when nobody else needs them. */
@@ -31,6 +38,8 @@ export interface View {
 export interface Needs {
   readonly keys: Iterable<Uint8Array>;
   readonly ranges: Iterable<KeyRange>;
+  /** The load rejects with `LoadTooLarge` if their blocks take more memory. Default: no limit. */
+  readonly maxBytes?: number;
 }
 
 /** Loaded keys and ranges, which can be read without waiting. Later writes can be seen. */

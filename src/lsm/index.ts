@@ -29,6 +29,7 @@ export type {
   SnapshotFile,
   View,
 } from './handles.ts';
+export { LoadTooLarge } from './loaded.ts';
 export { MachineEngine } from './machine-engine.ts';
 export type { Position } from './manifest.ts';
 export type { EngineOptions } from './options.ts';

@@ -15,7 +15,6 @@
 import { Block, BlockBuilder } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { compareKeys } from './bytes.ts';
-import type { CachedBlock } from './cache.ts';
 import type { Cursor, KeyRange } from './cursor.ts';
 import { firstEndingFrom, type GetBlock, RunCursor } from './run.ts';
 import type { Table } from './table.ts';
@@ -108,27 +107,22 @@ export class Levels {
   }
 
   /**
-   * Calls back for every block that `get` may need, from a place on.
+   * Gets every block that `get` may need, from a place on.
    *
    * @returns null, or a promise when a block must be read from the disk first
    */
-  visitBlocks(
-    key: Uint8Array,
-    hash: number,
-    visit: (block: CachedBlock) => Block,
-    first = 0,
-  ): Promise<void> | null {
+  visitBlocks(key: Uint8Array, hash: number, getBlock: GetBlock, first = 0): Promise<void> | null {
     for (let place = first; place < this.#places; place++) {
       const table = this.#tableAt(place, key);
       if (!table?.mayHave(hash)) continue;
-      const cached = table.block(table.blockWith(key));
-      if (cached instanceof Promise) {
-        return cached.then((read) => {
-          if (hasKey(visit(read), key)) return;
-          return this.visitBlocks(key, hash, visit, place + 1) ?? undefined;
+      const block = getBlock(table, table.blockWith(key));
+      if (block instanceof Promise) {
+        return block.then((read) => {
+          if (hasKey(read, key)) return;
+          return this.visitBlocks(key, hash, getBlock, place + 1) ?? undefined;
         });
       }
-      if (hasKey(visit(cached), key)) return null;
+      if (hasKey(block, key)) return null;
     }
     return null;
   }

@@ -15,6 +15,11 @@ import type { Memtable } from './memtable.ts';
 import type { GetBlock } from './run.ts';
 import { always, type MemtablePart, StoredView, stepEntries } from './view.ts';
 
+/** The keys and ranges of a load take more memory than `Needs.maxBytes`. */
+export class LoadTooLarge extends Error {
+  override readonly name: string = 'LoadTooLarge';
+}
+
 export class LoadedView implements Loaded {
   readonly #memtables: MemtablePart[];
   readonly #levels: Levels;
@@ -22,6 +27,8 @@ export class LoadedView implements Loaded {
   readonly #onRelease: () => void;
   readonly #view: StoredView;
   readonly #pinned: CachedBlock[] = [];
+  /** How much more may be loaded. */
+  #leftBytes = 0;
 
   constructor(
     memtables: readonly MemtablePart[],
@@ -52,11 +59,13 @@ export class LoadedView implements Loaded {
     return loading.then(() => this, fail);
   }
 
-  #load({ keys, ranges }: Needs, pause: () => Promise<void>): Promise<void> | null {
+  #load({ keys, ranges, maxBytes }: Needs, pause: () => Promise<void>): Promise<void> | null {
+    this.#leftBytes = maxBytes ?? Number.POSITIVE_INFINITY;
     const loading: Promise<void>[] = [];
     for (const key of keys) {
       const waiting = this.#loadKey(key);
       if (waiting !== null) loading.push(waiting);
+      if (this.#leftBytes < 0) break;
     }
     for (const range of ranges) {
       if (!isEmpty(range)) loading.push(this.#loadRange(range, pause));
@@ -70,17 +79,22 @@ export class LoadedView implements Loaded {
     return pinned.block;
   };
 
+  readonly #getBlock: GetBlock = (table, at) => {
+    const known = table.cachedBlock(at);
+    this.#leftBytes -= known?.block.bytes.length ?? table.blockBytes(at);
+    if (this.#leftBytes < 0) return Promise.reject(new LoadTooLarge());
+    const cached = known ?? table.block(at);
+    return cached instanceof Promise ? cached.then(this.#pin) : this.#pin(cached);
+  };
+
   #loadKey(key: Uint8Array): Promise<void> | null {
     const hash = hashKey(key, 0, key.length);
     if (this.#memtables.some(({ memtable }) => memtable.find(key, hash, always) !== 0)) return null;
-    return this.#levels.visitBlocks(key, hash, this.#pin);
+    return this.#levels.visitBlocks(key, hash, this.#getBlock);
   }
 
   async #loadRange(range: KeyRange, pause: () => Promise<void>): Promise<void> {
-    const getBlock: GetBlock = (table, at) => {
-      const cached = table.block(at);
-      return cached instanceof Promise ? cached.then(this.#pin) : this.#pin(cached);
-    };
+    const getBlock = this.#getBlock;
     for (const cursor of this.#levels.cursors(range, false, getBlock)) {
       await cursor.start();
       for (let steps = 1; !cursor.isAtEnd; steps++) {

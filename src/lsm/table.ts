@@ -83,6 +83,11 @@ export class Table {
     return this.#index.block.count;
   }
 
+  /** The length of a block. */
+  blockBytes(at: number): number {
+    return this.#place(at).length;
+  }
+
   /** Whether the filter knows a key with this hash. */
   mayHave(hash: number): boolean {
     return mayHave(this.#filter, hash);
@@ -131,8 +136,11 @@ export class Table {
   /** Reading one block after the other gets more and more of them at once. */
   #endOfLoad(at: number): number {
     this.#loadBlocks = at === this.#nextLoad ? Math.min(2 * this.#loadBlocks, maxLoadBlocks) : 1;
-    this.#nextLoad = Math.min(at + this.#loadBlocks, this.blockCount);
-    return this.#nextLoad;
+    let end = Math.min(at + this.#loadBlocks, this.blockCount);
+    const start = this.#place(at).at;
+    while (end > at + 1 && this.#place(end - 1).at - start > chunkBytes) end--;
+    this.#nextLoad = end;
+    return end;
   }
 
   /** Adds a block to the cache, if no other reader was faster. */

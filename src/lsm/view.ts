@@ -57,12 +57,17 @@ export class StoredView implements View {
     return this.#levels.get(key, hash);
   }
 
-  read(range: KeyRange, limit: number, isReverse = false): Entries | Promise<Entries> {
+  read(
+    range: KeyRange,
+    limit: number,
+    isReverse = false,
+    isEnough?: (bytes: number) => boolean,
+  ): Entries | Promise<Entries> {
     const entries: [Uint8Array, Uint8Array][] = [];
     // One array has the keys of many entries: to create one for each takes longer than reading them.
     let keys = new Uint8Array(0);
     let used = 0;
-    const add = ({ key, keyStart, keyEnd, value, valueStart, valueEnd }: Cursor): void => {
+    const add = ({ key, keyStart, keyEnd, value, valueStart, valueEnd }: Cursor): boolean => {
       const length = keyEnd - keyStart;
       if (used + length > keys.length) {
         keys = new Uint8Array(length * Math.min(sharedKeys, limit - entries.length));
@@ -71,22 +76,23 @@ export class StoredView implements View {
       copyBytes(key, keyStart, keyEnd, keys, used);
       entries.push([keys.subarray(used, used + length), value.subarray(valueStart, valueEnd)]);
       used += length;
+      return entries.length < limit && !isEnough?.(length + valueEnd - valueStart);
     };
-    const ended = limit <= 0 ? null : this.#visit(range, isReverse, limit, add);
+    const ended = limit <= 0 ? null : this.#visit(range, isReverse, add);
     return ended === null ? entries : ended.then(() => entries);
   }
 
   count(range: KeyRange): number | Promise<number> {
     let count = 0;
-    const ended = this.#visit(range, false, Number.POSITIVE_INFINITY, () => count++);
+    const ended = this.#visit(range, false, () => ++count > 0);
     return ended === null ? count : ended.then(() => count);
   }
 
+  /** @param visit returns whether to go on */
   #visit(
     range: KeyRange,
     isReverse: boolean,
-    limit: number,
-    visit: (entry: Cursor) => void,
+    visit: (entry: Cursor) => boolean,
   ): Promise<void> | null {
     if (isEmpty(range)) return null;
     const memtables = this.#memtables.map(({ memtable, moment }) =>
@@ -94,16 +100,12 @@ export class StoredView implements View {
     );
     const tables = this.#levels.cursors(range, isReverse, cachedBlock);
     const cursor = new MergingCursor([...memtables, ...tables], isReverse);
-    let left = limit;
     const run = (): Promise<void> | null => {
       for (let steps = 0; !cursor.isAtEnd; steps++) {
         if (steps === stepEntries && this.#pause !== null) {
           return this.#pause().then(() => run() ?? undefined);
         }
-        if (!cursor.isDeletion) {
-          visit(cursor);
-          if (--left <= 0) return null;
-        }
+        if (!cursor.isDeletion && !visit(cursor)) return null;
         const waiting = cursor.next();
         if (waiting !== null) return waiting.then(() => run() ?? undefined);
       }

@@ -76,6 +76,11 @@ export interface ReplicaOptions<Command, Query, Result> {
   readonly readConsistency?: ReadConsistency;
   /** The most operations that may be open at once. More are refused. Default: 10,000. */
   readonly maxOpenRequests?: number;
+  /**
+   * While committed commands of this size wait for the machine, a follower ignores new entries, in bytes. Its leader
+   * sends them again. Default: no limit, so the log in memory grows as long as the machine is slower than the leader.
+   */
+  readonly maxUnappliedBytes?: number;
 }
 
 const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
@@ -96,6 +101,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   observer: 'object',
   readConsistency: 'text',
   maxOpenRequests: 'number',
+  maxUnappliedBytes: 'number',
 };
 
 /** @throws TypeError when an option is misspelt or has the wrong type */

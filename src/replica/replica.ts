@@ -53,6 +53,7 @@ export class Replica<Command, Query, Result> {
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
   #isDrainDue = false;
+  #unappliedBytes = 0;
   #isStopped = false;
   #stopReason: string | null = null;
 
@@ -201,6 +202,11 @@ export class Replica<Command, Query, Result> {
       case 'forwardResponse':
         this.#dispatcher.receiveResponse(message);
         return this.#setTimer();
+      case 'appendRequest': {
+        const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
+        if (message.entries.length > 0 && this.#unappliedBytes > maxUnappliedBytes) return;
+        return this.#step({ kind: 'receive', message });
+      }
       default:
         return this.#step({ kind: 'receive', message });
     }
@@ -351,6 +357,9 @@ export class Replica<Command, Query, Result> {
   #apply(effect: Extract<Effect<SessionCommand<Command>>, { kind: 'apply' }>): void {
     const { entries, requestIds } = effect;
     const firstIndex = entries[0]?.index ?? 0;
+    let bytes = 0;
+    for (const entry of entries) bytes += entry.bytes;
+    this.#unappliedBytes += bytes;
     this.#applier.apply(
       entries,
       (entry, result) => {
@@ -359,6 +368,7 @@ export class Replica<Command, Query, Result> {
         else request.answer({ kind: 'done', result, index: entry.index });
       },
       () => {
+        this.#unappliedBytes -= bytes;
         for (const requestId of requestIds) this.#controls.settle(requestId, { kind: 'done' });
         const last = entries.at(-1);
         if (last !== undefined) this.#step({ kind: 'applied', index: last.index });

@@ -14,6 +14,7 @@ import {
 } from '../../src/store/api/kv.ts';
 import { eventTypes, watchRequest, watchResponse } from '../../src/store/api/watch.ts';
 import { listen } from '../../src/store/server/net/listener.ts';
+import { clientsOf } from '../store/server/net/accounts.ts';
 import { BareReplication } from './bare-replication.ts';
 
 const text = { type: 'string' } as const;
@@ -96,6 +97,7 @@ const methods = new Map<string, Method>([
 
 const { hostname, port } = new URL(String(flags['listen-client-urls']));
 await listen({
+  clients: clientsOf(),
   host: hostname,
   port: Number(port),
   methods,

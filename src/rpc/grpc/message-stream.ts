@@ -3,6 +3,7 @@
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
 import { KeptBytes } from '../kept-bytes.ts';
+import { type Account, unlimited } from '../shares.ts';
 import { codes, GrpcError } from './status.ts';
 
 const prefixBytes = 5;
@@ -22,9 +23,15 @@ export function sendMessage(stream: Stream, parts: readonly Uint8Array[]): numbe
   for (let at = 0; at < parts.length; at++) length += (parts[at] as Uint8Array).length;
   prefixView.setUint32(1, length);
   if (stream.sendNow(prefixBytes + length, prefix, parts)) return length;
-  stream.sendData(Buffer.from(prefix));
+  beginMessage(stream, length);
   for (const part of parts) stream.sendData(part);
   return length;
+}
+
+/** Begins a message of this length. Its bytes must follow by `Stream.sendData`. */
+export function beginMessage(stream: Stream, length: number): void {
+  prefixView.setUint32(1, length);
+  stream.sendData(Buffer.from(prefix));
 }
 
 /** The message between `from` and `to`, if these bytes are exactly one, and not compressed; otherwise null. */
@@ -44,6 +51,8 @@ interface MessageStreamOptions {
   /** The bytes are valid during the call only. */
   readonly onMessage: (message: Buffer) => void;
   readonly onFault: (error: GrpcError) => void;
+  /** Pays for a message until it is complete. */
+  readonly account?: Account;
 }
 
 export class MessageStream {
@@ -51,7 +60,10 @@ export class MessageStream {
   readonly #kept = new KeptBytes();
   /** The size of the next message with its prefix; 0 until that is known. */
   #needs = 0;
+  /** What the account pays at present, in bytes. */
+  #paidBytes = 0;
   #isInflating = false;
+  #isClosed = false;
   #hasEnded: (() => void) | null = null;
 
   constructor(options: MessageStreamOptions) {
@@ -61,9 +73,29 @@ export class MessageStream {
   push(chunk: Buffer): void {
     try {
       this.#push(chunk);
+      this.#pay();
     } catch (error) {
       this.#report(error);
     }
+  }
+
+  /** A message is paid in full when its length is known, so that it is not refused halfway. */
+  #pay(): void {
+    const { account = unlimited, maxMessageBytes } = this.#options;
+    if (this.#isClosed) return;
+    const inflated = this.#isInflating ? maxMessageBytes : 0;
+    const more = Math.max(this.#needs, this.#kept.length) + inflated - this.#paidBytes;
+    if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
+    account.arriving.add(more);
+    this.#paidBytes += more;
+  }
+
+  /** Drops what has come of the next message. */
+  close(): void {
+    this.#isClosed = true;
+    this.#kept.take();
+    this.#options.account?.arriving.giveBack(this.#paidBytes);
+    this.#paidBytes = 0;
   }
 
   /** Reports messages that are too long, or compressed in an unknown way. */
@@ -142,6 +174,7 @@ export class MessageStream {
       this.#options.onMessage(inflated);
       try {
         if (this.#kept.length > 0) this.#takeKept();
+        this.#pay();
       } catch (error) {
         this.#report(error);
       }

@@ -3,8 +3,9 @@
 import type { Headers } from '../http2/header-table.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
+import { type Account, unlimited } from '../shares.ts';
 import { after } from '../timers.ts';
-import { MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
+import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
 /** A call that has one answer. */
@@ -19,13 +20,25 @@ export interface UnaryCall {
   readonly timeoutMs: number;
   /** Whether it is answered, or its client waits no longer. */
   readonly isOver: boolean;
+  /** The memory of its connection. */
+  readonly account: Account;
+  /** How many bytes the client has not taken yet. */
+  readonly waitingBytes: number;
   /** Sends the answer, which may come in several parts. */
   reply(...parts: readonly Uint8Array[]): void;
+  /** Instead of `reply`: begins an answer of this length, which need not be in memory all at once. */
+  beginReply(length: number): LongReply;
   fail(error: { readonly code: number; readonly message: string }): void;
   /** Called when the client waits no longer. */
   onCancel?: (() => void) | null;
   /** Ends the call with code 4 when its time is over. Most methods do that themselves. */
   limitTime?(): void;
+}
+
+export interface LongReply {
+  /** Sends some whole fields of the answer. */
+  add(part: Uint8Array): void;
+  end(): void;
 }
 
 /** A call with one request and one answer. */
@@ -40,8 +53,6 @@ export interface UnaryMethod {
 
 /** A call that has any number of answers. */
 export interface StreamCall extends UnaryCall {
-  /** How many bytes the client has not taken yet. */
-  readonly waitingBytes: number;
   /** Says that the call is accepted. Clients of long streams wait for this. */
   accept(): void;
   /** Sends a message, which may come in several parts. */
@@ -93,6 +104,8 @@ export interface GrpcServerOptions {
   readonly observer?: CallObserver;
   /** Is told of the calls of stream methods, as long as they are open. */
   readonly openStreams?: OpenStreams;
+  /** Default: no limits. */
+  readonly account?: Account;
 }
 
 const answerHeaders: Headers = [':status', '200', 'content-type', 'application/grpc'];
@@ -119,6 +132,8 @@ export class ServerCall implements StreamCall {
   /** The client waits no longer. Nothing can be sent any more. */
   onCancel: (() => void) | null = null;
   identity: UnaryCall['identity'] = undefined;
+  /** The messages of the client. Null as long as each has come in a frame of its own, which is usual. */
+  messages: MessageStream | null = null;
 
   constructor(
     stream: Stream,
@@ -136,6 +151,10 @@ export class ServerCall implements StreamCall {
 
   get certificateName(): string | undefined {
     return this.#options.certificateName;
+  }
+
+  get account(): Account {
+    return this.#options.account ?? unlimited;
   }
 
   get isOver(): boolean {
@@ -176,8 +195,22 @@ export class ServerCall implements StreamCall {
   #send(parts: readonly Uint8Array[]): void {
     if (this.#isOver) return;
     this.accept();
-    const length = sendMessage(this.#stream, parts);
-    this.#options.observer?.onSent?.(length);
+    this.#noteSent(sendMessage(this.#stream, parts));
+  }
+
+  #noteSent(bytes: number): void {
+    this.#options.account?.sent(bytes);
+    this.#options.observer?.onSent?.(bytes);
+  }
+
+  beginReply(length: number): LongReply {
+    this.accept();
+    beginMessage(this.#stream, length);
+    const add = (part: Uint8Array): void => {
+      this.#noteSent(part.length);
+      this.#stream.sendData(part);
+    };
+    return { add, end: () => this.end() };
   }
 
   /** Sends the only or last message, which may come in several parts. */
@@ -206,6 +239,7 @@ export class ServerCall implements StreamCall {
   #finish(code: number): void {
     this.#isOver = true;
     this.#cancelTimer?.();
+    this.messages?.close();
     if (this.#isInOpenStreams) this.#options.openStreams?.delete(this);
     this.#onHandled?.(code, performance.now() - this.#startMs);
   }
@@ -243,7 +277,8 @@ export function serveCall(
     call.fail(new GrpcError(codes.unimplemented, unknownMethod(path, methods)));
   } else if (timeoutMs === null) {
     call.fail(new GrpcError(codes.internal, `malformed grpc-timeout: ${timeout}`));
-  } else receiver.begin(method);
+  } else if (!call.account.calls.hasRoom(0)) call.fail(call.account.refuse());
+  else receiver.begin(method);
   return receiver;
 }
 
@@ -251,8 +286,6 @@ export function serveCall(
 class CallReceiver implements StreamReceiver {
   readonly #call: ServerCall;
   readonly #options: GrpcServerOptions;
-  /** Null as long as each message has come in a frame of its own, which is usual. */
-  #messages: MessageStream | null = null;
   #method: MessageReceiver | null = null;
 
   constructor(call: ServerCall, options: GrpcServerOptions) {
@@ -280,16 +313,17 @@ class CallReceiver implements StreamReceiver {
     const { observer, maxMessageBytes } = this.#options;
     observer?.onReceived?.(to - from);
     if (this.#call.isOver) return;
-    const message = this.#messages === null ? wholeMessage(bytes, from, to) : null;
+    const message = this.#call.messages === null ? wholeMessage(bytes, from, to) : null;
     if (message !== null && message.length <= maxMessageBytes) return this.#pass(message);
-    this.#messages ??= this.#createMessages();
-    this.#messages.push(bytes.subarray(from, to));
+    this.#call.messages ??= this.#createMessages();
+    this.#call.messages.push(bytes.subarray(from, to));
   }
 
   #createMessages(): MessageStream {
     return new MessageStream({
       maxMessageBytes: this.#options.maxMessageBytes,
       encoding: this.#call.metadata('grpc-encoding') ?? 'identity',
+      account: this.#call.account,
       onMessage: (message) => this.#pass(message),
       onFault: (error) => this.#fail(error),
     });
@@ -297,15 +331,18 @@ class CallReceiver implements StreamReceiver {
 
   #pass(message: Buffer): void {
     try {
-      if (!this.#call.isOver) this.#method?.onMessage(message);
+      const { account, isOver } = this.#call;
+      if (isOver) return;
+      if (account.answers.isOverdrawn) throw account.refuse();
+      this.#method?.onMessage(message);
     } catch (error) {
       this.#fail(error);
     }
   }
 
   onEnd(): void {
-    if (this.#messages === null) this.#passEnd();
-    else this.#messages.end(() => this.#passEnd());
+    if (this.#call.messages === null) this.#passEnd();
+    else this.#call.messages.end(() => this.#passEnd());
   }
 
   #passEnd(): void {

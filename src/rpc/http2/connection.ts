@@ -7,6 +7,7 @@
 
 import type { Socket } from 'node:net';
 import { TransientMap } from '../../common/transient-map.ts';
+import { callBytes, type Share } from '../shares.ts';
 import { after } from '../timers.ts';
 import { FloodMeter } from './flood-meter.ts';
 import { checkDependency, checkFrame, checkSetting, withoutPadding } from './frame-checks.ts';
@@ -48,6 +49,8 @@ export interface ConnectionOptions {
   /** A stream that the other side has opened. Without a receiver it is ignored. */
   readonly onStream?: (stream: Stream, headers: Headers) => StreamReceiver | null;
   readonly onClose?: () => void;
+  /** Counts the memory of the streams that the other side has opened. */
+  readonly streams?: Share;
   /** The other side takes no more streams. Those with which it has not begun are reset next. */
   readonly onGoAway?: () => void;
 }
@@ -96,6 +99,11 @@ export class Connection implements StreamConnection {
 
   get isOpen(): boolean {
     return !this.#isEnded && !this.#isClosing && !this.#socket.destroyed;
+  }
+
+  /** How many bytes wait to be written to the socket. */
+  get queuedBytes(): number {
+    return this.sendWindow.waitingBytes + this.output.waitingBytes - this.#socket.writableLength;
   }
 
   /** Whether a client does not read its answers. Data that only waits for credit is no reason to stop reading. */
@@ -267,6 +275,9 @@ export class Connection implements StreamConnection {
     }
     if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
     const stream = this.#addStream(id);
+    stream.bytes = callBytes;
+    for (const text of headers) stream.bytes += text.length;
+    this.#options.streams?.add(stream.bytes);
     stream.expectedBytes = checkRequest(headers);
     this.#idleFrames.clear();
     stream.receiver = this.#options.onStream?.(stream, headers) ?? null;
@@ -300,8 +311,14 @@ export class Connection implements StreamConnection {
   #forget(stream: Stream): void {
     this.#streams.delete(stream.id);
     this.sendWindow.forget(stream);
-    stream.drop();
+    this.#drop(stream);
     this.#closeIfDone();
+  }
+
+  #drop(stream: Stream): void {
+    this.#options.streams?.giveBack(stream.bytes);
+    stream.bytes = 0;
+    stream.drop();
   }
 
   #settings({ flags: flag, bytes, from, to }: Frame): void {
@@ -389,7 +406,7 @@ export class Connection implements StreamConnection {
     const open = [...this.#streams.values()];
     this.#streams.clear();
     for (const stream of open) {
-      stream.drop();
+      this.#drop(stream);
       stream.receiver?.onReset(errors.cancel);
     }
     this.#options.onClose?.();

@@ -42,6 +42,8 @@ export class Stream {
   resetsWhenDone = false;
   /** What `content-length` has announced, less what has come; null without one. */
   expectedBytes: number | null = null;
+  /** The memory that its connection has counted for it. */
+  bytes = 0;
   /** Data that waits for the windows, or for the socket. */
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;

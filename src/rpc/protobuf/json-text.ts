@@ -17,41 +17,60 @@ interface LongField {
   readonly start: number;
 }
 
-/**
- * Together, the pieces are the text of `toJson`. The values of a repeated field must follow each other, as
- * all encoders write them.
- */
+/** Together, the pieces are the text of `toJson`. */
 export function* jsonText<T extends object>(
   type: MessageType<T>,
   bytes: Uint8Array,
 ): Iterable<string> {
-  const reader = new Reader(bytes);
+  const text = new JsonText(type);
+  yield* text.add(bytes);
+  yield* text.end();
+}
+
+/** Takes a message in parts. The values of a repeated field must follow each other, as all encoders write them. */
+export class JsonText<T extends object> {
+  readonly #type: MessageType<T>;
   /** The list to which the last value belongs. */
-  let list: string | null = null;
-  let separator = '{';
-  const before = (name: string, isRepeated: boolean): string => {
-    if (name === list) return ',';
-    const text = `${list === null ? '' : ']'}${separator}"${name}":${isRepeated ? '[' : ''}`;
-    list = isRepeated ? name : null;
-    separator = ',';
-    return text;
-  };
-  while (reader.at < bytes.length) {
-    const start = reader.at;
-    const long = skipShort(type, reader, bytes.length);
-    const short = type.decode(reader.bytes.subarray(start, long?.start ?? reader.at));
-    let text = '';
-    for (const [name, value] of Object.entries(toJson(type, short) as object)) {
-      const valueText = JSON.stringify(value);
-      const isRepeated = Array.isArray(value);
-      text += before(name, isRepeated) + (isRepeated ? valueText.slice(1, -1) : valueText);
-    }
-    yield text;
-    if (long === null) continue;
-    yield before(long.name, long.isRepeated);
-    yield* jsonText(long.type, long.message);
+  #list: string | null = null;
+  #separator = '{';
+
+  constructor(type: MessageType<T>) {
+    this.#type = type;
   }
-  yield `${list === null ? '' : ']'}${separator === '{' ? '{' : ''}}`;
+
+  /** @param bytes some whole fields. The pieces of earlier ones must have been taken */
+  *add(bytes: Uint8Array): Iterable<string> {
+    const type = this.#type;
+    const reader = new Reader(bytes);
+    while (reader.at < bytes.length) {
+      const start = reader.at;
+      const long = skipShort(type, reader, bytes.length);
+      const short = type.decode(reader.bytes.subarray(start, long?.start ?? reader.at));
+      let text = '';
+      for (const [name, value] of Object.entries(toJson(type, short) as object)) {
+        const valueText = JSON.stringify(value);
+        const isRepeated = Array.isArray(value);
+        text += this.#before(name, isRepeated) + (isRepeated ? valueText.slice(1, -1) : valueText);
+      }
+      yield text;
+      if (long === null) continue;
+      yield this.#before(long.name, long.isRepeated);
+      yield* jsonText(long.type, long.message);
+    }
+  }
+
+  *end(): Iterable<string> {
+    yield `${this.#list === null ? '' : ']'}${this.#separator === '{' ? '{' : ''}}`;
+  }
+
+  #before(name: string, isRepeated: boolean): string {
+    if (name === this.#list) return ',';
+    const listEnd = this.#list === null ? '' : ']';
+    const text = `${listEnd}${this.#separator}"${name}":${isRepeated ? '[' : ''}`;
+    this.#list = isRepeated ? name : null;
+    this.#separator = ',';
+    return text;
+  }
 }
 
 /** Skips as many fields as become text at once, or up to the end of a long one, which it returns. */

@@ -1,9 +1,16 @@
 /** Reads the events of the keyspace, revision by revision, for watches. */
 
-import type { Entries, View } from './ordered-map.ts';
+import { type Entries, mayHaveMore, stepBytes, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
-import { type ChangeRecord, oldKey, revisionOf, sortable, type VersionsView } from './versions.ts';
+import {
+  bytesOf,
+  type ChangeRecord,
+  oldKey,
+  revisionOf,
+  sortable,
+  type VersionsView,
+} from './versions.ts';
 
 export interface KeyEvent {
   readonly isDeletion: boolean;
@@ -30,56 +37,92 @@ export interface History {
   readonly next: number | null;
 }
 
-/** How much is read at once, unless a single revision has more. */
+/** What a reader needs of the history. */
+export interface Interest {
+  /** Whether it needs the events of a key at all, and whether with the previous pairs, which takes longer. */
+  wants(key: string): 'nothing' | 'event' | 'previous';
+  /** The most memory for the events of one revision, in bytes. */
+  readonly maxBytes: number;
+}
+
+export const allEvents: Interest = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
+
+/** The wanted events of the first revision exceed `Interest.maxBytes`. */
+export class RevisionTooLarge extends Error {
+  readonly revision: number;
+
+  constructor(revision: number) {
+    super(`the events of revision ${revision} do not fit into the memory of this member`);
+    this.revision = revision;
+  }
+}
+
+/** How many changes are read at once, unless a single revision has more. */
 const stepChanges = 1000;
-const stepBytes = 1024 * 1024;
 
 /**
  * Reads the events from a revision on, which must not be compacted.
  *
- * @param withPrevious whether events include the previous pairs, which takes longer
+ * @throws RevisionTooLarge
  */
 export function* readHistory(
   state: HistoryState,
   from: number,
-  withPrevious = true,
+  interest: Interest = allEvents,
 ): Steps<History> {
   const rest = { from: sortable(from), to: null };
-  let changes = (yield state.changes.read(rest, stepChanges)) as Entries<ChangeRecord>;
+  let changes = (yield state.changes.read(
+    rest,
+    stepChanges,
+    false,
+    stepBytes,
+  )) as Entries<ChangeRecord>;
   let next: number | null = null;
   let grouped: ReadonlyMap<number, readonly ChangeRecord[]> | null = null;
-  if (changes.length === stepChanges) {
+  if (mayHaveMore(changes, stepChanges)) {
     // The last revision may be cut off.
     next = revisionOf(changes.at(-1)?.[0] ?? '');
     const whole = changes.filter(([at]) => revisionOf(at) !== next);
     if (whole.length > 0) changes = whole;
     else {
-      grouped = new Map([[next, yield* readChanges(state, changes, next)]]);
+      grouped = new Map([[next, yield* readChanges(state, changes, next, interest)]]);
       next++;
     }
   }
   const revisions: RevisionEvents[] = [];
   let bytes = 0;
   for (const [revision, made] of grouped ?? byRevision(changes)) {
-    if (bytes > stepBytes) return { revisions, next: revision };
-    const events = yield* eventsOf(state, revision, made, withPrevious);
-    for (const { kv, prevKv } of events) bytes += kv.value.length + (prevKv?.value.length ?? 0);
+    if (bytes > 2 * stepBytes) return { revisions, next: revision };
+    const events = yield* eventsOf(state, revision, made, interest);
+    if (events === null && revisions.length > 0) return { revisions, next: revision };
+    if (events === null) throw new RevisionTooLarge(revision);
+    for (const event of events) bytes += bytesOfEvent(event);
     revisions.push({ revision, events });
   }
   return { revisions, next };
 }
 
-/** All changes of one revision, of which the first are known. */
+export const bytesOfEvent = ({ kv, prevKv }: KeyEvent): number =>
+  bytesOf(kv) + (prevKv === undefined ? 0 : bytesOf(prevKv));
+
+/** The wanted changes of one revision, of which the first are known. */
 function* readChanges(
   { changes }: HistoryState,
   first: Entries<ChangeRecord>,
   revision: number,
+  interest: Interest,
 ): Steps<readonly ChangeRecord[]> {
   const all: ChangeRecord[] = [];
+  let bytes = 0;
   for (let found = first; found.length > 0; ) {
-    for (const [, change] of found) all.push(change);
+    for (const [, change] of found) {
+      if (interest.wants(change.key) === 'nothing') continue;
+      all.push(change);
+      bytes += bytesOf({ key: change.key, value: '' });
+    }
+    if (bytes > interest.maxBytes) throw new RevisionTooLarge(revision);
     const rest = { from: `${found.at(-1)?.[0]}\0`, to: sortable(revision + 1) };
-    found = (yield changes.read(rest, stepChanges)) as typeof found;
+    found = (yield changes.read(rest, stepChanges, false, stepBytes)) as typeof found;
   }
   return all;
 }
@@ -95,13 +138,13 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
   return found;
 }
 
-/** A transaction may change a key twice. Both events then have the pair from before it. */
+/** Null if they are too large. A transaction may change a key twice. Both events then have the pair from before it. */
 function* eventsOf(
   state: HistoryState,
   revision: number,
   changes: readonly ChangeRecord[],
-  withPrevious: boolean,
-): Steps<KeyEvent[]> {
+  interest: Interest,
+): Steps<KeyEvent[] | null> {
   const first = new Map<string, number>();
   const hidden = new Map<string, KeyValue>();
   if (changes.some(({ replaced }) => replaced === revision)) {
@@ -111,15 +154,22 @@ function* eventsOf(
     }
   }
   const events: KeyEvent[] = [];
+  let bytes = 0;
   for (const change of changes) {
     const { key, isDeletion } = change;
+    const wanted = interest.wants(key);
+    if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
-    const isPrevKept = withPrevious && replaced > 0 && revision > state.compactRevision;
+    const isPrevKept = wanted === 'previous' && replaced > 0 && revision > state.compactRevision;
     const prevKv = isPrevKept ? yield* versionAt(state, key, replaced) : undefined;
     const kv = isDeletion
       ? deleted(key, revision)
       : (hidden.get(key) ?? (yield* versionAt(state, key, revision)));
-    if (kv !== undefined) events.push({ isDeletion, kv, prevKv });
+    if (kv === undefined) continue;
+    const event = { isDeletion, kv, prevKv };
+    events.push(event);
+    bytes += bytesOfEvent(event);
+    if (bytes > interest.maxBytes) return null;
     if (events.length % stepChanges === 0) yield;
   }
   return events;

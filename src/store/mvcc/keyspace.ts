@@ -9,7 +9,14 @@ import { Collector } from './collector.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
-import { type Entries, everything, type KeyRange, restOf, type View } from './ordered-map.ts';
+import {
+  type Entries,
+  everything,
+  type KeyRange,
+  restOf,
+  stepBytes,
+  type View,
+} from './ordered-map.ts';
 import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
@@ -28,7 +35,7 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
-import { changeKey, oldKey, type Versions, versionsInMemory } from './versions.ts';
+import { bytesOf, changeKey, oldKey, type Versions, versionsInMemory } from './versions.ts';
 
 /** How many keys are deleted in one step. */
 const stepKeys = 500;
@@ -319,7 +326,7 @@ export class Keyspace {
       if (kv !== undefined) drop([[request.key, kv]]);
     } else {
       for (let rest: KeyRange | null = rangeOf(request); rest !== null; ) {
-        const found = (yield newest.read(rest, stepKeys)) as Entries<KeyValue>;
+        const found = (yield newest.read(rest, stepKeys, false, stepBytes)) as Entries<KeyValue>;
         drop(found);
         rest = restOf(rest, found, stepKeys);
       }
@@ -368,9 +375,4 @@ export class Keyspace {
     // Only the outermost transaction reports its revision, as in etcd.
     return { succeeded, responses, revision: 0 };
   }
-}
-
-/** The size of a version, including the overhead of the maps. */
-export function bytesOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): number {
-  return 2 * key.length + value.length + 200;
 }

@@ -11,13 +11,23 @@ export interface KeyRange {
 
 export const everything: KeyRange = { from: '', to: null };
 
+/** Whether a read with this limit may have left entries of its range out. */
+export const mayHaveMore = (found: Entries<unknown>, limit: number): boolean =>
+  found.length >= limit || found.isCut === true;
+
 /** The rest of a range after the entries that a read with this limit has found; null if nothing remains. */
 export function restOf({ to }: KeyRange, found: Entries<unknown>, limit: number): KeyRange | null {
-  const last = found.length < limit ? undefined : found.at(-1);
+  const last = mayHaveMore(found, limit) ? found.at(-1) : undefined;
   return last === undefined ? null : { from: `${last[0]}\0`, to };
 }
 
-export type Entries<Value> = readonly (readonly [key: string, value: Value])[];
+export type Entries<Value> = readonly (readonly [key: string, value: Value])[] & {
+  /** The read has ended before its limit, because of `maxBytes`. */
+  readonly isCut?: boolean;
+};
+
+/** About how many bytes long work reads in one step. */
+export const stepBytes: number = 512 * 1024;
 
 /** A key, and its new value. Undefined removes it. */
 export type Change<Value> = readonly [key: string, value: Value | undefined];
@@ -26,11 +36,16 @@ export type Change<Value> = readonly [key: string, value: Value | undefined];
 export interface View<Value> {
   /** A faster way to read one key, for a map that can answer synchronously. */
   get?(key: string): Value | undefined;
-  /** The first entries of a range, or in reverse the last ones, the last first. */
+  /**
+   * The first entries of a range, or in reverse the last ones, the last first.
+   *
+   * @param maxBytes a map on disk stops when it has loaded this much. `restOf` tells where to go on
+   */
   read(
     range: KeyRange,
     limit: number,
     isReverse?: boolean,
+    maxBytes?: number,
   ): Entries<Value> | Promise<Entries<Value>>;
   count(range: KeyRange): number | Promise<number>;
 }

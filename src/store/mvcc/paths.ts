@@ -5,7 +5,14 @@
 
 import { deleted, valueAt } from './history.ts';
 import type { Leases } from './leases.ts';
-import { type Entries, type KeyRange, type OrderedMap, restOf, type View } from './ordered-map.ts';
+import {
+  type Entries,
+  type KeyRange,
+  type OrderedMap,
+  restOf,
+  stepBytes,
+  type View,
+} from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import type { OperationResult, TxnResult } from './requests.ts';
 import {
@@ -61,7 +68,7 @@ function* holds(live: View<KeyValue>, comparison: Compare): Steps<boolean> {
   }
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
-    const found = (yield live.read(rest, stepKeys)) as Entries<KeyValue>;
+    const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<KeyValue>;
     if (!found.every(([, kv]) => compares(comparison, kv))) return false;
     if (found.length > 0) isEmpty = false;
     rest = restOf(rest, found, stepKeys);

@@ -5,7 +5,7 @@
  * promise, and resumes with its result.
  */
 
-import type { Entries, KeyRange } from './ordered-map.ts';
+import { type Entries, type KeyRange, mayHaveMore, stepBytes } from './ordered-map.ts';
 import {
   type KeyValue,
   type RangeRequest,
@@ -16,18 +16,20 @@ import {
   sortTargets,
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
-import type { Steps } from './steps.ts';
-import { delimited, oldRange, sortable, type VersionsView } from './versions.ts';
+import { atOnce, type Steps } from './steps.ts';
+import { bytesOf, delimited, oldRange, sortable, type VersionsView } from './versions.ts';
 
 /** How many entries the first step reads, and how many later ones read at most. */
 const firstEntries = 100;
 const stepEntries = 2000;
-/** A step reads fewer entries if it would get much more than this, in bytes. */
-const stepBytes = 1024 * 1024;
+/** The first step loads little, because the read may have to begin again later. In bytes. */
+const firstBytes = stepBytes / 8;
 
 export interface RangeState extends VersionsView {
   readonly revision: number;
   readonly compactRevision: number;
+  /** Is told of the pairs that a read keeps in memory, or no longer, in bytes. It may throw to end the read. */
+  readonly hold?: (bytes: number) => void;
 }
 
 /** @throws RefusedRequest */
@@ -45,13 +47,22 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
         : yield* takeOld(state, range, at, { limit: 0, take() {} });
     return { kvs: [], more: false, count, revision };
   }
-  const read: KeyValue[] = [];
+  const needsValues = !request.keysOnly || request.sortTarget === sortTargets.value;
+  let read: KeyValue[] = [];
   const take = (kvs: readonly KeyValue[]): void => {
-    for (const kv of kvs) read.push(kv);
+    const wanted = isFiltered ? kvs.filter((kv) => isWithin(kv, request)) : kvs;
+    const kept = needsValues ? wanted : wanted.map(withoutValue);
+    state.hold?.(bytesOfAll(kept));
+    for (const kv of kept) read.push(kv);
+    if (request.limit <= 0 || request.limit > stepEntries) return;
+    if (read.length <= 2 * request.limit) return;
+    // Only the first ones matter, and one more, which tells that there are more.
+    const first = new Set(atOnce(sort([...read], request)).slice(0, request.limit + 1));
+    state.hold?.(-bytesOfAll(read.filter((kv) => !first.has(kv))));
+    read = read.filter((kv) => first.has(kv));
   };
   const count = yield* takeAt(state, range, at, { limit, take });
-  const wanted = isFiltered ? read.filter((kv) => isWithin(kv, request)) : read;
-  const sorted = yield* sort(wanted, request);
+  const sorted = yield* sort(read, request);
   const more = request.limit > 0 && sorted.length > request.limit;
   const kvs = more ? sorted.slice(0, request.limit) : sorted;
   return {
@@ -117,6 +128,9 @@ export function* takeAnswer(
   return { more: !countOnly && count > limit, count, revision: state.revision };
 }
 
+const bytesOfAll = (kvs: readonly KeyValue[]): number =>
+  kvs.reduce((sum, kv) => sum + bytesOf(kv), 0);
+
 const withoutValue = (kv: KeyValue): KeyValue => ({ ...kv, value: '' });
 
 function revisionAt({ revision, compactRevision }: RangeState, wanted: number): number {
@@ -140,11 +154,16 @@ function* takeNewest(
   let step = firstEntries;
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
-    const entries = (yield live.read(rest, wanted)) as Entries<KeyValue>;
+    const entries = (yield live.read(
+      rest,
+      wanted,
+      false,
+      count === 0 ? firstBytes : stepBytes,
+    )) as Entries<KeyValue>;
     count += entries.length;
     const waiting = take(entries.map(([, kv]) => kv));
     if (waiting !== undefined) yield waiting;
-    if (entries.length < wanted) return count;
+    if (!mayHaveMore(entries, wanted)) return count;
     step = nextStep(entries);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
   }
@@ -178,11 +197,11 @@ function* takeOld(
   let step = firstEntries;
   for (let from: string | null = range.from; from !== null; ) {
     const rest: KeyRange = { from, to: range.to };
-    const newer = (yield live.read(rest, step)) as Entries<KeyValue>;
-    const older = (yield old.read(oldRange(rest), step)) as Entries<KeyValue>;
+    const newer = (yield live.read(rest, step, false, stepBytes)) as Entries<KeyValue>;
+    const older = (yield old.read(oldRange(rest), step, false, stepBytes)) as Entries<KeyValue>;
     /** Later keys are left for the next step, because not all of their versions were read. */
     const ends: string[] = [newer, older].flatMap((entries) =>
-      entries.length < step ? [] : [entries.at(-1)?.[1].key ?? ''],
+      mayHaveMore(entries, step) ? [entries.at(-1)?.[1].key ?? ''] : [],
     );
     step = hasManyVersions(older) ? firstEntries : nextStep([...newer, ...older]);
     const end: string | null = ends.length === 0 ? null : (ends.sort()[0] as string);

@@ -35,9 +35,9 @@ export interface Versions {
    * Defined only if the maps are partly on disk. The maps are synchronous, so they can read only loaded entries. Their
    * views can read everything, by a promise if necessary.
    *
-   * @returns a promise only if something must be read from the disk
+   * @returns a promise only if something must be read from the disk. It rejects if that exceeds `maxBytes`
    */
-  load?(needs: VersionNeeds): LoadedVersions | Promise<LoadedVersions>;
+  load?(needs: VersionNeeds, maxBytes?: number): LoadedVersions | Promise<LoadedVersions>;
 }
 
 export function versionsInMemory(): Versions {
@@ -106,3 +106,8 @@ export const changeKey = (revision: number, position: number): string =>
 
 /** `+` would create a rope, which the first comparison flattens, and every later one reaches through a pointer. */
 const joined = (first: string, second: string): string => [first, second].join('');
+
+/** The size of a version, including the overhead of the maps. */
+export function bytesOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): number {
+  return 2 * key.length + value.length + 200;
+}

@@ -6,6 +6,7 @@ import { bindingOf, type ClusterRecord, type Standing } from '../../identity/ind
 import { type Clock, type Outcome, type Replica, realClock } from '../../replica/index.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
 import type { GrpcError } from '../../rpc/grpc/status.ts';
+import { type Account, callBytes, unlimited } from '../../rpc/shares.ts';
 import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
 import type { Identity } from '../mvcc/access.ts';
@@ -45,6 +46,8 @@ export interface Answering {
   readonly timeoutMs: number;
   /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
+  /** Pays for the request while it is open. The member's own requests have none, and are never refused for room. */
+  readonly account?: Account;
   metadata?(name: string): string | undefined;
   fail(error: { readonly code: number; readonly message: string }): void;
 }
@@ -151,6 +154,9 @@ export class Member {
     done: (body: Uint8Array, revision: number, index: number) => void,
   ): void {
     if (!this.supports(kind)) return call.fail(apiError('notCapable'));
+    const { account = unlimited } = call;
+    const bytes = callBytes + request.length;
+    if (!account.requests.take(bytes)) return call.fail(account.refuse());
     const sent = commandOf(kind, request);
     const { isEnabled } = this.machine.access;
     const command =
@@ -161,6 +167,7 @@ export class Member {
           )
         : sent;
     this.#writes.add(command, Math.min(call.timeoutMs, requestTimeoutMs), (outcome) => {
+      account.requests.giveBack(bytes);
       if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
       this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
       attempt(call, () => {

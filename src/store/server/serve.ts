@@ -31,11 +31,14 @@ import { portOf } from './config/urls.ts';
 import { answerHttp } from './http/http-routes.ts';
 import type { Log } from './log/logger.ts';
 import { Problems } from './log/problems.ts';
+import { resultLimitFor } from './machine/batch.ts';
 import { checkCommand } from './machine/check-command.ts';
 import { storedFormat, withSessions } from './machine/sessions.ts';
 import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { registerStoreMetrics, type StoreMetrics } from './maintenance/metrics.ts';
 import { Member } from './member.ts';
+import { Clients } from './net/clients.ts';
+import { descriptorsForClients, maxOpenFiles } from './net/descriptors.ts';
 import { type Listener, listen } from './net/listener.ts';
 import { Services } from './services.ts';
 import { MemberState } from './state/member-state.ts';
@@ -64,10 +67,11 @@ export interface RunningMember {
 
 /** @throws Error when an address or the data cannot be used */
 export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
+  const maxFiles = maxOpenFiles();
   const credentials = await readCredentials(flags);
   const start = async (callers: readonly string[]): Promise<Running> => {
     const bootstrap = await findBootstrap(flags, credentials.peerTls, clock, log, callers);
-    const running = new Running({ flags, log, version, bootstrap, ...credentials });
+    const running = new Running({ flags, log, version, bootstrap, maxFiles, ...credentials });
     await running.begin();
     return running;
   };
@@ -92,12 +96,15 @@ interface Setup extends Credentials {
   readonly log: Log;
   readonly version: string;
   readonly bootstrap: Bootstrap;
+  /** How many files this process may open. */
+  readonly maxFiles: number;
 }
 
 class Running implements RunningMember {
   readonly #setup: Setup;
   readonly #registry = new Registry();
   readonly #metrics: StoreMetrics;
+  readonly #clients: Clients;
   readonly #state: MemberState;
   readonly #machine: StoreMachine;
   readonly #logStore: FileStore<SessionCommand<Uint8Array>>;
@@ -125,10 +132,17 @@ class Running implements RunningMember {
       const disk = nodeDisk(path, observer, { neverWaits: true });
       return flags.isWithoutSync ? withoutSync(disk) : disk;
     };
+    const { memory } = flags;
+    const { keysBytes, memtableBytes, tableBytes, cacheBytes } = memory;
+    this.#clients = new Clients({
+      memory,
+      descriptors: () => descriptorsForClients(setup.maxFiles, this.#state.tableCount),
+      clock: this.#timers,
+      problems: this.#problems,
+    });
     this.#state = new MemberState(diskOf(join(dataDir, stateDirectory)), {
-      memoryBytes: flags.keysInMemoryBytes,
-      memtableBytes: flags.memtableBytes,
-      tableBytes: flags.memtableBytes / 2,
+      ...{ memoryBytes: keysBytes, memtableBytes, tableBytes, cacheBytes },
+      maxResultBytes: resultLimitFor(memory.answersBytes),
       onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
     });
     this.#machine = this.#state.createMachine();
@@ -192,11 +206,12 @@ class Running implements RunningMember {
       id: asNodeId(bootstrap.node),
       membership: membershipOf(bootstrap.first.map(asNodeId)),
       seed: this.#seed,
-      settings: raftSettings(flags.snapshotCount, flags.electionTimes),
+      settings: raftSettings(flags.snapshotCount, flags.electionTimes, flags.memory.logBytes),
       machine: withSessions(this.#machine),
       sizeOf: ({ length }) => length,
       isLargeResult: ({ length }) => length > largeResultBytes,
       isHeld: guard.isHeld,
+      maxUnappliedBytes: 2 * flags.memory.logBytes,
       store: withLoading(logStore, {
         load: () => logStore.load(),
         loadLog: async () => {
@@ -300,7 +315,9 @@ class Running implements RunningMember {
       ...(clientTls && { tls: clientTls }),
       hasCertificateUsers,
       ready,
-      onRequest: (exchange, openStreams) => void answerHttp({ ...http, openStreams }, exchange),
+      clients: this.#clients,
+      onRequest: (exchange, openStreams, account) =>
+        void answerHttp({ ...http, openStreams, account }, exchange),
     });
     this.#listeners.push(listener);
     const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);

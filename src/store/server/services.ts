@@ -17,6 +17,7 @@ import type { MemberFlags } from './config/flags.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { rangeStream } from './kv/range-stream.ts';
+import { Reads } from './kv/reads.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
@@ -75,6 +76,7 @@ export class Services {
     storedBytes,
     tell,
     log,
+    problems,
     signedTokens,
     drain,
   }: ServicesOptions) {
@@ -87,7 +89,20 @@ export class Services {
       after: (ms, action) => clock.after(ms, action),
       defer: (action) => void Promise.resolve().then(action),
     };
-    const hub = new WatchHub({ keyspace: () => machine.keyspace, clock: soon, log });
+    const hub = new WatchHub({
+      keyspace: () => machine.keyspace,
+      clock: soon,
+      log,
+      maxBytes: flags.memory.revisionBytes,
+      onTooLarge: ({ from }, revision) =>
+        problems.note('large-revision', {
+          what: 'a watch is cancelled, because one revision has too many events for it',
+          cause:
+            'they do not fit into the memory budget. Its client is told that the revision is compacted',
+          remedy: 'delete large ranges in parts, or give this member more memory',
+          details: { key: from.slice(0, 200), revision },
+        }),
+    });
     const leaseClock = new LeaseClock({
       clock,
       leases: () => machine.keyspace.leases,
@@ -134,9 +149,10 @@ export class Services {
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
     const isolation = new Isolation(member, clock);
+    const reads = new Reads(flags.memory.answersBytes, clock);
     const methods = [
-      ...kvService(member, flags),
-      rangeStream(member, clock),
+      ...kvService(member, reads, flags),
+      rangeStream(member, reads),
       ...watchService(member, {
         hub,
         clock,

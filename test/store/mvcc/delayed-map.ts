@@ -58,7 +58,13 @@ export class DelayedMap<Value> implements OrderedMap<Value> {
   view(): View<Value> {
     const view = this.#map.view();
     return {
-      read: (...asked) => later(() => view.read(...asked) as Entries<Value>),
+      read: (range, limit, isReverse, maxBytes) =>
+        later(() => {
+          // As if each entry had half of these bytes.
+          const isCut = maxBytes !== undefined && limit > 2;
+          const entries = view.read(range, isCut ? 2 : limit, isReverse) as Entries<Value>;
+          return Object.assign([...entries], { isCut: isCut && entries.length === 2 });
+        }),
       count: (range) => later(() => view.count(range) as number),
     };
   }

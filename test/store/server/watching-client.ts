@@ -56,6 +56,7 @@ export class WatchingClient {
       from: this.from,
       to: this.to,
       next: Math.max(last + 1, this.missedUntil),
+      wantsPrevious: true,
       isWanted: () => true,
       isFull: () => this.isSlow,
       deliver: (revision, events) => {

@@ -5,7 +5,7 @@ import type { Member as MemberMessage } from '../../api/maintenance.ts';
 import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import { oldestVersions, versionsOf } from '../../mvcc/backup.ts';
-import { type History, type HistoryState, readHistory } from '../../mvcc/history.ts';
+import { allEvents, type History, type HistoryState, readHistory } from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
@@ -131,7 +131,9 @@ export class BackupContents {
     const groups = await run(oldestVersions(this.#state));
     for (const group of groups) yield await run(versionsOf(this.#state, group));
     for (let next: number | null = this.#state.compactRevision; next !== null; ) {
-      const read: History = await run(readHistory(this.#state, next, false));
+      const read: History = await run(
+        readHistory(this.#state, next, { ...allEvents, wants: () => 'event' }),
+      );
       yield read.revisions.flatMap(({ events }) => events.map(({ kv }) => kv));
       next = read.next;
     }

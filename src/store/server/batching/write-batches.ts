@@ -7,7 +7,6 @@
  */
 
 import type { Clock, Outcome } from '../../../replica/index.ts';
-import { defaultMaxOpenRequests } from '../../../replica/replica-options.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 
 /**
@@ -49,7 +48,6 @@ export class WriteBatches {
   #nextBytes = 0;
   /** Whether a batch that is not full is under way, or about to begin. */
   #isBusy = false;
-  #openWrites = 0;
 
   constructor(options: WriteBatchesOptions) {
     this.#options = options;
@@ -57,10 +55,6 @@ export class WriteBatches {
 
   /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
   add(command: Uint8Array, timeoutMs: number, done: Write['done']): void {
-    if (this.#openWrites >= defaultMaxOpenRequests) {
-      return done({ kind: 'refused', reason: 'overloaded' });
-    }
-    this.#openWrites++;
     const { clock, isSupported } = this.#options;
     const write = { command, deadlineMs: clock.now() + timeoutMs, done };
     const bytes = sizeOf(write);
@@ -96,7 +90,7 @@ export class WriteBatches {
     let deadlineMs = nowMs;
     for (const write of waiting) {
       if (write.deadlineMs <= nowMs) {
-        this.#end(write, { kind: 'refused', reason: 'timedOut' });
+        write.done({ kind: 'refused', reason: 'timedOut' });
         continue;
       }
       writes.push(write);
@@ -108,19 +102,14 @@ export class WriteBatches {
     const batch = batchOf(writes.map(({ command }) => command));
     const outcome = await submit(batch, deadlineMs - nowMs, bytes);
     if (outcome.kind !== 'done') {
-      for (const write of writes) this.#end(write, outcome);
+      for (const write of writes) write.done(outcome);
       return;
     }
     const results = resultsIn(outcome.result, writes.length);
     for (const [at, write] of writes.entries()) {
       const result = results[at];
-      if (result) this.#end(write, { kind: 'done', result, index: outcome.index });
-      else this.#end(write, { kind: 'unknown', reason: 'timedOut' });
+      if (result) write.done({ kind: 'done', result, index: outcome.index });
+      else write.done({ kind: 'unknown', reason: 'timedOut' });
     }
-  }
-
-  #end(write: Write, outcome: Outcome<Uint8Array>): void {
-    this.#openWrites--;
-    write.done(outcome);
   }
 }

@@ -98,6 +98,7 @@ export class Peers {
       listen: flags.listenPeerUrls.map((listen) => dialled(String(listen))).join(),
       introduction: () => this.#introduce(),
       about: this.#levels.about,
+      maxWaitingBytes: flags.memory.peerBytes,
       admit: (peer, about) => {
         if (this.#addressBook.admit(peer)) this.#levels.check(about);
       },

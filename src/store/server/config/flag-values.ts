@@ -27,3 +27,14 @@ export function addresses(name: string, text: string): URL[] {
     return url;
   });
 }
+
+/** A size in bytes, or with a unit as Kubernetes and systemd write it, such as 512Mi, 512MiB or 2G. */
+export function size(name: string, text: string, least: number, most: number): number {
+  const [, count, unit] = /^(.*?)(?:([kmgt])i?b?)?$/is.exec(text) ?? [];
+  const power = unit === undefined ? 0 : 1 + 'kmgt'.indexOf(unit.toLowerCase());
+  const bytes = Math.floor(Number(count) * 1024 ** power);
+  if (count?.trim() && bytes >= least && bytes <= most) return bytes;
+  throw new FlagFault(
+    `--${name} is a size from ${least} to ${most} bytes, such as 512MiB, and not ${text}`,
+  );
+}

@@ -7,6 +7,7 @@ import type { Retention } from '../kv/auto-compaction.ts';
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import type { CertificateFiles } from '../tls/certificates.ts';
 import { addresses, duration, FlagFault, unitsMs } from './flag-values.ts';
+import { type MemoryLimits, memoryOf } from './memory.ts';
 import type { ElectionTimes } from './raft-settings.ts';
 import { tlsOf } from './tls-flags.ts';
 import { reasonAgainst } from './unsupported-flags.ts';
@@ -54,9 +55,7 @@ export interface MemberFlags {
   readonly signing: SigningFlags | null;
   readonly logLevel: LogLevel;
   readonly isWithoutSync: boolean;
-  /** Keys are in memory up to this size, in bytes. A larger state is on disk. */
-  readonly keysInMemoryBytes: number;
-  readonly memtableBytes: number;
+  readonly memory: MemoryLimits;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members to run in this terminal; 0: this process is one. */
@@ -92,8 +91,9 @@ const defaults = {
   'max-request-bytes': '1572864',
   'max-txn-ops': '128',
   'quota-backend-bytes': '2147483648',
-  'keys-in-memory-bytes': '268435456',
-  'memtable-bytes': '16777216',
+  'memory-bytes': '',
+  'keys-in-memory-bytes': '',
+  'memtable-bytes': '',
   'auto-compaction-mode': 'periodic',
   'auto-compaction-retention': '0',
   'watch-progress-notify-interval': '10m',
@@ -300,8 +300,7 @@ function toFlags(given: Values): Omit<MemberFlags, 'unknownVariables'> {
     logLevel,
     hasCertificateUsers: given['client-cert-auth'] === 'true',
     isWithoutSync: given['unsafe-no-fsync'] === 'true',
-    keysInMemoryBytes: count('keys-in-memory-bytes', 0, 2 ** 40),
-    memtableBytes: count('memtable-bytes', 1024, 2 ** 30),
+    memory: memoryOf(given),
     local: count('local', 0, 9),
   };
 }

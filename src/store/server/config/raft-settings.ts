@@ -22,19 +22,24 @@ function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<S
   };
 }
 
-/** @param snapshotCount a snapshot is due after about this many entries */
-export function raftSettings(snapshotCount: number, times: ElectionTimes | null): Settings {
-  const { trailingEntries, snapshotBytes } = defaultSettings;
+/** A snapshot is due after about `snapshotCount` entries, or `logBytes`. */
+export function raftSettings(
+  snapshotCount: number,
+  times: ElectionTimes | null,
+  logBytes: number,
+): Settings {
+  const { trailingEntries, maxInflightBytes } = defaultSettings;
   // A snapshot slows a member down, so the members take theirs at different times.
   const snapshotEntries = Math.ceil(snapshotCount * (1 - randomInt(300) / 1000));
   return {
     ...defaultSettings,
     ...(times === null ? {} : electionSettings(times)),
     snapshotEntries,
-    // A start applies the log after the last snapshot, which takes seconds if it has many small keys.
-    snapshotBytes: snapshotBytes / 2,
+    snapshotBytes: logBytes,
+    maxUncommittedBytes: 2 * logBytes,
+    maxInflightBytes: Math.min(maxInflightBytes, logBytes),
     trailingEntries: Math.min(trailingEntries, snapshotEntries),
-    trailingBytes: snapshotBytes,
+    trailingBytes: 2 * logBytes,
     // Watches wait for changes at every member.
     promptCommits: true,
   };

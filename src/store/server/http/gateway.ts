@@ -3,12 +3,19 @@
  * answers writes each on a line of its own.
  */
 
-import type { MessageReceiver, Method, OpenStreams, StreamCall } from '../../../rpc/grpc/server.ts';
+import type {
+  LongReply,
+  MessageReceiver,
+  Method,
+  OpenStreams,
+  StreamCall,
+} from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
-import { jsonText } from '../../../rpc/protobuf/json-text.ts';
+import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
-import { pauses } from '../state/pauses.ts';
+import { type Account, unlimited } from '../../../rpc/shares.ts';
+import { sharedPauses } from '../state/pauses.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { JsonValues } from './json-values.ts';
@@ -53,17 +60,19 @@ export interface GatewayOptions {
   readonly maxRequestBytes: number;
   /** Tracks the open calls of stream methods. */
   readonly openStreams?: OpenStreams;
+  /** Default: no limits. */
+  readonly account?: Account;
 }
 
 export async function answerJson(
-  { methods, maxRequestBytes, openStreams }: GatewayOptions,
+  { methods, maxRequestBytes, openStreams, account = unlimited }: GatewayOptions,
   path: string,
   exchange: HttpExchange,
 ): Promise<void> {
   const name = path.replace(/^\/v3(?:beta)?\//, '');
   const route = Object.hasOwn(routes, name) ? routes[name] : undefined;
   const method = methods.get(route?.method ?? '');
-  const call = new JsonCall(exchange, route, method?.kind === 'stream');
+  const call = new JsonCall(exchange, route, method?.kind === 'stream', account);
   if (exchange.verb === 'OPTIONS') return call.finish(200, textOf(''));
   if (route === undefined || method === undefined) {
     return call.fail({ code: codes.notFound, message: 'Not Found' });
@@ -71,6 +80,7 @@ export async function answerJson(
   if (exchange.verb !== 'POST') {
     return call.fail({ code: codes.unimplemented, message: 'Method Not Allowed' });
   }
+  let paidBytes = 0;
   try {
     const receiver = method.kind === 'stream' ? method.handle(call) : onlyRequest(method, call);
     if (method.kind === 'stream' && !call.isOver) {
@@ -83,7 +93,15 @@ export async function answerJson(
       hasRequest = true;
       if (!call.isOver) receiver.onMessage(route.request.encode(fromJson(route.request, value)));
     });
-    for await (const part of exchange.body) values.push(part);
+    for await (const part of exchange.body) {
+      values.push(part);
+      const more = values.keptBytes - paidBytes;
+      const isRefused =
+        account.answers.isOverdrawn || (more > 0 && !account.arriving.hasRoom(more));
+      if (isRefused) throw account.refuse();
+      account.arriving.add(more);
+      paidBytes += more;
+    }
     values.end();
     // An empty body stands for a request without fields.
     if (!hasRequest && !call.isOver && !withManyRequests.has(route)) {
@@ -95,6 +113,8 @@ export async function answerJson(
     if (error instanceof GrpcError) call.abort(error);
     else if (isFault) call.abort({ code: codes.invalidArgument, message: error.message });
     else call.abort({ code: codes.internal, message: String(error) });
+  } finally {
+    account.arriving.giveBack(paidBytes);
   }
 }
 
@@ -126,6 +146,7 @@ class JsonCall implements StreamCall {
   readonly #exchange: HttpExchange;
   readonly #route: Route | undefined;
   readonly #isStream: boolean;
+  readonly account: Account;
   #hasBegun = false;
   isOver = false;
   readonly timeoutMs: number = Number.POSITIVE_INFINITY;
@@ -138,12 +159,19 @@ class JsonCall implements StreamCall {
   #isWriting = false;
   #isClosed = false;
 
-  constructor(exchange: HttpExchange, route: Route | undefined, isStream: boolean) {
+  constructor(
+    exchange: HttpExchange,
+    route: Route | undefined,
+    isStream: boolean,
+    account: Account,
+  ) {
+    this.account = account;
     this.#exchange = exchange;
     this.#route = route;
     this.#isStream = isStream;
     exchange.onClose = () => {
       this.#isClosed = true;
+      for (const { bytes } of this.#writings.splice(0)) account.answers.giveBack(bytes);
       this.#close();
       this.onCancel?.();
     };
@@ -172,30 +200,47 @@ class JsonCall implements StreamCall {
   }
 
   #write(...writings: readonly Writing[]): void {
+    if (this.#isClosed) return;
     this.#writings.push(...writings);
+    for (const { bytes } of writings) this.account.answers.add(bytes);
     if (!this.#isWriting) void this.#writeAll();
   }
 
   /** Short texts are written at once. */
   async #writeAll(): Promise<void> {
     this.#isWriting = true;
-    const pause = pauses();
+    const pause = sharedPauses();
     let written = '';
     for (let next = this.#writings[0]; next !== undefined; next = this.#writings[0]) {
       for (const piece of next.text) {
         written += piece;
         if (written.length < writtenLength) continue;
-        this.#exchange.write(written);
+        this.#flush(written);
         written = '';
         const waiting = pause();
         if (waiting !== null) await waiting;
         if (this.#isClosed) return;
       }
       this.#writings.shift();
+      this.account.answers.giveBack(next.bytes);
     }
-    if (written !== '') this.#exchange.write(written);
+    if (written !== '') this.#flush(written);
     this.#isWriting = false;
     if (this.isOver) this.#exchange.end();
+  }
+
+  #flush(text: string): void {
+    this.account.sent(text.length);
+    this.#exchange.write(text);
+  }
+
+  beginReply(): LongReply {
+    const text = new JsonText((this.#route as Route).response);
+    this.accept();
+    return {
+      add: (part) => this.#write({ text: text.add(part), bytes: part.length }),
+      end: () => this.finish(200, { text: text.end(), bytes: 0 }),
+    };
   }
 
   send(...parts: readonly Uint8Array[]): void {

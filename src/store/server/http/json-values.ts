@@ -33,6 +33,11 @@ export class JsonValues {
     this.#onValue = onValue;
   }
 
+  /** The length of the beginning of the next value. */
+  get keptBytes(): number {
+    return this.#kept.length;
+  }
+
   /** @throws SyntaxError for something that is no JSON object; GrpcError for a very long one */
   push(part: Uint8Array): void {
     let start = 0;

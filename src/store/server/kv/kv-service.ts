@@ -5,26 +5,21 @@ import { apiError } from '../../api/errors.ts';
 import {
   compactionRequest,
   deleteRangeRequest,
-  type KeyValue,
   putRequest,
-  type RangeRequest,
+  type RequestOp,
   rangeRequest,
-  rangeResponse,
   type TxnRequest,
   txnRequest,
 } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
-import { readTransaction } from '../../mvcc/paths.ts';
-import { takeAnswer } from '../../mvcc/ranges.ts';
-import { rangeOf } from '../../mvcc/requests.ts';
-import { type Steps, stepByStep } from '../../mvcc/steps.ts';
-import { encodeKvs, encodeRange, encodeTxn } from '../machine/answers.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
-import { pauses } from '../state/pauses.ts';
+import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
+import { answerRange, answerTransaction } from './read-answers.ts';
 import { ReadBatches } from './read-batches.ts';
+import type { Reads } from './reads.ts';
 
 export interface KvLimits {
   readonly maxRequestBytes: number;
@@ -35,15 +30,43 @@ export interface KvLimits {
 /** The size that a request has in the log besides its own bytes, as etcd counts it. */
 const overheadBytes = 20;
 
-/** Longer ranges are read in steps. */
-const shortRange = 1000;
-
-export function kvService(member: Member, limits: KvLimits): [path: string, method: Method][] {
+export function kvService(
+  member: Member,
+  reads: Reads,
+  limits: KvLimits,
+): [path: string, method: Method][] {
   const { machine } = member;
-  const reads = new ReadBatches(member);
-  const write = (kind: CommandKind, request: Buffer, call: UnaryCall): void => {
-    if (request.length + overheadBytes > limits.maxRequestBytes) throw apiError('requestTooLarge');
-    member.answer(kind, request, call);
+  const batches = new ReadBatches(member);
+  const read = (
+    request: Buffer,
+    call: UnaryCall,
+    isOwn: boolean,
+    answer: () => Promise<void> | null,
+  ): void => {
+    const run = (): void =>
+      attempt(call, () => void answer()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
+    if (isOwn) member.queryOwn(run, call.timeoutMs);
+    else batches.add(run, call, request.length);
+  };
+  const write = (
+    kind: CommandKind,
+    request: Buffer,
+    call: UnaryCall,
+    operation: Partial<RequestOp>,
+  ): void => {
+    const { maxRequestBytes } = limits;
+    if (request.length + overheadBytes > maxRequestBytes) throw apiError('requestTooLarge');
+    const ranges = returnedRanges(operation);
+    if (!mayBeTooLarge(ranges, member, call, maxRequestBytes))
+      return member.answer(kind, request, call);
+    member.rightsOf(call)?.transact(txnRequest.create({ success: [operation as RequestOp] }));
+    const { account } = call;
+    if (!account.requests.take(request.length)) throw account.refuse();
+    const kept = Buffer.from(request);
+    tryRanges(ranges, member, reads, call)
+      .finally(() => account.requests.giveBack(kept.length))
+      .then(() => call.isOver || member.answer(kind, kept, call))
+      .catch((error: unknown) => call.fail(grpcErrorOf(error)));
   };
   return [
     [
@@ -51,24 +74,24 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
       unary((bytes, call) => {
         const request = rangeRequest.decode(bytes);
         checkRange(request);
-        const read = (): void => attempt(call, () => range(member, request, call));
-        if (request.serializable) member.queryOwn(read, call.timeoutMs);
-        else reads.add(read, call);
+        read(bytes, call, request.serializable, () => answerRange(member, reads, request, call));
       }),
     ],
     [
       '/etcdserverpb.KV/Put',
       unary((bytes, call) => {
-        checkPut(putRequest.decode(bytes));
+        const requestPut = putRequest.decode(bytes);
+        checkPut(requestPut);
         member.checkSpace(limits.quotaBytes);
-        write(commandKinds.put, bytes, call);
+        write(commandKinds.put, bytes, call, { requestPut });
       }),
     ],
     [
       '/etcdserverpb.KV/DeleteRange',
       unary((bytes, call) => {
-        checkKey(deleteRangeRequest.decode(bytes));
-        write(commandKinds.delete, bytes, call);
+        const requestDeleteRange = deleteRangeRequest.decode(bytes);
+        checkKey(requestDeleteRange);
+        write(commandKinds.delete, bytes, call, { requestDeleteRange });
       }),
     ],
     [
@@ -78,12 +101,11 @@ export function kvService(member: Member, limits: KvLimits): [path: string, meth
         checkTxn(request, limits.maxTxnOps);
         if (!isReadOnly(request)) {
           if (hasPut(request)) member.checkSpace(limits.quotaBytes);
-          return write(commandKinds.txn, bytes, call);
+          return write(commandKinds.txn, bytes, call, { requestTxn: request });
         }
-        const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
-        const read = (): void => void readOnly(member, request, call).catch(fail);
-        if (isSerializable(request)) member.queryOwn(read, call.timeoutMs);
-        else reads.add(read, call);
+        read(bytes, call, isSerializable(request), () =>
+          answerTransaction(member, reads, request, call),
+        );
       }),
     ],
     [
@@ -120,45 +142,4 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
 function isSerializable({ success, failure }: TxnRequest): boolean {
   const operations = [...success, ...failure];
   return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
-}
-
-/** Runs a read-only transaction on a view of the keyspace, in steps. */
-async function readOnly(member: Member, request: TxnRequest, call: UnaryCall): Promise<void> {
-  member.rightsOf(call)?.transact(request);
-  const state = member.machine.keyspace.view();
-  const answer = function* (): Steps<readonly Uint8Array[]> {
-    const result = yield* readTransaction(state, request);
-    member.machine.counts.noteTransaction(result);
-    return yield* encodeTxn(result);
-  };
-  const parts = await stepByStep(answer(), pauses());
-  call.reply(member.header(state.revision), ...parts);
-}
-
-function range(member: Member, request: RangeRequest, call: UnaryCall): void {
-  const { keyspace, counts } = member.machine;
-  member.rightsOf(call)?.read(request);
-  counts.ranges++;
-  const isAtHand = !keyspace.isOnDisk && !keyspace.isChanging;
-  const isNewest = isAtHand && (request.revision <= 0 || request.revision === keyspace.revision);
-  const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
-  const isShort =
-    isNewest &&
-    (request.rangeEnd === '' || Math.min(most, keyspace.count(rangeOf(request))) <= shortRange);
-  if (isShort || (isNewest && request.countOnly)) {
-    const result = keyspace.range(request);
-    return call.reply(member.header(result.revision), ...encodeRange(result));
-  }
-  longRange(member, request, call).catch((error: unknown) => call.fail(grpcErrorOf(error)));
-}
-
-/** Reads a range from a view of the keyspace in steps, and encodes it along the way. */
-async function longRange(member: Member, request: RangeRequest, call: UnaryCall): Promise<void> {
-  const state = member.machine.keyspace.view();
-  const parts: Uint8Array[] = [];
-  const add = (kvs: readonly KeyValue[]): void => {
-    for (const part of encodeKvs(kvs)) parts.push(part);
-  };
-  const { more, count } = await stepByStep(takeAnswer(state, request, add), pauses());
-  call.reply(member.header(state.revision), ...parts, rangeResponse.encode({ more, count }));
 }

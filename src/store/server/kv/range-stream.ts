@@ -1,6 +1,5 @@
 /** Long ranges as a stream of parts, as etcd 3.7 has them. Together, they are the answer of `Range`. */
 
-import type { Clock } from '../../../replica/index.ts';
 import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import {
@@ -17,7 +16,7 @@ import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
-import { pauses, untilRead } from '../state/pauses.ts';
+import type { Reads, Turn } from './reads.ts';
 
 /** The number of pairs in the first part. Each part has twice as many as the one before. */
 const firstPairs = 10;
@@ -25,7 +24,7 @@ const firstPairs = 10;
 /** Parts do not grow beyond about this size, in bytes. */
 const partBytes = 1024 * 1024;
 
-export function rangeStream(member: Member, clock: Clock): [path: string, method: Method] {
+export function rangeStream(member: Member, reads: Reads): [path: string, method: Method] {
   const handle = (bytes: Buffer, call: StreamCall): void => {
     const request = rangeRequest.decode(bytes);
     checkRange(request);
@@ -34,7 +33,9 @@ export function rangeStream(member: Member, clock: Clock): [path: string, method
       throw new GrpcError(codes.unimplemented, text);
     }
     const read = (): void => {
-      send(member, request, call, clock).catch((error: unknown) => call.fail(grpcErrorOf(error)));
+      reads
+        .run(call, 0, (turn) => send(member, request, call, turn))
+        .catch((error: unknown) => call.fail(grpcErrorOf(error)));
     };
     if (request.serializable) member.queryOwn(read, call.timeoutMs);
     else member.query(read, call);
@@ -56,8 +57,9 @@ async function send(
   member: Member,
   request: RangeRequest,
   call: StreamCall,
-  clock: Clock,
+  turn: Turn,
 ): Promise<void> {
+  turn.prolong();
   member.rightsOf(call)?.read(request);
   let part: KeyValue[] = [];
   let bytes = 0;
@@ -71,15 +73,14 @@ async function send(
         part = [];
         bytes = 0;
         pairs *= 2;
-        await untilRead(call, clock);
-        if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
+        await turn.untilRead();
       }
       part.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
   };
   const reading = takeAnswer(member.machine.keyspace.view(), request, take);
-  const { more, count, revision } = await stepByStep(reading, pauses());
+  const { more, count, revision } = await stepByStep(reading, turn.pause);
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });

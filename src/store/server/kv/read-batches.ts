@@ -5,35 +5,36 @@
 
 import { grouping } from '../../../common/end-of-turn.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
-import { defaultMaxOpenRequests } from '../../../replica/replica-options.ts';
-import { apiError } from '../../api/errors.ts';
+import { callBytes, unlimited } from '../../../rpc/shares.ts';
 import { type Answering, type Member, requestTimeoutMs } from '../member.ts';
 import { attempt } from '../net/unary.ts';
 
 interface Read {
   readonly read: () => void;
   readonly call: Answering;
+  /** What its account pays. */
+  readonly bytes: number;
 }
 
 export class ReadBatches {
   readonly #member: Pick<Member, 'query'>;
   /** The reads of this turn, by their timeout in ticks. */
   #next = new Map<number, Read[]>();
-  #openReads = 0;
 
   constructor(member: Pick<Member, 'query'>) {
     this.#member = member;
   }
 
-  /** Like `Member.query`. Refuses the read if too many are open. */
-  add(read: () => void, call: Answering): void {
-    if (this.#openReads >= defaultMaxOpenRequests) return call.fail(apiError('tooManyRequests'));
-    this.#openReads++;
+  /** Like `Member.query`. Refuses the read if its connection has too many open. */
+  add(read: () => void, call: Answering, requestBytes: number): void {
+    const { account = unlimited } = call;
+    const bytes = callBytes + requestBytes;
+    if (!account.requests.take(bytes)) return call.fail(account.refuse());
     if (this.#next.size === 0) grouping.add(() => this.#begin());
     const ticks = Math.ceil(Math.min(call.timeoutMs, requestTimeoutMs) / defaultTickMs);
     const reads = this.#next.get(ticks);
-    if (reads === undefined) this.#next.set(ticks, [{ read, call }]);
-    else reads.push({ read, call });
+    if (reads === undefined) this.#next.set(ticks, [{ read, call, bytes }]);
+    else reads.push({ read, call, bytes });
   }
 
   #begin(): void {
@@ -41,8 +42,10 @@ export class ReadBatches {
     this.#next = new Map();
     for (const [ticks, reads] of batches) {
       const end = (each: (read: Read) => void): void => {
-        this.#openReads -= reads.length;
-        for (const read of reads.splice(0)) each(read);
+        for (const read of reads.splice(0)) {
+          read.call.account?.requests.giveBack(read.bytes);
+          each(read);
+        }
       };
       this.#member.query(() => end(({ read, call }) => attempt(call, read)), {
         timeoutMs: ticks * defaultTickMs,

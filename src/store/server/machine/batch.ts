@@ -10,6 +10,7 @@
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import { Slabs } from '../../../common/slabs.ts';
+import { defaultSessionLimits } from '../../../machine/sessions.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
@@ -17,8 +18,15 @@ import { putsIn } from './earlier-commands.ts';
 /**
  * Small commands can have huge results. When a batch's results have this many bytes, later ones are left
  * out. Those writes are still applied, and their clients get a timeout.
+ *
+ * Members may have other limits, from `leastResultBytes` on. Sessions keep no result of that size, so they stay equal.
  */
 const maxResultBytes = 512 * 1024 * 1024;
+const leastResultBytes = defaultSessionLimits.maxResultBytes;
+
+/** The limit for a member that has this much memory for answers. */
+export const resultLimitFor = (answersBytes: number): number =>
+  Math.min(maxResultBytes, Math.max(leastResultBytes, answersBytes / 2));
 
 /** Commands stay in the log until a snapshot covers them. */
 const logMemory = new Slabs();

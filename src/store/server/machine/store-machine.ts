@@ -116,7 +116,8 @@ export class StoreMachine
   /** Like `apply`, but it lets other work run during a long write, and between large results. */
   #applyAll(disk: KeyStorage, batch: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const writes = commandsIn(batch);
-    const results = new BatchResult(batch);
+    const results = new BatchResult(batch, disk.maxResultBytes);
+    if (disk.isUnprepared) return this.#applyRest(disk, results, null, writes);
     for (const [at, write] of writes.entries()) {
       const result = this.#applyOne(disk, write);
       if (result instanceof Promise || results.bytes > shortResultBytes)
@@ -130,10 +131,10 @@ export class StoreMachine
   async #applyRest(
     disk: KeyStorage,
     results: BatchResult,
-    current: Uint8Array | Promise<Uint8Array>,
+    current: Uint8Array | Promise<Uint8Array> | null,
     rest: readonly Uint8Array[],
   ): Promise<Uint8Array> {
-    results.add(await current);
+    if (current !== null) results.add(await current);
     for (const write of rest) {
       await disk.pause();
       await disk.prepare(this.#keyspace, [write]);

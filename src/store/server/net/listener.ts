@@ -3,7 +3,7 @@
  * connection show the version.
  */
 
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import {
   createServer as createTlsServer,
@@ -22,17 +22,21 @@ import {
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { Connection } from '../../../rpc/http2/connection.ts';
 import { preface } from '../../../rpc/http2/protocol.ts';
+import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
 import type { Certificates } from '../tls/certificates.ts';
+import type { Client } from './client.ts';
+import type { Clients } from './clients.ts';
 
-export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams'> {
+export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams' | 'account'> {
+  readonly clients: Pick<Clients, 'admit'>;
   readonly host: string;
   readonly port: number;
   /** Left out: connections are not encrypted. */
   readonly tls?: Certificates;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
-  readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams) => void;
+  readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams, account: Account) => void;
   /** gRPC connections get no answer until this resolves, so that their clients use other members. */
   readonly ready: Promise<void>;
 }
@@ -51,6 +55,9 @@ export interface Listener {
 /** A connection is closed after this time without a request, in milliseconds. */
 const silenceMs = 30_000;
 
+/** The most requests that a connection of HTTP/1.1 may send ahead of its answers. */
+const maxOpenRequests = 100;
+
 /** The time limit of a TLS handshake, in milliseconds. */
 const handshakeMs = 10_000;
 
@@ -62,14 +69,16 @@ const stopped = new GrpcError(codes.unavailable, 'this member no longer serves c
 
 /** @throws Error when the address cannot be used */
 export async function listen(options: ListenerOptions): Promise<Listener> {
-  const { host, port, onRequest, ready } = options;
+  const { host, port, ready } = options;
+  /** By their two ends, which a socket has in common with the encrypted one that wraps it. */
+  const clients = new Map<string, Client>();
   /**
    * Idle connections, each with a function that cancels its timeout. Node.js only times out connections that its own
    * HTTP server accepts.
    */
   const idle = new Map<Socket, () => void>();
   /** Over HTTP/1.1, a client may send the next request before it has the answer to the last. */
-  const last = new WeakMap<Socket, ServerResponse>();
+  const openRequests = new WeakMap<Socket, number>();
   const beginIdle = (socket: Socket): void => {
     idle.set(
       socket,
@@ -81,18 +90,33 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     idle.get(socket)?.();
     return idle.delete(socket);
   };
-  const http = createServer({ maxHeaderSize: 64 * 1024 }, (request, response) => {
+  const serveHttp1 = (request: IncomingMessage, response: ServerResponse): void => {
     const { socket } = request;
-    endIdle(socket);
-    last.set(socket, response);
+    const client = clients.get(endsOf(socket));
+    if (client === undefined || socket.destroyed) return void socket.destroy();
+    const bytes = callBytes + request.rawHeaders.reduce((sum, { length }) => sum + length, 0);
+    client.calls.add(bytes);
     response.on('close', () => {
-      if (last.get(socket) !== response) return;
+      client.calls.giveBack(bytes);
+      const left = (openRequests.get(socket) ?? 1) - 1;
+      openRequests.set(socket, left);
+      if (left > 0) return;
       if (isClosing) socket.end();
       else if (!socket.destroyed) beginIdle(socket);
     });
-    onRequest(http1Exchange(request, response), streams);
+    serveHttp(http1Exchange(request, response), { ...options, openStreams: streams }, client);
+  };
+  const http = createServer({ maxHeaderSize: 64 * 1024 }, (request, response) => {
+    const { socket } = request;
+    const open = (openRequests.get(socket) ?? 0) + 1;
+    if (open > maxOpenRequests) return void socket.destroy();
+    openRequests.set(socket, open);
+    endIdle(socket);
+    // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
+    if (response.socket === null)
+      response.once('socket', () => setImmediate(serveHttp1, request, response));
+    else serveHttp1(request, response);
   });
-  const sockets = new Set<Socket>();
   const connections = new Set<Connection>();
   const openStreams = new Set<StreamCall>();
   let isClosing = false;
@@ -102,6 +126,9 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     delete: (call: StreamCall) => openStreams.delete(call),
   };
   const onConnection = (socket: Socket): void => {
+    const client = clients.get(endsOf(socket));
+    if (client === undefined) return void socket.destroy();
+    client.socket = socket;
     socket.setKeepAlive(true, 60_000);
     socket.on('error', () => {});
     beginIdle(socket);
@@ -114,7 +141,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       void ready.then(() => {
         if (!endIdle(socket)) return;
         socket.resume();
-        const connection = serveHttp2(socket, { ...options, openStreams: streams }, () =>
+        const connection = serveHttp2(socket, { ...options, openStreams: streams }, client, () =>
           connections.delete(connection),
         );
         connections.add(connection);
@@ -127,11 +154,15 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   const { tls } = options;
   const tcp =
     tls === undefined
-      ? createTcpServer({ noDelay: true }, onConnection)
+      ? createTcpServer({ noDelay: true })
       : createTlsServer(tlsOptions(tls), onConnection);
   tcp.on('connection', (socket: Socket) => {
-    sockets.add(socket);
-    socket.on('close', () => sockets.delete(socket));
+    const client = options.clients.admit(socket);
+    if (client === null) return void socket.destroy();
+    const ends = endsOf(socket);
+    clients.set(ends, client);
+    socket.on('close', () => clients.get(ends) === client && clients.delete(ends));
+    if (tls === undefined) onConnection(socket);
   });
   await new Promise<void>((resolve, reject) => {
     tcp.once('error', reject);
@@ -149,13 +180,16 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       for (const connection of connections) connection.close();
       for (const socket of idle.keys()) socket.end();
       const cancel = realClock.after(graceMs, () => {
-        for (const socket of sockets) socket.destroy();
+        for (const { socket } of clients.values()) socket.destroy();
       });
       await closed;
       cancel();
     },
   };
 }
+
+const endsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
 
 function tlsOptions(tls: Certificates): TlsOptions {
   return {
@@ -180,9 +214,24 @@ function passOn(http: Server, socket: Socket, chunk: Buffer): void {
   socket.resume();
 }
 
+type Serving = ListenerOptions & { readonly openStreams: OpenStreams };
+
+function serveHttp(exchange: HttpExchange, options: Serving, client: Client): void {
+  client.hasCalled = true;
+  client.countUnread();
+  if (client.calls.hasRoom(0) && !client.answers.isOverdrawn) {
+    return options.onRequest(exchange, options.openStreams, client);
+  }
+  const { code, message } = client.refuse();
+  exchange.begin(429, { 'Content-Type': 'application/json' });
+  exchange.write(JSON.stringify({ code, message }));
+  exchange.end();
+}
+
 function serveHttp2(
   socket: Socket,
-  options: ListenerOptions & { readonly openStreams: OpenStreams },
+  options: Serving,
+  client: Client,
   onClose: () => void,
 ): Connection {
   const { methods, maxMessageBytes, observer = {}, openStreams } = options;
@@ -192,16 +241,21 @@ function serveHttp2(
     maxMessageBytes,
     observer,
     openStreams,
+    account: client,
     certificateName: options.hasCertificateUsers ? certificateNameOf(socket) : undefined,
   };
-  return new Connection(socket, {
+  const connection = new Connection(socket, {
     isServer: true,
+    streams: client.calls,
     onClose,
     onStream(stream, headers) {
+      client.hasCalled = true;
       if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
       const { exchange, receiver } = http2Exchange(stream, headers);
-      options.onRequest(exchange, options.openStreams);
+      serveHttp(exchange, options, client);
       return receiver;
     },
   });
+  client.queuedBytes = () => connection.queuedBytes;
+  return connection;
 }

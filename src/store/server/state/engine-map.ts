@@ -14,6 +14,7 @@ import {
   type KeyRange,
   type OrderedMap,
   restOf,
+  stepBytes,
   type View,
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
@@ -94,12 +95,17 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   view(): View<Value> {
     const view = this.#engine.view();
     return {
-      read: (range, limit, isReverse) => {
+      read: (range, limit, isReverse, maxBytes = Number.POSITIVE_INFINITY) => {
         if (limit > 0 && isOneKey(range)) return this.#readOne(view, range.from);
-        const entries = view.read(this.rangeOf(range), limit, isReverse);
-        return entries instanceof Promise
-          ? entries.then((read) => this.#entries(read))
-          : this.#entries(entries);
+        let leftBytes = maxBytes;
+        const isEnough = (bytes: number): boolean => {
+          leftBytes -= bytes;
+          return leftBytes <= 0;
+        };
+        const decode = (read: Stored): Entries<Value> =>
+          leftBytes > 0 ? this.#entries(read) : Object.assign(this.#entries(read), { isCut: true });
+        const entries = view.read(this.rangeOf(range), limit, isReverse, isEnough);
+        return entries instanceof Promise ? entries.then(decode) : decode(entries);
       },
       count: (range) => view.count(this.rangeOf(range)),
     };
@@ -117,7 +123,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   async *parts(): AsyncIterable<Entries<Value>> {
     const view = this.view();
     for (let rest: KeyRange | null = everything; rest !== null; ) {
-      const entries: Entries<Value> = await view.read(rest, partEntries);
+      const entries: Entries<Value> = await view.read(rest, partEntries, false, stepBytes);
       yield entries;
       rest = restOf(rest, entries, partEntries);
     }

@@ -75,8 +75,12 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#shared = null;
   }
 
-  load({ live, old }: VersionNeeds): LoadedVersions | Promise<LoadedVersions> {
+  load(
+    { live, old }: VersionNeeds,
+    maxBytes: number = Number.POSITIVE_INFINITY,
+  ): LoadedVersions | Promise<LoadedVersions> {
     const loading = this.#engine.load({
+      maxBytes,
       keys: [
         ...Array.from(live.keys, (key) => this.live.keyOf(key)),
         ...Array.from(old.keys, (key) => this.old.keyOf(key)),

@@ -48,6 +48,8 @@ export interface StateOptions extends EngineOptions {
   readonly onMoved?: () => void;
   /** A command that deletes or reads more keys than this is applied in steps. */
   readonly shortKeys?: number;
+  /** See `KeyStorage`. */
+  readonly maxResultBytes?: number;
 }
 
 export class MemberState implements KeyStorage, MachineFiles {
@@ -56,6 +58,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   readonly #onMoved: (() => void) | undefined;
   readonly #prefetch: Prefetch;
   readonly files: this = this;
+  readonly maxResultBytes: number | undefined;
   #machine: StoreMachine | null = null;
   /** The versions in the engine; null before it is open. */
   #versions: EngineVersions | null = null;
@@ -72,11 +75,15 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
   #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
 
-  constructor(disk: Disk, { memoryBytes, onMoved, shortKeys, ...options }: StateOptions) {
+  constructor(
+    disk: Disk,
+    { memoryBytes, onMoved, shortKeys, maxResultBytes, ...options }: StateOptions,
+  ) {
     const pause = pauses(() => this.#pace);
     this.#files = new MachineEngine(disk, { pause: async () => void (await pause()), ...options });
     this.#onMoved = onMoved;
-    this.#prefetch = new Prefetch(shortKeys);
+    this.#prefetch = new Prefetch(shortKeys, options.cacheBytes);
+    this.maxResultBytes = maxResultBytes;
     this.#maxBytes = memoryBytes;
     this.#memoryBytes = memoryBytes;
   }
@@ -120,6 +127,10 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** The size of the engine's files. */
   get diskBytes(): number {
     return this.#versions === null ? 0 : this.#files.engine.diskBytes;
+  }
+
+  get tableCount(): number {
+    return this.#versions === null ? 0 : this.#files.engine.tableCount;
   }
 
   async open(manifest: Uint8Array | null): Promise<StateFiles> {
@@ -272,6 +283,10 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#memory = null;
     this.#onMoved?.();
     return true;
+  }
+
+  get isUnprepared(): boolean {
+    return this.#memory === null && this.#prefetch.isUnprepared;
   }
 
   enter(): void {

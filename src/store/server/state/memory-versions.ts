@@ -1,12 +1,11 @@
 /** The versions of a small keyspace's keys: all in memory, and written to the engine for snapshots. */
 
-import { bytesOf } from '../../mvcc/keyspace.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import type { Tree } from '../../mvcc/tree.ts';
 import { changesBetween } from '../../mvcc/tree-changes.ts';
-import type { ChangeRecord, Versions } from '../../mvcc/versions.ts';
+import { bytesOf, type ChangeRecord, type Versions } from '../../mvcc/versions.ts';
 import type { EngineVersions } from './engine-versions.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import type { MapChanges } from './stored-changes.ts';

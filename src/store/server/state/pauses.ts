@@ -1,7 +1,7 @@
 /** Long work is done in steps, so that heartbeats and other clients need not wait. */
 
 import { type Clock, realClock } from '../../../replica/index.ts';
-import type { StreamCall } from '../../../rpc/grpc/server.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 
 /** How work shares the event loop, in milliseconds. */
 export interface Pace {
@@ -13,7 +13,7 @@ export interface Pace {
 
 /** How many bytes may be queued for a slow client, and how often to check whether it has read them. */
 const maxWaitingBytes = 1024 * 1024;
-const slowReaderMs = 5;
+export const slowReaderMs = 5;
 
 const answering: Pace = { workMs: 5, restMs: 0 };
 
@@ -37,10 +37,40 @@ export function pauses(pace: () => Pace = () => answering): () => Promise<void> 
   };
 }
 
+/** The work for clients that waits for its next step. */
+const waiting: (() => void)[] = [];
+
+function resumeFirst(): void {
+  waiting.shift()?.();
+  if (waiting.length > 0) setImmediate(resumeFirst);
+}
+
+/**
+ * Like `pauses`, for work of which clients can begin any amount. Each turn of the event loop resumes only one such
+ * work, so that Raft waits for one step, and not for one of each.
+ */
+export function sharedPauses(): () => Promise<void> | null {
+  let startMs = performance.now();
+  return () => {
+    if (performance.now() - startMs < answering.workMs) return null;
+    return new Promise((resolve) => {
+      const goOn = (): void => {
+        startMs = performance.now();
+        resolve();
+      };
+      if (waiting.push(goOn) === 1) setImmediate(resumeFirst);
+    });
+  };
+}
+
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(ms, resolve));
 
+/** Whether much is queued for a client that is still there. */
+export const isUnread = ({ waitingBytes, isOver }: UnaryCall): boolean =>
+  waitingBytes > maxWaitingBytes && !isOver;
+
 /** Resolves when the client has read most of the queued bytes, or has disconnected. */
-export async function untilRead(call: StreamCall, clock: Clock): Promise<void> {
-  while (call.waitingBytes > maxWaitingBytes && !call.isOver) await wait(clock, slowReaderMs);
+export async function untilRead(call: UnaryCall, clock: Clock): Promise<void> {
+  while (isUnread(call)) await wait(clock, slowReaderMs);
 }

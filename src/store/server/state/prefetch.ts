@@ -3,6 +3,7 @@
  * in memory.
  */
 
+import { LoadTooLarge } from '../../../lsm/index.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
@@ -13,6 +14,9 @@ import { pauses } from './pauses.ts';
 
 export class Prefetch {
   readonly #shortKeys: number;
+  readonly #maxBytes: number;
+  /** See `KeyStorage`. */
+  isUnprepared = false;
   #loaded: LoadedVersions | null = null;
   /** The prepared commands that will be applied in steps. */
   #long: readonly Uint8Array[] = [];
@@ -20,8 +24,12 @@ export class Prefetch {
   #touchedKeys = 0;
   readonly pause: () => Promise<void> | null = pauses();
 
-  /** @param shortKeys short commands delete or read at most this many keys without a pause */
-  constructor(shortKeys = 1000) {
+  /**
+   * @param shortKeys short commands delete or read at most this many keys without a pause
+   * @param maxBytes and load at most this much together
+   */
+  constructor(shortKeys = 1000, maxBytes: number = Number.POSITIVE_INFINITY) {
+    this.#maxBytes = maxBytes;
     this.#shortKeys = shortKeys;
   }
 
@@ -31,11 +39,21 @@ export class Prefetch {
     const outlines = commands.map(outlineOf);
     const load = (counts: readonly number[]): Promise<void> | null => {
       this.#touchedKeys = 0;
+      this.isUnprepared = false;
       const areLong = counts.map((count) => !this.#fits(count));
       this.#long = commands.filter((_, at) => areLong[at]);
       const short = outlines.filter((_, at) => !areLong[at]);
       const long = outlines.filter((_, at) => areLong[at]);
-      return this.#load(keyspace, short, long);
+      const loading = this.#load(keyspace, short, long, this.#maxBytes);
+      return loading?.catch((error: unknown) => loadLess(error) ?? undefined) ?? null;
+    };
+    /** Several writes are prepared one by one, and a single one is applied in steps. */
+    const loadLess = (error: unknown): Promise<void> | null => {
+      if (!(error instanceof LoadTooLarge)) throw error;
+      this.isUnprepared = commands.length > 1;
+      if (this.isUnprepared) return null;
+      this.#long = commands;
+      return this.#load(keyspace, [], outlines, Number.POSITIVE_INFINITY);
     };
     const counts = outlines.map((outline) => countKeys(keyspace, outline));
     if (counts.every((count) => typeof count === 'number')) return load(counts);
@@ -53,13 +71,14 @@ export class Prefetch {
     { versions, leases }: Keyspace,
     short: readonly Outline[],
     long: readonly Outline[],
+    maxBytes: number,
   ): Promise<void> | null {
     if (versions.load === undefined) return null;
     // If an earlier one of these commands attaches a key to such a lease, that command already loads the key.
     const leased = short
       .flatMap(({ endedLeases = [] }) => endedLeases)
       .flatMap((id) => [...(leases.get(id)?.keys ?? [])]);
-    const loading = versions.load(needsOf(short, leased, long));
+    const loading = versions.load(needsOf(short, leased, long), maxBytes);
     if (loading instanceof Promise) return loading.then((loaded) => this.#take(loaded));
     this.#take(loading);
     return null;
@@ -74,9 +93,10 @@ export class Prefetch {
       return true;
     }
     if (!this.#long.some((long) => Buffer.compare(long, command) === 0)) return false;
-    // Loaded versions retain every later write, so release them unless a transaction needs them. The following commands
+    // Loaded versions retain every later write, so release them unless a put may need them. The following commands
     // are prepared again.
-    if (outlineOf(command).requestTxn !== undefined) return true;
+    const { requestTxn, requestPut } = outlineOf(command);
+    if (requestTxn !== undefined || requestPut !== undefined) return true;
     this.#loaded?.release();
     this.#loaded = null;
     return true;

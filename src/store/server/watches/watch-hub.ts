@@ -8,7 +8,16 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { type History, type HistoryState, type KeyEvent, readHistory } from '../../mvcc/history.ts';
+import {
+  allEvents,
+  bytesOfEvent,
+  type History,
+  type HistoryState,
+  type Interest,
+  type KeyEvent,
+  RevisionTooLarge,
+  readHistory,
+} from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
@@ -21,8 +30,10 @@ export interface Watch extends KeyRange {
   /** Nothing before this revision is sent. */
   next: number;
   isWanted(event: KeyEvent): boolean;
-  /** Whether its reader can accept no more events for now. */
-  isFull(): boolean;
+  /** Whether it gets the previous pairs. */
+  readonly wantsPrevious?: boolean;
+  /** Whether its reader can accept no more events of this size for now. */
+  isFull(bytes: number): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
   prepare?(events: readonly KeyEvent[]): Steps<void>;
   /** Sends events of one or more revisions, as of a revision of the keyspace. */
@@ -35,6 +46,10 @@ export interface WatchHubOptions {
   readonly keyspace: () => Keyspace;
   readonly clock: Pick<Clock, 'after' | 'defer'>;
   readonly log: Log;
+  /** The most memory for the events of one step, in bytes. Default: no limit. */
+  readonly maxBytes?: number;
+  /** Called when a watch ends, because its events of one revision exceed that. */
+  readonly onTooLarge?: (watch: Watch, revision: number) => void;
 }
 
 /** When to try again to send to slow readers, in milliseconds. */
@@ -62,6 +77,9 @@ export class WatchHub {
   readonly #options: WatchHubOptions;
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
+  /** The size of the events for which a watch had no room. They are read again only when it has. */
+  readonly #refusedBytes = new WeakMap<Watch, number>();
+  readonly #maxBytes: number;
   #keyspace: Keyspace;
   /** The live watches have all events up to this revision. */
   #seen: number;
@@ -74,6 +92,7 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
+    this.#maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
     this.#keyspace = options.keyspace();
     this.#seen = this.#keyspace.revision;
   }
@@ -140,7 +159,7 @@ export class WatchHub {
 
   #tell(state: HistoryState): void {
     for (let from: number | null = this.#seen + 1; from !== null; ) {
-      const read: History | null = ifAtOnce(readHistory(state, from));
+      const read: History | null = this.#readAtOnce(state, from);
       if (read === null) {
         for (const watch of this.#live.all()) this.#lose(watch, from);
         return;
@@ -148,11 +167,23 @@ export class WatchHub {
       const { revisions, next }: History = read;
       for (const { revision, events } of revisions) {
         for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
-          if (watch.isFull()) this.#lose(watch, revision);
+          if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
           else this.#send(watch, revision, seen);
         }
       }
       from = next;
+    }
+  }
+
+  /** Null if that would have to wait for the disk, or take too much memory. */
+  #readAtOnce(state: HistoryState, from: number): History | null {
+    try {
+      return ifAtOnce(
+        readHistory(state, from, { wants: allEvents.wants, maxBytes: this.#maxBytes }),
+      );
+    } catch (error) {
+      if (error instanceof RevisionTooLarge) return null;
+      throw error;
     }
   }
 
@@ -222,7 +253,7 @@ export class WatchHub {
   #readyGroup(): Watch[] {
     const group: Watch[] = [];
     for (const watch of this.#behind) {
-      if (!watch.isFull()) group.push(watch);
+      if (!watch.isFull(this.#refusedBytes.get(watch) ?? 0)) group.push(watch);
       if (group.length === groupSize) break;
     }
     for (const watch of group) {
@@ -253,15 +284,24 @@ export class WatchHub {
     if (index.size === 0) return true;
     const { revision } = keyspace;
     const reading = stepByStep(this.#newsFor(index, keyspace.historyView(), from), pause);
-    const read = await reading.catch((error) => this.#noteFailure(error));
+    const read = await reading.catch((error: unknown) =>
+      error instanceof RevisionTooLarge ? error : this.#noteFailure(error),
+    );
     if (read === null) return false;
-    const { news, next } = read;
+    if (read instanceof RevisionTooLarge) return await this.#readApart(index.all(), read, pause);
+    const { news, postponed, next } = read;
     const known = next === null ? revision : next - 1;
     this.advance();
     for (const watch of watches) {
       // Meanwhile, it may have been cancelled, or its reader may have become slow.
-      if (!this.#behind.has(watch) || watch.isFull()) continue;
+      if (!this.#behind.has(watch) || postponed.has(watch)) continue;
       const events = news.get(watch);
+      const bytes = bytesOfEvents(events ?? []);
+      if (watch.isFull(bytes)) {
+        this.#refusedBytes.set(watch, bytes);
+        continue;
+      }
+      this.#refusedBytes.delete(watch);
       if (events !== undefined) this.#send(watch, revision, events);
       // A watch that begins later, or has missed nothing, just becomes live again.
       watch.next = Math.max(watch.next, known + 1);
@@ -271,13 +311,35 @@ export class WatchHub {
     return true;
   }
 
+  /**
+   * Finds the watches for which a revision is too large, by halving their group. They end as after a compaction,
+   * because all clients know what to do then: they read their keys again.
+   */
+  async #readApart(
+    watches: readonly Watch[],
+    { revision }: RevisionTooLarge,
+    pause: () => Promise<void> | null,
+  ): Promise<boolean> {
+    const [only] = watches;
+    if (watches.length === 1 && only !== undefined) {
+      if (!this.#behind.delete(only)) return true;
+      this.#options.onTooLarge?.(only, revision);
+      only.compacted(revision + 1);
+      return true;
+    }
+    const half = Math.ceil(watches.length / 2);
+    const readOn = (some: readonly Watch[]): Promise<boolean> =>
+      this.#readOn(
+        some.filter((watch) => this.#behind.has(watch)),
+        pause,
+      );
+    return (await readOn(watches.slice(0, half))) && (await readOn(watches.slice(half)));
+  }
+
   /** The next events for these watches, and the revision at which to continue. */
-  *#newsFor(
-    index: WatchIndex<Watch>,
-    state: HistoryState,
-    from: number,
-  ): Steps<{ readonly news: ReadonlyMap<Watch, KeyEvent[]>; readonly next: number | null }> {
-    const { revisions, next: rest } = yield* readHistory(state, from);
+  *#newsFor(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<News> {
+    const interest = { wants: (key: string) => wantedOf(index, key), maxBytes: this.#maxBytes };
+    const { revisions, next: rest } = yield* readHistory(state, from, interest);
     const news = new Map<Watch, KeyEvent[]>();
     let next = rest;
     let found = 0;
@@ -294,7 +356,35 @@ export class WatchHub {
         else for (const event of seen) earlier.push(event);
       }
     }
-    for (const [watch, events] of news) if (watch.prepare) yield* watch.prepare(events);
-    return { news, next };
+    const postponed = new Set<Watch>();
+    let bytes = 0;
+    for (const [watch, events] of news) {
+      if (bytes > this.#maxBytes / 4) postponed.add(watch);
+      else if (watch.prepare) yield* watch.prepare(events);
+      bytes += bytesOfEvents(events);
+    }
+    return { news, postponed, next };
   }
+}
+
+/** A part of the history, for a group of watches. */
+interface News {
+  readonly news: ReadonlyMap<Watch, KeyEvent[]>;
+  /** The events of the others take the memory of this step. */
+  readonly postponed: ReadonlySet<Watch>;
+  readonly next: number | null;
+}
+
+function wantedOf(index: WatchIndex<Watch>, key: string): ReturnType<Interest['wants']> {
+  let wanted: ReturnType<Interest['wants']> = 'nothing';
+  index.find(key, ({ wantsPrevious }) => {
+    if (wanted !== 'previous') wanted = wantsPrevious ? 'previous' : 'event';
+  });
+  return wanted;
+}
+
+function bytesOfEvents(events: readonly KeyEvent[]): number {
+  let bytes = 0;
+  for (const event of events) bytes += bytesOfEvent(event);
+  return bytes;
 }

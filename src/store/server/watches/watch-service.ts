@@ -34,6 +34,12 @@ export interface WatchServiceOptions {
 /** A reader with more unread bytes than this gets no more events until it has caught up. */
 const maxUnreadBytes = 1024 * 1024;
 
+/** The memory of a watch besides its keys, in bytes. */
+const watchBytes = 200;
+
+const bytesOfWatch = ({ key, rangeEnd }: WatchCreateRequest): number =>
+  watchBytes + key.length + rangeEnd.length;
+
 /** The maximum number of watches on a member. */
 const maxWatches = 1_000_000;
 
@@ -101,9 +107,14 @@ class WatchStream implements MessageReceiver {
   }
 
   #close(): void {
-    for (const watch of this.#watches.values()) this.#options.hub.delete(watch);
-    this.#watches.clear();
+    for (const watch of this.#watches.values()) this.#drop(watch);
     this.#onClose();
+  }
+
+  #drop(watch: StreamWatch): void {
+    this.#watches.delete(watch.id);
+    this.#options.hub.delete(watch);
+    this.#call.account.calls.giveBack(watch.bytes);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -119,11 +130,13 @@ class WatchStream implements MessageReceiver {
     const id = request.watchId || this.#nextId++;
     const watch = new StreamWatch(this, id, request, revision + 1);
     this.#watches.set(id, watch);
+    this.#call.account.calls.add(watch.bytes);
     this.send({ watchId: id, created: true }, revision);
     hub.add(watch);
   }
 
-  #faultOf({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | null {
+  #faultOf(request: WatchCreateRequest): string | null {
+    const { key, rangeEnd, startRevision, watchId } = request;
     try {
       this.#member.rightsOf(this.#call)?.read({ key: key || '\0', rangeEnd });
     } catch (error) {
@@ -136,15 +149,15 @@ class WatchStream implements MessageReceiver {
     if (watchId !== 0 && this.#watches.has(watchId)) {
       return 'mvcc: duplicate watch ID provided on the WatchStream';
     }
+    const { account } = this.#call;
     if (this.#options.hub.watchCount >= maxWatches) return 'too many watches at this member';
-    return null;
+    return account.calls.hasRoom(bytesOfWatch(request)) ? null : account.refuse().message;
   }
 
   #cancel(id: number): void {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
-    this.#watches.delete(id);
-    this.#options.hub.delete(watch);
+    this.#drop(watch);
     this.send({ watchId: id, canceled: true }, this.#member.revision);
   }
 
@@ -170,13 +183,16 @@ class WatchStream implements MessageReceiver {
   }
 
   ended(watch: StreamWatch, compactRevision: number): void {
-    this.#watches.delete(watch.id);
+    this.#drop(watch);
     this.send({ watchId: watch.id, canceled: true, compactRevision }, 0);
     this.#endIfDone();
   }
 
-  get isFull(): boolean {
-    return this.#call.waitingBytes > maxUnreadBytes;
+  isFull(bytes: number): boolean {
+    const { waitingBytes, account } = this.#call;
+    // The events of one revision must be sent together, even if they are more than the pool ever has free.
+    const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
+    return waitingBytes > maxUnreadBytes || !account.answers.hasRoom(neededBytes);
   }
 
   get maxFragmentBytes(): number {
@@ -221,6 +237,14 @@ class StreamWatch implements Watch {
     this.next = request.startRevision || next;
   }
 
+  get bytes(): number {
+    return bytesOfWatch(this.#request);
+  }
+
+  get wantsPrevious(): boolean {
+    return this.#request.prevKv;
+  }
+
   get isProgressWanted(): boolean {
     return this.#request.progressNotify;
   }
@@ -231,8 +255,8 @@ class StreamWatch implements Watch {
     return !filters.includes(isDeletion ? filterTypes.noDelete : filterTypes.noPut);
   }
 
-  isFull(): boolean {
-    return this.#stream.isFull;
+  isFull(bytes: number): boolean {
+    return this.#stream.isFull(bytes);
   }
 
   *prepare(events: readonly KeyEvent[]): Steps<void> {

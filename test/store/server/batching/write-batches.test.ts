@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
 import {
   deleteRangeRequest,
   deleteRangeResponse,
@@ -37,6 +36,7 @@ import { operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
+import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const timedOut = 'etcdserver: request timed out';
 
@@ -164,13 +164,21 @@ test('any number of writes make batches within the limit', async () => {
   }
 });
 
-test('too many open writes are refused, until some have ended', async () => {
-  const { put, commitAll } = setUp();
-  for (let left = defaultMaxOpenRequests; left > 0; left--) void put({ key: 'a' });
-  assert.equal(await put({ key: 'b' }), 'etcdserver: too many requests');
-  await commitAll();
-  const [revision] = await Promise.all([put({ key: 'b' }), commitAll()]);
-  assert.equal(revision, defaultMaxOpenRequests + 2);
+test('too many open writes of one connection are refused, and those of others are not', async () => {
+  for (const [value, most] of [
+    ['', 10_000],
+    ['x'.repeat(2 ** 20), 128],
+  ] as const) {
+    const { put, commitAll } = setUp();
+    const clients = clientsOf();
+    const [greedy, modest] = [{ account: accountOf(clients) }, { account: accountOf(clients) }];
+    for (let left = most; left > 0; left--) void put({ key: 'a', value }, greedy);
+    assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
+    const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
+    const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
+    assert.deepEqual([typeof first, second], ['number', Number(first) + 1]);
+    assert.equal(greedy.account.requests.pool.heldBytes, 0);
+  }
 });
 
 test('while a member is older, each write has its own command, and waits for no other', async () => {

@@ -118,7 +118,8 @@ test('certificates that a member makes are for all its addresses, and in its dat
 });
 
 test('elections are quick, unless they are to wait', () => {
-  const settings = (args: string[]) => raftSettings(1000, parseMemberFlags(args, {}).electionTimes);
+  const settings = (args: string[]) =>
+    raftSettings(1000, parseMemberFlags(args, {}).electionTimes, 1e6);
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.deepEqual(settings([]).electionTimeoutTicks, electionTimeoutTicks);
   const slow = settings(['--heartbeat-interval=250', '--election-timeout=5000']);

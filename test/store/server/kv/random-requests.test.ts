@@ -6,6 +6,7 @@ import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import type { MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
+import { unlimited } from '../../../../src/rpc/shares.ts';
 import { type ApiErrorName, apiError } from '../../../../src/store/api/errors.ts';
 import * as api from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
@@ -15,6 +16,7 @@ import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/reque
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { kvService } from '../../../../src/store/server/kv/kv-service.ts';
 import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
+import { Reads } from '../../../../src/store/server/kv/reads.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
@@ -53,8 +55,9 @@ class Service {
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
     const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9 };
-    const methods = kvService(member, limits);
-    this.#methods = new Map([...methods, rangeStream(member, realClock)]);
+    const reads = new Reads(2 ** 24, realClock);
+    const methods = kvService(member, reads, limits);
+    this.#methods = new Map([...methods, rangeStream(member, reads)]);
   }
 
   async apply(command: Uint8Array): Promise<Uint8Array> {
@@ -84,6 +87,7 @@ class Service {
       const streamed: Uint8Array[] = [];
       const call = {
         ...{ timeoutMs: 1e9, metadata: () => undefined, isOver: false, waitingBytes: 0 },
+        account: unlimited,
         // Only root may compact.
         identity: { user: name === 'Compact' ? 'root' : 'ann', since: null },
         ...{ reply, fail, end: () => reply(...streamed) },

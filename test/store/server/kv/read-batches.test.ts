@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { defaultMaxOpenRequests } from '../../../../src/replica/replica-options.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
 import type { Answering } from '../../../../src/store/server/member.ts';
+import { accountOf } from '../net/accounts.ts';
 
 function setUp() {
   const queries: (Answering & { readonly confirm: () => void })[] = [];
@@ -13,8 +13,13 @@ function setUp() {
     query: (read, call) => queries.push({ ...call, confirm: read as () => void }),
   });
   const ended: string[] = [];
+  const account = accountOf();
   const add = (name: string, timeoutMs = 5000, read = (): unknown => ended.push(name)): void =>
-    reads.add(read, { timeoutMs, fail: ({ message }) => ended.push(`${name}: ${message}`) });
+    reads.add(
+      read,
+      { account, timeoutMs, fail: ({ message }) => ended.push(`${name}: ${message}`) },
+      10,
+    );
   return { queries, ended, add };
 }
 
@@ -51,8 +56,8 @@ test('too many open reads are refused, until they are answered or have failed', 
   const { queries, ended, add } = setUp();
   for (const isAnswered of [true, false, true]) {
     ended.length = 0;
-    for (let at = 0; at <= defaultMaxOpenRequests; at++) add(`${at}`);
-    assert.deepEqual(ended, [`${defaultMaxOpenRequests}: etcdserver: too many requests`]);
+    for (let at = 0; at <= 10_000; at++) add(`${at}`);
+    assert.deepEqual(ended, ['10000: etcdserver: too many requests']);
     await setImmediate();
     if (isAnswered) queries.at(-1)?.confirm();
     else queries.at(-1)?.fail({ code: 14, message: 'late' });

@@ -7,11 +7,13 @@ import { test } from 'node:test';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import type { Method } from '../../../../src/rpc/grpc/server.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
+import { clientsOf } from './accounts.ts';
 
 // First, because the timers of earlier tests could not be cancelled.
 test('a request that never becomes whole is given up', { timeout: 60_000 }, async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const listener = await listen({
+    clients: clientsOf(),
     ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
     ready: Promise.resolve(),
     // The answer to a whole one may take any time.
@@ -44,6 +46,7 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
     handle: (_, call) => call.reply(Buffer.from(String(isReady))),
   };
   const listener = await listen({
+    clients: clientsOf(),
     host: '127.0.0.1',
     port: 0,
     methods: new Map([['/test.Test/IsReady', method]]),
@@ -66,6 +69,7 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
 
 test('a connection without a request does not delay the end', { timeout: 60_000 }, async () => {
   const listener = await listen({
+    clients: clientsOf(),
     ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
     ready: Promise.resolve(),
     onRequest(exchange) {

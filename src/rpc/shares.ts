@@ -1,0 +1,89 @@
+/**
+ * Divides memory among connections. Each may always hold a little. Beyond that, it may hold no more than is still free.
+ * So one connection gets at most half, and leaves room for the others. (Choudhury and Hahne, "Dynamic queue length
+ * thresholds for shared-memory packet switches", 1998)
+ */
+
+import { codes, GrpcError } from './grpc/status.ts';
+
+/** A connection may hold this much even of a full pool, in bytes. */
+export const guaranteedBytes: number = 16 * 1024;
+
+export class Pool {
+  readonly limitBytes: number;
+  heldBytes = 0;
+
+  constructor(limitBytes: number = Number.POSITIVE_INFINITY) {
+    this.limitBytes = limitBytes;
+  }
+}
+
+/** What one connection holds of a pool. */
+export class Share {
+  readonly pool: Pool;
+  heldBytes = 0;
+
+  constructor(pool: Pool) {
+    this.pool = pool;
+  }
+
+  hasRoom(bytes: number): boolean {
+    const { limitBytes, heldBytes } = this.pool;
+    const freeBytes = limitBytes - heldBytes;
+    // Closed connections may still hold their guarantee, so that has a limit too.
+    if (this.heldBytes + bytes <= guaranteedBytes) return freeBytes > -limitBytes;
+    // Otherwise something larger than the pool would never fit.
+    return heldBytes === 0 || this.heldBytes + bytes <= freeBytes;
+  }
+
+  /** Whether it holds much of a pool that is far over its limit, because of memory that could not be refused. */
+  get isOverdrawn(): boolean {
+    const { limitBytes, heldBytes } = this.pool;
+    return heldBytes > 1.5 * limitBytes && this.heldBytes > guaranteedBytes && !this.hasRoom(0);
+  }
+
+  /** Returns false, and takes nothing, if there is no room. */
+  take(bytes: number): boolean {
+    if (!this.hasRoom(bytes)) return false;
+    this.add(bytes);
+    return true;
+  }
+
+  /** Counts memory that is in use already. */
+  add(bytes: number): void {
+    this.heldBytes += bytes;
+    this.pool.heldBytes += bytes;
+  }
+
+  giveBack(bytes: number): void {
+    this.add(-bytes);
+  }
+}
+
+/** The memory that a server spends on one connection. */
+export interface Account {
+  /** Open calls, and what lives as long as they do. */
+  readonly calls: Share;
+  /** Requests that have arrived in part. */
+  readonly arriving: Share;
+  /** Requests that wait until they are carried out. */
+  readonly requests: Share;
+  /** Answers that are being built, or that the client has not read. */
+  readonly answers: Share;
+  /** Counts an answer until the client has read it. */
+  sent(bytes: number): void;
+  /** Returns the error for a call that has found no room. */
+  refuse(): GrpcError;
+}
+
+/** The memory of an open call or request besides its own bytes. */
+export const callBytes = 2000;
+
+const endless = new Share(new Pool());
+
+/** The account of a connection without limits. */
+export const unlimited: Account = {
+  ...{ calls: endless, arriving: endless, requests: endless, answers: endless },
+  sent() {},
+  refuse: () => new GrpcError(codes.resourceExhausted, 'too many requests'),
+};

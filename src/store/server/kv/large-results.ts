@@ -1,0 +1,64 @@
+/**
+ * A small write can return much: the previous pairs of a deletion, or a range in a transaction. Each member builds that
+ * result in memory when it applies the write, and again after a restart. So a write whose result would be too large is
+ * refused before it reaches the log.
+ */
+
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { type RangeRequest, type RequestOp, rangeRequest } from '../../api/kv.ts';
+import { readRange } from '../../mvcc/ranges.ts';
+import { RefusedRequest } from '../../mvcc/requests.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
+import type { Member } from '../member.ts';
+import { maxHeldBytes, viewFor } from './read-answers.ts';
+import type { Reads } from './reads.ts';
+
+/** The ranges whose pairs an operation returns, in any branch. */
+export function returnedRanges(
+  operation: Partial<RequestOp>,
+  found: RangeRequest[] = [],
+): RangeRequest[] {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+  if (requestRange !== undefined && !requestRange.countOnly) found.push(requestRange);
+  if (requestPut?.prevKv) found.push(rangeRequest.create({ key: requestPut.key }));
+  if (requestDeleteRange?.prevKv) {
+    const { key, rangeEnd } = requestDeleteRange;
+    found.push(rangeRequest.create({ key, rangeEnd }));
+  }
+  if (requestTxn === undefined) return found;
+  for (const within of requestTxn.success) returnedRanges(within, found);
+  for (const within of requestTxn.failure) returnedRanges(within, found);
+  return found;
+}
+
+/** @param pairBytes the largest possible pair */
+export function mayBeTooLarge(
+  ranges: readonly RangeRequest[],
+  { machine }: Member,
+  call: UnaryCall,
+  pairBytes: number,
+): boolean {
+  const { bytes } = machine.keyspace;
+  let most = 0;
+  for (const { rangeEnd } of ranges) most += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
+  // A single pair can always be returned.
+  return most > Math.max(pairBytes, maxHeldBytes(call));
+}
+
+/** Reads the ranges from this member's copy, and rejects if they do not fit. */
+export function tryRanges(
+  ranges: readonly RangeRequest[],
+  member: Member,
+  reads: Reads,
+  call: UnaryCall,
+): Promise<void> {
+  return reads.run(call, ranges.length, async (turn) => {
+    const state = viewFor(member, call, turn);
+    for (const range of ranges) {
+      await stepByStep(readRange(state, range), turn.pause).catch((error: unknown) => {
+        // Only the write itself can tell whether it takes that branch.
+        if (!(error instanceof RefusedRequest)) throw error;
+      });
+    }
+  });
+}

@@ -1,0 +1,150 @@
+/**
+ * The answers to ranges and read-only transactions. An answer is built in memory if there is room. Otherwise a range in
+ * the order of its keys is read twice: once for its length, which gRPC sends first, and once as the client takes it.
+ */
+
+import { giveBack } from '../../../rpc/blocks.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { type KeyValue, type RangeRequest, rangeResponse, type TxnRequest } from '../../api/kv.ts';
+import { stepBytes } from '../../mvcc/ordered-map.ts';
+import { readTransaction } from '../../mvcc/paths.ts';
+import { type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
+import { rangeOf } from '../../mvcc/requests.ts';
+import { type Steps, stepByStep } from '../../mvcc/steps.ts';
+import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
+import type { Member } from '../member.ts';
+import type { Reads, Turn } from './reads.ts';
+
+/** Longer ranges are read in steps. */
+const shortRange = 1000;
+
+/** The longest message that etcd sends, in bytes. */
+const maxAnswerBytes = 2 ** 31 - 1;
+
+/** Returns null if it has answered at once. */
+export function answerRange(
+  member: Member,
+  reads: Reads,
+  request: RangeRequest,
+  call: UnaryCall,
+): Promise<void> | null {
+  const { keyspace, counts } = member.machine;
+  member.rightsOf(call)?.read(request);
+  counts.ranges++;
+  const isAtHand = !keyspace.isOnDisk && !keyspace.isChanging;
+  const isNewest = isAtHand && (request.revision <= 0 || request.revision === keyspace.revision);
+  const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const isShort =
+    isNewest &&
+    (request.rangeEnd === '' || Math.min(most, keyspace.count(rangeOf(request))) <= shortRange);
+  if (isShort || (isNewest && request.countOnly)) {
+    const result = keyspace.range(request);
+    let bytes = 0;
+    for (const kv of result.kvs) bytes += mostBytes(kv);
+    if (call.account.answers.hasRoom(bytes)) {
+      call.reply(member.header(result.revision), ...encodeRange(result));
+      return null;
+    }
+  }
+  const parts = request.rangeEnd === '' ? 'oneKey' : 1;
+  return reads.run(call, parts, (turn) => longRange(member, request, call, turn));
+}
+
+async function longRange(
+  member: Member,
+  request: RangeRequest,
+  call: UnaryCall,
+  turn: Turn,
+): Promise<void> {
+  const state = viewFor(member, call, turn);
+  const header = member.header(state.revision);
+  /** Null once there was no room for one. */
+  let parts = [] as Uint8Array[] | null;
+  let bytes = header.length;
+  const add = (kvs: readonly KeyValue[]): void => {
+    for (const part of encodeKvs(kvs)) {
+      bytes += part.length;
+      if (parts !== null && !turn.hold(part.length)) {
+        for (const earlier of parts) giveBack(earlier);
+        parts = null;
+        turn.release();
+        turn.prolong();
+      }
+      if (parts === null) giveBack(part);
+      else parts.push(part);
+    }
+    if (bytes > maxAnswerBytes) throw tooLong(bytes);
+  };
+  const { more, count } = await stepByStep(takeAnswer(state, request, add), turn.pause);
+  const last = rangeResponse.encode({ more, count });
+  if (parts !== null) return call.reply(header, ...parts, last);
+  turn.release();
+  const reply = call.beginReply(bytes + last.length);
+  reply.add(header);
+  const send = async (kvs: readonly KeyValue[]): Promise<void> => {
+    for (let at = 0; at < kvs.length; ) {
+      const from = at;
+      for (let size = 0; at < kvs.length && size < stepBytes; at++) {
+        size += mostBytes(kvs[at] as KeyValue);
+      }
+      for (const part of encodeKvs(kvs.slice(from, at))) reply.add(part);
+      await turn.untilRead();
+    }
+  };
+  await stepByStep(takeAnswer(state, request, send), turn.pause);
+  reply.add(last);
+  reply.end();
+}
+
+/** Runs a read-only transaction on a view of the keyspace. */
+export function answerTransaction(
+  member: Member,
+  reads: Reads,
+  request: TxnRequest,
+  call: UnaryCall,
+): Promise<void> {
+  member.rightsOf(call)?.transact(request);
+  const { compare, success, failure } = request;
+  const count = compare.length + Math.max(success.length, failure.length);
+  return reads.run(call, count, async (turn) => {
+    const state = viewFor(member, call, turn);
+    const answer = function* (): Steps<readonly Uint8Array[]> {
+      const result = yield* readTransaction(state, request);
+      const parts = yield* encodeTxn(result);
+      member.machine.counts.noteTransaction(result);
+      return parts;
+    };
+    const parts = await stepByStep(answer(), turn.pause);
+    call.reply(member.header(state.revision), ...parts);
+  });
+}
+
+/** The most memory that one read can get, in bytes. */
+export const maxHeldBytes = ({ account }: UnaryCall): number =>
+  Math.floor(account.answers.pool.limitBytes / 2);
+
+/** The present state, for a read that must keep its pairs in memory: to sort them, or in a transaction. */
+export function viewFor(member: Member, call: UnaryCall, turn: Turn): RangeState {
+  let heldBytes = 0;
+  const hold = (bytes: number): void => {
+    heldBytes += bytes;
+    if (turn.hold(bytes)) return;
+    const maxBytes = maxHeldBytes(call);
+    throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
+  };
+  return { hold, ...member.machine.keyspace.view() };
+}
+
+const tooLong = (bytes: number): GrpcError =>
+  new GrpcError(
+    codes.resourceExhausted,
+    `grpc: trying to send message larger than max (${bytes} vs. ${maxAnswerBytes})`,
+  );
+
+const tooLarge = (maxBytes: number): GrpcError =>
+  new GrpcError(
+    codes.resourceExhausted,
+    `the answer needs more than ${maxBytes} bytes of this member's memory: ` +
+      'ask for fewer keys, or for the range by itself, without sorting or filters',
+  );

@@ -1,0 +1,124 @@
+/**
+ * Runs reads in steps, within the memory for answers.
+ *
+ * A step may load half a megabyte, and a read keeps the state at which it began alive. So reads take turns. Each begins
+ * with a *quick* turn, which never waits for a client. One that needs more steps changes to a *long* turn. Reads of one
+ * key have quick turns of their own. So reads of the whole store do not hold up small ones.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { stalledMs } from '../net/clients.ts';
+import { isUnread, sharedPauses, slowReaderMs, wait } from '../state/pauses.ts';
+import { ReadTurns } from './read-turns.ts';
+
+/** About how much memory a read takes in its turn, besides its answer. */
+const quickBytes = 2 * 1024 * 1024;
+const longBytes = 4 * 1024 * 1024;
+
+/** An earlier version of a key may take this many steps. */
+const oneKeySteps = 6;
+
+/** Ends a read that cannot go on in its quick turn. */
+const notQuick = new Error('the read needs a long turn');
+
+/** What a read may use in its turn. */
+export interface Turn {
+  /** For `stepByStep`. It throws when the read must end. */
+  readonly pause: () => Promise<void> | null;
+  /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
+  hold(bytes: number): boolean;
+  /** Gives all that memory back. */
+  release(): void;
+  /** Makes it a long turn. @throws if none is free. The read then begins again when it has one */
+  prolong(): void;
+  /** Resolves when the client has read most of what was sent. Only for a long turn. */
+  untilRead(): Promise<void>;
+}
+
+export class Reads {
+  readonly #clock: Pick<Clock, 'after' | 'now'>;
+  readonly #ofOneKey: ReadTurns;
+  readonly #quick: ReadTurns;
+  readonly #long: ReadTurns;
+
+  constructor(answersBytes: number, clock: Pick<Clock, 'after' | 'now'>) {
+    this.#clock = clock;
+    this.#ofOneKey = new ReadTurns(answersBytes / quickBytes, clock);
+    this.#quick = new ReadTurns(answersBytes / quickBytes, clock);
+    this.#long = new ReadTurns(answersBytes / longBytes, clock);
+  }
+
+  /**
+   * @param parts how many ranges and comparisons it has, or `oneKey`
+   * @param read may be called a second time, unless it has had a long turn
+   */
+  async run(
+    call: UnaryCall,
+    parts: number | 'oneKey',
+    read: (turn: Turn) => Promise<void>,
+  ): Promise<void> {
+    try {
+      if (parts === 'oneKey') await this.#runIn(this.#ofOneKey, call, oneKeySteps, read);
+      else await this.#runIn(this.#quick, call, 1 + 2 * parts, read);
+    } catch (error) {
+      if (error !== notQuick) throw error;
+      await this.#runIn(this.#long, call, 0, read);
+    }
+  }
+
+  async #runIn(
+    first: ReadTurns,
+    call: UnaryCall,
+    quickSteps: number,
+    read: (turn: Turn) => Promise<void>,
+  ): Promise<void> {
+    const { account } = call;
+    if (!first.tryBegin(account)) await first.begin(call);
+    let turns = first;
+    let steps = 0;
+    let heldBytes = 0;
+    const pause = sharedPauses();
+    const turn: Turn = {
+      pause: () => {
+        if (call.isOver) throw gone();
+        if (++steps > quickSteps) turn.prolong();
+        return pause();
+      },
+      hold(bytes) {
+        if (bytes > 0 && !account.answers.hasRoom(bytes)) return false;
+        account.answers.add(bytes);
+        heldBytes += bytes;
+        return true;
+      },
+      release: () => void turn.hold(-heldBytes),
+      prolong: () => {
+        if (turns === this.#long) return;
+        if (!this.#long.tryBegin(account)) throw notQuick;
+        turns = this.#long;
+        first.end(account);
+      },
+      untilRead: () => this.#untilRead(call),
+    };
+    try {
+      if (!call.isOver) await read(turn);
+    } finally {
+      turn.release();
+      turns.end(account);
+    }
+  }
+
+  /** A client that has stalled loses its turn to one that waits. */
+  async #untilRead(call: UnaryCall): Promise<void> {
+    const sinceMs = this.#clock.now();
+    while (isUnread(call)) {
+      const hasStalled = this.#clock.now() - sinceMs >= stalledMs;
+      if (hasStalled && this.#long.isWaitedFor) throw call.account.refuse();
+      await wait(this.#clock, slowReaderMs);
+    }
+    if (call.isOver) throw gone();
+  }
+}
+
+const gone = (): GrpcError => new GrpcError(codes.cancelled, 'the client is gone');

@@ -1,0 +1,127 @@
+/** The connection of one client: the memory that it holds, and whether it makes progress. */
+
+import type { Socket } from 'node:net';
+import type { GrpcError } from '../../../rpc/grpc/status.ts';
+import { type Account, type Pool, Share } from '../../../rpc/shares.ts';
+
+export type ClientSocket = Pick<
+  Socket,
+  'remoteAddress' | 'bytesRead' | 'bytesWritten' | 'writableLength'
+> & { destroy(): unknown; once(event: 'close', action: () => void): unknown };
+
+export interface Pools {
+  readonly calls: Pool;
+  readonly requests: Pool;
+  readonly answers: Pool;
+}
+
+export interface ClientEvents {
+  /** Room for answers seems short. Clients may have read theirs meanwhile. */
+  readonly recount: () => void;
+  readonly refuse: () => GrpcError;
+}
+
+/** Fewer bytes are no progress: pings and renewals of leases go on beside a stream that has stalled. */
+const progressBytes = 64 * 1024;
+
+/** The requests of others wait behind those of a connection, so their number is limited too. */
+const maxRequests = 10_000;
+
+class RequestShare extends Share {
+  #count = 0;
+
+  override take(bytes: number): boolean {
+    if (this.#count >= maxRequests || !super.take(bytes)) return false;
+    this.#count++;
+    return true;
+  }
+
+  override giveBack(bytes: number): void {
+    this.#count--;
+    super.giveBack(bytes);
+  }
+}
+
+/** What clients have read is found out only when room is short, so that a write needs no callback. */
+class AnswerShare extends Share {
+  readonly #recount: () => void;
+
+  constructor(pool: Pool, recount: () => void) {
+    super(pool);
+    this.#recount = recount;
+  }
+
+  override hasRoom(bytes: number): boolean {
+    if (super.hasRoom(bytes)) return true;
+    this.#recount();
+    return super.hasRoom(bytes);
+  }
+}
+
+export class Client implements Account {
+  readonly calls: Share;
+  readonly arriving: Share;
+  readonly requests: Share;
+  readonly answers: Share;
+  readonly refuse: () => GrpcError;
+  /** With TLS, the encrypted socket takes its place after the handshake. */
+  socket: ClientSocket;
+  /** The bytes that wait for the client outside the socket. */
+  queuedBytes: () => number = () => 0;
+  hasCalled = false;
+  /** When it was last seen to be in use. */
+  activeMs: number;
+  /** When it last made progress, or nothing waited for it. */
+  progressMs: number;
+  #readBytes = 0;
+  #takenBytes = 0;
+  #unreadBytes = 0;
+  #isClosed = false;
+
+  constructor(socket: ClientSocket, pools: Pools, nowMs: number, events: ClientEvents) {
+    this.socket = socket;
+    this.calls = new Share(pools.calls);
+    this.arriving = new Share(pools.requests);
+    this.requests = new RequestShare(pools.requests);
+    this.answers = new AnswerShare(pools.answers, () => {
+      this.countUnread();
+      events.recount();
+    });
+    this.refuse = events.refuse;
+    this.activeMs = nowMs;
+    this.progressMs = nowMs;
+  }
+
+  /** The memory that only the client can free, by reading or by sending. */
+  get blockedBytes(): number {
+    return this.#unreadBytes + this.arriving.heldBytes;
+  }
+
+  sent(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#unreadBytes += bytes;
+    this.answers.add(bytes);
+  }
+
+  countUnread(): void {
+    this.sent(this.socket.writableLength + this.queuedBytes() - this.#unreadBytes);
+  }
+
+  /** To be called regularly. */
+  look(nowMs: number): void {
+    if (this.calls.heldBytes > 0 || this.#unreadBytes > 0) this.activeMs = nowMs;
+    this.countUnread();
+    const { bytesRead, bytesWritten, writableLength } = this.socket;
+    const takenBytes = bytesWritten - writableLength;
+    if (this.#unreadBytes > 0 && takenBytes - this.#takenBytes < progressBytes) return;
+    if (this.arriving.heldBytes > 0 && bytesRead - this.#readBytes < progressBytes) return;
+    this.#takenBytes = takenBytes;
+    this.#readBytes = bytesRead;
+    this.progressMs = nowMs;
+  }
+
+  closed(): void {
+    this.sent(-this.#unreadBytes);
+    this.#isClosed = true;
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * The connections of clients, and their limits. Each needs a file descriptor, and memory for its calls. When either is
+ * short, connections that make no use of theirs are closed.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { GrpcError } from '../../../rpc/grpc/status.ts';
+import { guaranteedBytes, Pool } from '../../../rpc/shares.ts';
+import { apiError } from '../../api/errors.ts';
+import type { MemoryLimits } from '../config/memory.ts';
+import type { Problems } from '../log/problems.ts';
+import { Client, type ClientSocket, type Pools } from './client.ts';
+
+/** The memory of a connection, with its guarantees, in bytes. */
+const connectionBytes = 2 * guaranteedBytes;
+
+const lookMs = 500;
+
+/** A client that has made no progress for this long has stalled, in milliseconds. */
+export const stalledMs = 2000;
+
+/** After these times, a connection that has never had a call, or has none now, gives way to a new one. */
+const unusedMs = 1000;
+const idleMs = 30_000;
+
+export interface ClientsOptions {
+  readonly memory: MemoryLimits;
+  /** How many file descriptors clients may have now. */
+  readonly descriptors: () => number;
+  readonly clock: Pick<Clock, 'now' | 'every'>;
+  readonly problems: Pick<Problems, 'note'>;
+}
+
+export class Clients {
+  readonly #options: ClientsOptions;
+  readonly #pools: Pools;
+  readonly #open = new Set<Client>();
+  #countedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ClientsOptions) {
+    this.#options = options;
+    const { callsBytes, requestsBytes, answersBytes } = options.memory;
+    this.#pools = {
+      calls: new Pool(callsBytes),
+      requests: new Pool(requestsBytes),
+      answers: new Pool(answersBytes),
+    };
+    options.clock.every(lookMs, () => this.#look());
+  }
+
+  /** Returns null if there is no room for another connection. The caller must close it then. */
+  admit(socket: ClientSocket): Client | null {
+    if (this.#open.size >= this.#maxConnections && !this.#closeIdle(socket)) return null;
+    const client: Client = new Client(socket, this.#pools, this.#options.clock.now(), {
+      recount: () => this.#recount(),
+      refuse: () => this.#refuse(client),
+    });
+    this.#open.add(client);
+    socket.once('close', () => this.#forget(client));
+    return client;
+  }
+
+  get #maxConnections(): number {
+    const { descriptors, memory } = this.#options;
+    return Math.min(descriptors(), Math.floor(memory.connectionsBytes / connectionBytes));
+  }
+
+  #forget(client: Client): void {
+    this.#open.delete(client);
+    client.closed();
+  }
+
+  #close(client: Client): void {
+    this.#forget(client);
+    client.socket.destroy();
+  }
+
+  /** Returns whether a connection was idle. */
+  #closeIdle({ remoteAddress }: ClientSocket): boolean {
+    const { clock, descriptors, problems } = this.#options;
+    const limit = this.#maxConnections;
+    const isOfFiles = limit === descriptors();
+    problems.note('connections', {
+      what: 'clients have too many connections',
+      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle ones are closed, and further ones are refused`,
+      remedy: `find the client that leaks connections, or raise ${isOfFiles ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
+      details: { address: remoteAddress },
+    });
+    const nowMs = clock.now();
+    for (const client of this.#open) {
+      const patienceMs = client.hasCalled ? idleMs : unusedMs;
+      if (client.calls.heldBytes > 0 || nowMs - client.activeMs < patienceMs) continue;
+      this.#close(client);
+      return true;
+    }
+    return false;
+  }
+
+  #refuse({ socket }: Client): GrpcError {
+    this.#options.problems.note('overload', {
+      what: 'requests are refused, because too many are open',
+      cause: 'clients send more, or ask for more, than fits into the memory budget at once',
+      remedy: 'let the client send fewer requests at once, or give this member more memory',
+      details: { address: socket.remoteAddress },
+    });
+    return apiError('tooManyRequests');
+  }
+
+  /** Counts what all clients have not read, but at most once in a millisecond. */
+  #recount(): void {
+    const nowMs = this.#options.clock.now();
+    if (nowMs - this.#countedMs < 1) return;
+    this.#countedMs = nowMs;
+    for (const client of this.#open) client.countUnread();
+  }
+
+  #look(): void {
+    const nowMs = this.#options.clock.now();
+    for (const client of this.#open) client.look(nowMs);
+    this.#closeStalled(nowMs);
+    // The state has grown, and its tables need descriptors.
+    const excess = this.#open.size - this.#maxConnections;
+    if (excess <= 0) return;
+    const byUse = [...this.#open].sort((a, b) => a.activeMs - b.activeMs);
+    for (const client of byUse.slice(0, excess)) this.#close(client);
+  }
+
+  /** Stalled clients may keep a quarter of the memory for requests and answers. Those with the most go first. */
+  #closeStalled(nowMs: number): void {
+    const { memory, problems } = this.#options;
+    const stalled = [...this.#open].filter(({ progressMs }) => nowMs - progressMs >= stalledMs);
+    const allowedBytes = Math.min(memory.requestsBytes, memory.answersBytes) / 4;
+    let bytes = stalled.reduce((sum, { blockedBytes }) => sum + blockedBytes, 0);
+    for (const client of stalled.sort((a, b) => b.blockedBytes - a.blockedBytes)) {
+      if (bytes <= allowedBytes) return;
+      bytes -= client.blockedBytes;
+      problems.note('stalled-client', {
+        what: 'a client is disconnected, because it has stalled',
+        cause: 'it does not read its answers or finish its requests, and others need that memory',
+        remedy: 'check whether the client is paused or overloaded, and its network',
+        details: { address: client.socket.remoteAddress, bytes: client.blockedBytes },
+      });
+      this.#close(client);
+    }
+  }
+}

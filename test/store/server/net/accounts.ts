@@ -1,0 +1,46 @@
+/** Connections with limits, without a member. */
+
+import { type Clock, realClock } from '../../../../src/replica/index.ts';
+import { memoryLimits } from '../../../../src/store/server/config/memory.ts';
+import type { Problem } from '../../../../src/store/server/log/problems.ts';
+import type { Client } from '../../../../src/store/server/net/client.ts';
+import { Clients } from '../../../../src/store/server/net/clients.ts';
+
+export class FakeSocket {
+  remoteAddress = '10.0.0.9';
+  bytesRead = 0;
+  bytesWritten = 0;
+  writableLength = 0;
+  isClosed = false;
+  #onClose = (): void => {};
+
+  once(_: 'close', action: () => void): void {
+    this.#onClose = action;
+  }
+
+  destroy(): void {
+    this.isClosed = true;
+    this.#onClose();
+  }
+}
+
+export interface ClientsSetup {
+  readonly budgetBytes?: number;
+  readonly descriptors?: () => number;
+  readonly clock?: Pick<Clock, 'now' | 'every'>;
+  readonly noted?: Problem[];
+}
+
+/** By default, they have much memory, and nobody looks for stalled ones. */
+export function clientsOf({
+  budgetBytes = 2 ** 32,
+  descriptors = () => 1000,
+  clock = { now: realClock.now, every: () => () => {} },
+  noted = [],
+}: ClientsSetup = {}): Clients {
+  const problems = { note: (_: string, problem: Problem): void => void noted.push(problem) };
+  return new Clients({ memory: memoryLimits(budgetBytes), descriptors, clock, problems });
+}
+
+export const accountOf = (clients: Clients = clientsOf()): Client =>
+  clients.admit(new FakeSocket()) as Client;

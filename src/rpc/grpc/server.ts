@@ -8,12 +8,24 @@ import { after } from '../timers.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
+/** Called once when a call ends. The error is null after an answer, and `cancellation` if the client has gone. */
+export type OnOver = (
+  error: { readonly code: number; readonly message: string } | null,
+  durationMs: number,
+  sentBytes: number,
+) => void;
+
+/** How a call ends whose client waits no longer. */
+export const cancellation: GrpcError = new GrpcError(codes.cancelled, 'context canceled');
+
 /** A call that has one answer. */
 export interface UnaryCall {
   /** The user of the client. The check of tokens and certificates sets it. */
   identity?: Readonly<{ user: string; since: number | null; revision?: number }> | undefined;
   /** The common name in the client's certificate, if that counts. */
   readonly certificateName?: string | undefined;
+  /** The client's host and port. */
+  readonly address?: string | undefined;
   /** A header of the request, by its name in lower case. */
   metadata(name: string): string | undefined;
   /** The time that the client waits, in milliseconds; infinite without a limit. */
@@ -31,6 +43,8 @@ export interface UnaryCall {
   fail(error: { readonly code: number; readonly message: string }): void;
   /** Called when the client waits no longer. */
   onCancel?: (() => void) | null;
+  /** For logs. Methods do not use it. */
+  onOver?: OnOver | null;
   /** Ends the call with code 4 when its time is over. Most methods do that themselves. */
   limitTime?(): void;
 }
@@ -101,6 +115,8 @@ export interface GrpcServerOptions {
   readonly maxMessageBytes: number;
   /** The common name in the certificate of the client. */
   readonly certificateName?: string | undefined;
+  /** The client's host and port. */
+  readonly address?: string | undefined;
   readonly observer?: CallObserver;
   /** Is told of the calls of stream methods, as long as they are open. */
   readonly openStreams?: OpenStreams;
@@ -126,11 +142,13 @@ export class ServerCall implements StreamCall {
   #isInOpenStreams = false;
   #hasAnswered = false;
   #isOver = false;
+  #sentBytes = 0;
   #cancelTimer: (() => void) | null = null;
   /** The time that the client waits, in milliseconds; infinite without a limit. */
   readonly timeoutMs: number;
   /** The client waits no longer. Nothing can be sent any more. */
   onCancel: (() => void) | null = null;
+  onOver: OnOver | null = null;
   identity: UnaryCall['identity'] = undefined;
   /** The messages of the client. Null as long as each has come in a frame of its own, which is usual. */
   messages: MessageStream | null = null;
@@ -155,6 +173,10 @@ export class ServerCall implements StreamCall {
 
   get account(): Account {
     return this.#options.account ?? unlimited;
+  }
+
+  get address(): string | undefined {
+    return this.#options.address;
   }
 
   get isOver(): boolean {
@@ -199,6 +221,7 @@ export class ServerCall implements StreamCall {
   }
 
   #noteSent(bytes: number): void {
+    this.#sentBytes += bytes;
     this.#options.account?.sent(bytes);
     this.#options.observer?.onSent?.(bytes);
   }
@@ -222,26 +245,28 @@ export class ServerCall implements StreamCall {
   end(): void {
     if (this.#isOver) return;
     this.accept();
-    this.#finish(codes.ok);
+    this.#finish(null);
     this.#stream.end(okTrailers);
   }
 
   fail({ code, message }: { readonly code: number; readonly message: string }): void {
     if (this.#isOver) return;
     const status = ['grpc-status', String(code), 'grpc-message', encodeMessage(message)];
-    this.#finish(code);
+    this.#finish({ code, message });
     // The client may still be sending, for nothing.
     this.#stream.resetsWhenDone = true;
     if (this.#hasAnswered) this.#stream.end(status);
     else this.#stream.sendHeaders([...answerHeaders, ...status], true);
   }
 
-  #finish(code: number): void {
+  #finish(error: Parameters<OnOver>[0]): void {
     this.#isOver = true;
     this.#cancelTimer?.();
     this.messages?.close();
     if (this.#isInOpenStreams) this.#options.openStreams?.delete(this);
-    this.#onHandled?.(code, performance.now() - this.#startMs);
+    const durationMs = performance.now() - this.#startMs;
+    this.#onHandled?.(error?.code ?? codes.ok, durationMs);
+    this.onOver?.(error, durationMs, this.#sentBytes);
   }
 
   /** It leaves them when it ends. */
@@ -254,7 +279,7 @@ export class ServerCall implements StreamCall {
   /** The client has cancelled the call, or is gone. */
   cancelled(): void {
     if (this.#isOver) return;
-    this.#finish(codes.cancelled);
+    this.#finish(cancellation);
     this.onCancel?.();
   }
 }

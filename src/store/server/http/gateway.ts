@@ -3,12 +3,14 @@
  * answers writes each on a line of its own.
  */
 
-import type {
-  LongReply,
-  MessageReceiver,
-  Method,
-  OpenStreams,
-  StreamCall,
+import {
+  cancellation,
+  type LongReply,
+  type MessageReceiver,
+  type Method,
+  type OnOver,
+  type OpenStreams,
+  type StreamCall,
 } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
@@ -84,7 +86,7 @@ export async function answerJson(
   try {
     const receiver = method.kind === 'stream' ? method.handle(call) : onlyRequest(method, call);
     if (method.kind === 'stream' && !call.isOver) {
-      call.onOver = () => openStreams?.delete(call);
+      call.onClosed = () => openStreams?.delete(call);
       openStreams?.add(call);
     }
     let hasRequest = false;
@@ -152,7 +154,11 @@ class JsonCall implements StreamCall {
   readonly timeoutMs: number = Number.POSITIVE_INFINITY;
   onCancel: (() => void) | null = null;
   /** Called when nothing more is sent. */
-  onOver: () => void = () => {};
+  onClosed: () => void = () => {};
+  onOver: OnOver | null = null;
+  readonly #startMs = performance.now();
+  #sentBytes = 0;
+  #error: Parameters<OnOver>[0] = null;
   identity: StreamCall['identity'] = undefined;
   /** Long answers are written in steps, and later ones wait here. */
   readonly #writings: Writing[] = [];
@@ -172,14 +178,21 @@ class JsonCall implements StreamCall {
     exchange.onClose = () => {
       this.#isClosed = true;
       for (const { bytes } of this.#writings.splice(0)) account.answers.giveBack(bytes);
+      this.#error = cancellation;
       this.#close();
       this.onCancel?.();
     };
   }
 
   #close(): void {
+    if (this.isOver) return;
     this.isOver = true;
-    this.onOver();
+    this.onClosed();
+    this.onOver?.(this.#error, performance.now() - this.#startMs, this.#sentBytes);
+  }
+
+  get address(): string | undefined {
+    return this.#exchange.address;
   }
 
   get waitingBytes(): number {
@@ -260,6 +273,7 @@ class JsonCall implements StreamCall {
     const type = this.#route?.response;
     if (type === undefined) return textOf('null');
     const message = Buffer.concat(parts);
+    this.#sentBytes += message.length;
     return { text: jsonText(type, message), bytes: message.length };
   }
 
@@ -273,6 +287,7 @@ class JsonCall implements StreamCall {
   fail({ code, message }: { readonly code: number; readonly message: string }): void {
     const status = statuses[code] ?? 500;
     const error = { code, message };
+    this.#error = error;
     if (!this.#hasBegun) {
       return this.finish(status, textOf(JSON.stringify(this.#isStream ? { error } : error)));
     }

@@ -4,11 +4,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Headers } from '../../../rpc/http2/header-table.ts';
 import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
+import { addressOf } from '../net/address.ts';
 
 export interface HttpExchange {
   readonly verb: string;
   /** Path and query. */
   readonly target: string;
+  /** The client's host and port. */
+  readonly address?: string | undefined;
   /** A header of the request, by its name in lower case. */
   header(name: string): string | undefined;
   /** The parts of the request's body. */
@@ -26,6 +29,7 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
   const exchange: HttpExchange = {
     verb: request.method ?? 'GET',
     target: request.url ?? '/',
+    address: addressOf(request.socket),
     header: (name) => request.headers[name]?.toString(),
     body: request,
     begin: (status, headers) => void response.writeHead(status, headers),
@@ -45,11 +49,13 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
 export function http2Exchange(
   stream: Stream,
   headers: Headers,
+  address?: string,
 ): { readonly exchange: HttpExchange; readonly receiver: StreamReceiver } {
   const body = new Body();
   const exchange: HttpExchange = {
     verb: headerOf(headers, ':method') ?? 'GET',
     target: headerOf(headers, ':path') ?? '/',
+    address,
     header: (name) => headerOf(headers, name),
     body,
     begin(status, fields) {

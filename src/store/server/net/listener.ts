@@ -25,6 +25,7 @@ import { preface } from '../../../rpc/http2/protocol.ts';
 import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
 import type { Certificates } from '../tls/certificates.ts';
+import { addressOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
 
@@ -243,6 +244,7 @@ function serveHttp2(
     openStreams,
     account: client,
     certificateName: options.hasCertificateUsers ? certificateNameOf(socket) : undefined,
+    address: addressOf(socket),
   };
   const connection = new Connection(socket, {
     isServer: true,
@@ -251,7 +253,7 @@ function serveHttp2(
     onStream(stream, headers) {
       client.hasCalled = true;
       if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
-      const { exchange, receiver } = http2Exchange(stream, headers);
+      const { exchange, receiver } = http2Exchange(stream, headers, callOptions.address);
       serveHttp(exchange, options, client);
       return receiver;
     },

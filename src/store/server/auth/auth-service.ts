@@ -40,6 +40,8 @@ export function authService(options: LoginOptions): Entry[] {
       (name): Entry => [
         service + name,
         unary((bytes, call) => {
+          // A malformed request would stop every member that applies it.
+          accessChanges[name]?.check(bytes);
           if (name === 'RoleGrantPermission') checkPermission(bytes);
           change(name, bytes, call);
         }),

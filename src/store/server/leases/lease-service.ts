@@ -39,7 +39,11 @@ export function leaseService(
     ],
     [
       '/etcdserverpb.Lease/LeaseRevoke',
-      unary((bytes, call) => member.answer(commandKinds.leaseRevoke, bytes, call)),
+      unary((bytes, call) => {
+        // A malformed request would stop every member that applies it.
+        leaseRequest.decode(bytes);
+        member.answer(commandKinds.leaseRevoke, bytes, call);
+      }),
     ],
     [
       '/etcdserverpb.Lease/LeaseKeepAlive',

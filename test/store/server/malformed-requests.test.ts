@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
+import { routes } from '../../../src/store/server/http/gateway-routes.ts';
+import { Members, post } from './members.ts';
+
+test('a malformed request of any method is refused before it reaches the log', async () => {
+  const members = await Members.start(1);
+  const [port = 0] = members.ports;
+  const client = await GrpcClient.connect(port);
+  for (const { method } of Object.values(routes)) {
+    if (method.endsWith('/Snapshot')) continue;
+    // A field that is cut off. Methods that do not read their request answer it.
+    await client.unary(method, Buffer.of(0x0a)).catch((error: unknown) => {
+      assert.doesNotMatch(String(error), /server stopped/, method);
+    });
+  }
+  client.close();
+  assert.equal((await post(port, 'kv/put', { key: 'YQ==' })).status, 200);
+});

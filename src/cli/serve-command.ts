@@ -46,6 +46,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)
   --heartbeat-interval MS, --election-timeout MS
                                  how long members wait for a leader (as the network allows)
+  --preferred-leader NAME        this member leads whenever it is up to date
   --snapshot-count N             take a snapshot after about N log entries (100000)
   --max-request-bytes N          the longest request (1572864)
   --max-txn-ops N                the most operations in a transaction (128)
@@ -59,6 +60,8 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --watch-progress-notify-interval D  how often idle watches tell the revision, if asked (10m)
   --corrupt-check-time D         how often members compare their keys (1h)
   --initial-corrupt-check        they also do when this one starts
+  --audit-log FILE               append a JSON line for each change, without values
+  --warning-unary-request-duration D  log requests that take longer (300ms)
   --log-level LEVEL              debug, info, warn or error (info)
   --unsafe-no-fsync              do not wait for the disk. A power cut loses data
   --version                      print the version of etcd whose API it speaks, and its own

@@ -12,6 +12,9 @@ export async function runLocal({
   listenClientUrls,
   logLevel,
   isWithoutSync,
+  auditLog,
+  slowMs,
+  preferredLeader,
 }: MemberFlags): Promise<number> {
   const first = portOf(listenClientUrls[0] as URL);
   // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
@@ -26,6 +29,8 @@ export async function runLocal({
       ...['--listen-client-urls', `http://127.0.0.1:${clientPort(member)}`],
       ...['--listen-peer-urls', `http://127.0.0.1:${peerPort(member)}`],
       ...['--initial-cluster', cluster, '--log-level', logLevel],
+      ...['--audit-log', auditLog ?? '', '--preferred-leader', preferredLeader ?? ''],
+      ...['--warning-unary-request-duration', `${slowMs}ms`],
       ...(isWithoutSync ? ['--unsafe-no-fsync'] : []),
     ]),
   );

@@ -48,9 +48,23 @@ export interface Answering {
   readonly identity?: Identity | undefined;
   /** Pays for the request while it is open. The member's own requests have none, and are never refused for room. */
   readonly account?: Account;
+  /** The call for which the operation is done, unless this is that call itself. */
+  readonly client?: object | undefined;
   metadata?(name: string): string | undefined;
   fail(error: { readonly code: number; readonly message: string }): void;
 }
+
+/** How a command has ended. `body` is its answer without the header. */
+export type CommandEnd =
+  | { readonly outcome: 'done'; readonly revision: number; readonly body: Uint8Array }
+  | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
+
+/** Sees a command before it is sent, and returns what is told of its end. The request's bytes stay valid. */
+export type OnCommand = (
+  kind: CommandKind,
+  request: Uint8Array,
+  call: Answering,
+) => ((end: CommandEnd) => void) | null;
 
 export class Member {
   readonly #name: string;
@@ -65,6 +79,7 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
+  onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
   /** The highest revision that this member has acknowledged. */
@@ -166,11 +181,14 @@ export class Member {
             encodeUserCommand({ identity: call.identity, command: sent }),
           )
         : sent;
+    const onEnd = this.onCommand?.(kind, command.subarray(command.length - request.length), call);
     this.#writes.add(command, Math.min(call.timeoutMs, requestTimeoutMs), (outcome) => {
       account.requests.giveBack(bytes);
-      if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
-      this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
+      if (outcome.kind === 'done')
+        this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
       attempt(call, () => {
+        onEnd?.(endOf(outcome));
+        if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
         const { refusal, revision, body } = decodeResult(outcome.result);
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
         if (refusal !== null) throw apiError(refusal);
@@ -243,6 +261,14 @@ export class Member {
       call.fail(errorOf(outcome));
     });
   }
+}
+
+/** @throws TypeError when the result is malformed */
+function endOf(outcome: Outcome<Uint8Array>): CommandEnd {
+  if (outcome.kind !== 'done') return { outcome: outcome.kind, error: errorOf(outcome).message };
+  const { refusal, revision, body } = decodeResult(outcome.result);
+  if (refusal === null) return { outcome: 'done', revision, body };
+  return { outcome: 'refused', error: apiError(refusal).message };
 }
 
 /** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */

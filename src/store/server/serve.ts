@@ -29,6 +29,7 @@ import type { MemberFlags } from './config/flags.ts';
 import { raftSettings } from './config/raft-settings.ts';
 import { portOf } from './config/urls.ts';
 import { answerHttp } from './http/http-routes.ts';
+import { type OpenFile, openAuditFile } from './log/audit-file.ts';
 import type { Log } from './log/logger.ts';
 import { Problems } from './log/problems.ts';
 import { resultLimitFor } from './machine/batch.ts';
@@ -70,8 +71,17 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
   const maxFiles = maxOpenFiles();
   const credentials = await readCredentials(flags);
   const start = async (callers: readonly string[]): Promise<Running> => {
+    const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
     const bootstrap = await findBootstrap(flags, credentials.peerTls, clock, log, callers);
-    const running = new Running({ flags, log, version, bootstrap, maxFiles, ...credentials });
+    const running = new Running({
+      flags,
+      log,
+      version,
+      bootstrap,
+      maxFiles,
+      auditFile,
+      ...credentials,
+    });
     await running.begin();
     return running;
   };
@@ -98,6 +108,7 @@ interface Setup extends Credentials {
   readonly bootstrap: Bootstrap;
   /** How many files this process may open. */
   readonly maxFiles: number;
+  readonly auditFile: OpenFile | null;
 }
 
 class Running implements RunningMember {
@@ -284,6 +295,7 @@ class Running implements RunningMember {
     const services = new Services({
       ...{ member, flags, clock, storedBytes, log, signedTokens },
       problems: this.#problems,
+      auditFile: this.#setup.auditFile,
       guard: this.#peers.guard,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
@@ -357,6 +369,7 @@ class Running implements RunningMember {
     return this.#ending.end([
       () => this.#endServing(),
       async () => this.#links?.close(),
+      () => this.#services?.auditLog?.close(),
       () => this.#peers.guard.close(),
       () => this.#state.close(),
       () => this.#logStore.close(),
@@ -365,6 +378,7 @@ class Running implements RunningMember {
 
   async #handOver(): Promise<void> {
     const { node } = this.#setup.bootstrap;
+    this.#services?.preferredLeader.withdraw();
     const voters = this.#replica?.status().membership.voters ?? [];
     if (this.#replica?.leader === node && voters.some((voter) => voter !== node)) {
       await this.#replica.transferLeadership();

@@ -13,6 +13,7 @@ import { snapshotService } from './backup/snapshot-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { watchDisk } from './cluster/disk-watch.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
+import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
@@ -23,8 +24,11 @@ import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
 import { Locks } from './locks/locks.ts';
+import type { OpenFile } from './log/audit-file.ts';
+import { AuditLog } from './log/audit-log.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
+import { withSlowRequests } from './log/slow-requests.ts';
 import { commandKinds } from './machine/commands.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
@@ -49,6 +53,8 @@ export interface ServicesOptions {
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
   readonly problems: Problems;
+  /** Null: there is no audit log. */
+  readonly auditFile: OpenFile | null;
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member serves no clients any more. */
@@ -56,13 +62,15 @@ export interface ServicesOptions {
 }
 
 /** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
-const channels = { leases: 1, hashes: 2 } as const;
+const channels = { leases: 1, hashes: 2, leadership: 9 } as const;
 
 export class Services {
   readonly methods: ReadonlyMap<string, Method>;
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
+  readonly preferredLeader: PreferredLeader;
+  readonly auditLog: AuditLog | null;
   /** Stops all background work. */
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
@@ -77,6 +85,7 @@ export class Services {
     tell,
     log,
     problems,
+    auditFile: file,
     signedTokens,
     drain,
   }: ServicesOptions) {
@@ -143,6 +152,15 @@ export class Services {
       log,
     });
     watchDisk({ replica: member.replica, clock, log });
+    const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
+    this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
+    // The last lines are written when all other timers have ended.
+    const lasting = {
+      now: () => clock.now(),
+      every: clock.every.bind(clock),
+      after: given.after.bind(given),
+    };
+    this.auditLog = file && new AuditLog({ file, member, flags, clock: lasting, log, problems });
     const tokens = new Tokens(clock, flags.tokenTtlMs);
     machine.onToken = (note) => {
       // Tokens in the log from before the start may have expired long ago.
@@ -168,11 +186,14 @@ export class Services {
         storedBytes,
         quotaBytes: flags.quotaBytes,
         drain,
+        onMoved: () => this.preferredLeader.noteMoved(),
       }),
       ...authService({ member, isolation, tokens, signedTokens }),
     ];
     const streamsEnd = withRequiredLeader(methods, member, isolation);
-    this.methods = withUsers(streamsEnd, { member, tokens, signedTokens });
+    const admitted = withUsers(streamsEnd, { member, tokens, signedTokens });
+    const audited = this.auditLog?.watch(admitted) ?? admitted;
+    this.methods = withSlowRequests(audited, { member, problems, clock, slowMs: flags.slowMs });
   }
 
   /** Handles a message that another member has sent by `tell`. */
@@ -180,6 +201,7 @@ export class Services {
     const body = bytes.subarray(1);
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
     else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
+    else if (bytes[0] === channels.leadership) this.preferredLeader.receive(from);
   }
 }
 

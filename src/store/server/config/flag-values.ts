@@ -7,14 +7,16 @@ export class FlagFault extends Error {
 export const unitsMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
 
 /** A duration as Go writes it, such as 1m30s, in milliseconds. */
-export function duration(name: string, text: string): number {
+export function duration(name: string, text: string, leastMs = 100): number {
   let ms = 0;
   for (const [, count, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|h|m|s)/g)) {
     ms += Number(count) * unitsMs[unit as keyof typeof unitsMs];
   }
   const isWhole = /^(?:\d+(?:\.\d+)?(?:ms|h|m|s))+$/.test(text);
-  if (isWhole && ms >= 100 && ms < 2 ** 31) return ms;
-  throw new FlagFault(`--${name} is a duration from 100ms to 500h, such as 10m, and not ${text}`);
+  if (isWhole && ms >= leastMs && ms < 2 ** 31) return ms;
+  throw new FlagFault(
+    `--${name} is a duration from ${leastMs}ms to 500h, such as 10m, and not ${text}`,
+  );
 }
 
 /** URLs with a port, separated by commas. */

@@ -54,6 +54,12 @@ export interface MemberFlags {
   /** Null: tokens are not signed, and members remember them. */
   readonly signing: SigningFlags | null;
   readonly logLevel: LogLevel;
+  /** The file that gets a line for each change, or null. */
+  readonly auditLog: string | null;
+  /** A request that takes longer is logged. In milliseconds. */
+  readonly slowMs: number;
+  /** The name of the member that leads whenever it can, or null. */
+  readonly preferredLeader: string | null;
   readonly isWithoutSync: boolean;
   readonly memory: MemoryLimits;
   /** Whether a client's certificate names its user. */
@@ -101,6 +107,10 @@ const defaults = {
   'feature-gates': '',
   'auth-token': 'simple',
   'auth-token-ttl': '300',
+  'audit-log': '',
+  'warning-unary-request-duration': '300ms',
+  'warning-apply-duration': '0',
+  'preferred-leader': '',
   'log-level': 'info',
   logger: 'zap',
   'log-format': 'json',
@@ -298,6 +308,9 @@ function toFlags(given: Values): Omit<MemberFlags, 'unknownVariables'> {
     tokenTtlMs: 1000 * count('auth-token-ttl', 1, 1e6),
     signing: signingOf(value('auth-token')),
     logLevel,
+    auditLog: value('audit-log') || null,
+    slowMs: slowMsOf(value),
+    preferredLeader: value('preferred-leader') || null,
     hasCertificateUsers: given['client-cert-auth'] === 'true',
     isWithoutSync: given['unsafe-no-fsync'] === 'true',
     memory: memoryOf(given),
@@ -324,6 +337,15 @@ function electionTimesOf(
   }
   const isGiven = 'heartbeat-interval' in given || 'election-timeout' in given;
   return isGiven ? { heartbeatMs, electionMs } : null;
+}
+
+/** Applying is a part of a request, so the lower of etcd's two limits counts. 0 stands for the default. */
+function slowMsOf(value: (flag: keyof typeof defaults) => string): number {
+  const limitOf = (name: keyof typeof defaults, otherwise: number): number =>
+    /^0[a-z]*$/.test(value(name)) ? otherwise : duration(name, value(name), 1);
+  const name = 'warning-unary-request-duration';
+  const requestMs = limitOf(name, duration(name, defaults[name]));
+  return Math.min(requestMs, limitOf('warning-apply-duration', requestMs));
 }
 
 const signingOptions = ['pub-key', 'priv-key', 'sign-method', 'ttl'];

@@ -7,7 +7,6 @@ const bothSides = 'the certificate in --cert-file or --peer-cert-file is for bot
 const revocation = 'certificates are not revoked: give them short lives';
 const members = 'name all members in --initial-cluster';
 const log = 'the log is kept as long as a member needs it';
-const measured = 'see /metrics for all durations';
 const output = 'the log goes to stderr: let the service manager keep it';
 const silent = 'TCP notices when a silent client is gone';
 const tracing = 'there are metrics, and no traces';
@@ -59,8 +58,6 @@ const reasons: { readonly [name: string]: string } = {
   'enable-pprof': 'start Node.js with --inspect or --cpu-prof',
   'enable-log-rotation': output,
   'log-rotation-config-json': output,
-  'warning-apply-duration': measured,
-  'warning-unary-request-duration': measured,
   'enable-distributed-tracing': tracing,
 };
 

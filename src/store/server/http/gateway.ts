@@ -251,7 +251,10 @@ class JsonCall implements StreamCall {
     const text = new JsonText((this.#route as Route).response);
     this.accept();
     return {
-      add: (part) => this.#write({ text: text.add(part), bytes: part.length }),
+      add: (part) => {
+        this.#sentBytes += part.length;
+        this.#write({ text: text.add(part), bytes: part.length });
+      },
       end: () => this.finish(200, { text: text.end(), bytes: 0 }),
     };
   }

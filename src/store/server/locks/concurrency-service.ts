@@ -69,7 +69,7 @@ export function concurrencyServices(member: Member, all: Locks): [path: string, 
     ],
     [
       '/v3electionpb.Election/Observe',
-      { kind: 'stream', handle: (call) => observe(member, all.as(call.identity), call) },
+      { kind: 'stream', handle: (call) => observe(member, all.as(call), call) },
     ],
   ];
 }
@@ -88,7 +88,7 @@ function waiting(
 ): Method {
   return unary((bytes, call) => {
     const signal = signalOf(call);
-    handle(Buffer.from(bytes), all.as(call.identity), signal).then(
+    handle(Buffer.from(bytes), all.as(call), signal).then(
       (parts) => call.reply(...parts),
       (error) => call.fail(clientErrorOf(error)),
     );

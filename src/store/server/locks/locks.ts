@@ -40,6 +40,8 @@ export interface LocksOptions {
   readonly clock: Clock;
   /** The user whose rights apply to reads and writes. */
   readonly identity?: Identity | undefined;
+  /** The call that they are for. */
+  readonly client?: object;
 }
 
 /** A client's key in the queue of a lock or an election. */
@@ -60,9 +62,10 @@ export class Locks {
     this.#options = options;
   }
 
-  /** Returns locks that act with the rights of this user. */
-  as(identity: Identity | undefined): Locks {
-    return identity === undefined ? this : new Locks({ ...this.#options, identity });
+  /** Returns locks that act for a call, with the rights of its user. */
+  as(client: Pick<LocksOptions, 'identity'>): Locks {
+    const { member, hub, times, clock } = this.#options;
+    return new Locks({ member, hub, times, clock, identity: client.identity, client });
   }
 
   /**
@@ -209,8 +212,8 @@ export class Locks {
     request: Uint8Array,
   ): Promise<{ readonly body: Uint8Array; readonly revision: number }> {
     return new Promise((resolve, reject) => {
-      const { identity } = this.#options;
-      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject, identity };
+      const { identity, client } = this.#options;
+      const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject, identity, client };
       this.#options.member.command(kind, request, call, (body, revision) =>
         resolve({ body, revision }),
       );

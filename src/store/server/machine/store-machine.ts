@@ -58,6 +58,11 @@ export class StoreMachine
   /** Called after each write that was not refused, and after a snapshot was restored. */
   onChanged: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
+  /**
+   * Called just before a lease ends, while it has its keys. It gets the revision after the end, and the term of the
+   * leader that lets it expire, or null if it is revoked.
+   */
+  onLeaseEnding: ((lease: Lease, revision: number, term: number | null) => void) | null = null;
   onToken: (note: TokenNote) => void = () => {};
   /** Called when the roster may have changed. */
   onMembers: () => void = () => {};
@@ -257,13 +262,14 @@ export class StoreMachine
         this.onLeaseGranted(keyspace.leases.grant(ID, TTL));
         return encodeResult(keyspace.revision, leaseGrantResponse.encode({ ID, TTL }));
       }
-      case commandKinds.leaseRevoke:
-        return encodeResult(
-          yield* keyspace.revokeInSteps(leaseRequest.decode(request).ID),
-          nothing,
-        );
+      case commandKinds.leaseRevoke: {
+        const { ID } = leaseRequest.decode(request);
+        this.#noteEnding([ID], null);
+        return encodeResult(yield* keyspace.revokeInSteps(ID), nothing);
+      }
       case commandKinds.leaseExpire: {
         const { term, ids } = leaseExpiry.decode(request);
+        if (term >= keyspace.leases.term) this.#noteEnding(ids, term);
         return encodeResult(yield* keyspace.expireInSteps(term, ids), nothing);
       }
       case commandKinds.access:
@@ -276,6 +282,15 @@ export class StoreMachine
         throw new Error(
           `a command has the unknown kind ${command[0]}: a newer version has written it`,
         );
+    }
+  }
+
+  #noteEnding(ids: readonly bigint[], term: number | null): void {
+    if (this.onLeaseEnding === null) return;
+    let { revision } = this.#keyspace;
+    for (const lease of ids.flatMap((id) => this.#keyspace.leases.get(id) ?? [])) {
+      if (lease.keys.size > 0) revision++;
+      this.onLeaseEnding(lease, revision, term);
     }
   }
 

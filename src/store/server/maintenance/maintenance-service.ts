@@ -27,6 +27,8 @@ export interface MaintenanceOptions {
   readonly quotaBytes: number;
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
+  /** Called when a client has moved leadership away from this member. */
+  readonly onMoved: () => void;
 }
 
 export function maintenanceServices(
@@ -94,8 +96,9 @@ export function maintenanceServices(
         const reply = (): void => call.reply(emptyMessage.encode({}));
         if (target === member.node) return reply();
         void replica.transferLeadership(target).then(({ kind }) => {
-          if (kind === 'done') reply();
-          else call.fail(apiError('timedOut'));
+          if (kind !== 'done') return call.fail(apiError('timedOut'));
+          options.onMoved();
+          reply();
         });
       }),
     ],

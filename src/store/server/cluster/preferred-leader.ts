@@ -1,0 +1,152 @@
+/**
+ * Brings leadership to the member that `--preferred-leader` names.
+ *
+ * That member asks the leader for it. The core's priorities are fixed, and only look at the log: they would also
+ * return leadership to a member that is drained, still applies its log, or has just handed it over.
+ */
+
+import { asNodeId } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problem, Problems } from '../log/problems.ts';
+import type { Member } from '../member.ts';
+
+export interface PreferredLeaderOptions {
+  readonly member: Pick<Member, 'node' | 'hasCaughtUp' | 'takesPart'> & {
+    readonly replica: Pick<Member['replica'], 'status' | 'transferLeadership'>;
+    readonly machine: Pick<Member['machine'], 'roster'>;
+  };
+  readonly flags: { readonly name: string; readonly preferredLeader: string | null };
+  readonly clock: Clock;
+  /** Sends a request for leadership to `receive` of another member. It may be lost. */
+  readonly ask: (leader: string) => void;
+  readonly log: Log;
+  readonly problems: Pick<Problems, 'set' | 'note'>;
+}
+
+const lookMs = 500;
+
+/** How long the member must keep up before it asks, in milliseconds. Each request doubles it, so nothing flaps. */
+const steadyMs = { least: 2000, most: 300_000 } as const;
+
+/** After it has led for this time, the member begins with the least time again. In milliseconds. */
+const provenMs = 600_000;
+
+/** A name must be wrong for this time until it is logged, because a new member tells its name late. In milliseconds. */
+const wrongNameMs = 5000;
+
+export class PreferredLeader {
+  readonly #options: PreferredLeaderOptions;
+  /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or ends. */
+  #wish: 'lead' | 'moved' | 'withdrawn' = 'lead';
+  #neededMs: number = steadyMs.least;
+  #steadyMs = 0;
+  #ledMs = 0;
+  #wrongMs = 0;
+  /** Whether a request may still be granted. */
+  #hasAsked = false;
+  /** The end of the log at the last look, as far as this member knew it. */
+  #knownIndex = 0;
+
+  constructor(options: PreferredLeaderOptions) {
+    this.#options = options;
+    const { flags, clock } = options;
+    if (flags.preferredLeader === null) return;
+    clock.every(lookMs, () => {
+      this.#checkName();
+      if (this.#isPreferred) this.#look();
+    });
+  }
+
+  get #isPreferred(): boolean {
+    const { name, preferredLeader } = this.#options.flags;
+    return name === preferredLeader;
+  }
+
+  /** This member never asks again. */
+  withdraw(): void {
+    this.#wish = 'withdrawn';
+  }
+
+  /** An operator has moved leadership away from this member. It does not ask until it has led again. */
+  noteMoved(): void {
+    if (!this.#isPreferred || this.#wish !== 'lead') return;
+    this.#wish = 'moved';
+    this.#options.log('info', 'the preferred leader leaves leadership to the others', {
+      until: 'it leads again, or restarts',
+    });
+  }
+
+  /** Another member asks for leadership. This member grants it also if it has no preference itself. */
+  receive(from: string): void {
+    const { member, log, problems } = this.#options;
+    if (member.replica.status().role !== 'leader') return;
+    const peer = member.machine.roster.get(from)?.name ?? from;
+    if (this.#isPreferred && this.#wish !== 'withdrawn') {
+      return problems.note('preferred-leaders', {
+        what: 'two members are the preferred leader',
+        peer,
+        cause: '--preferred-leader names this member here, and the peer there',
+        remedy: 'give all members the same --preferred-leader',
+      });
+    }
+    log('info', 'leadership is handed over to the preferred leader', { peer });
+    void member.replica.transferLeadership(asNodeId(from));
+  }
+
+  #look(): void {
+    const { member, ask } = this.#options;
+    const { role, leader, membership, ...indices } = member.replica.status();
+    // Under load a follower always lacks something, so it must have what it knew at the last look.
+    const keepsUp = Math.min(indices.durableIndex, indices.appliedIndex) >= this.#knownIndex;
+    this.#knownIndex = Math.max(indices.lastIndex, indices.leaderCommit);
+    if (role === 'leader') return this.#lead();
+    this.#ledMs = 0;
+    const isFit =
+      member.hasCaughtUp &&
+      member.takesPart &&
+      membership.voters.includes(asNodeId(member.node)) &&
+      !member.machine.roster.corrupt.has(member.node);
+    this.#steadyMs = leader !== null && keepsUp && isFit ? this.#steadyMs + lookMs : 0;
+    if (leader === null || this.#wish !== 'lead' || this.#steadyMs < this.#neededMs) return;
+    this.#steadyMs = 0;
+    this.#neededMs = Math.min(2 * this.#neededMs, steadyMs.most);
+    this.#hasAsked = true;
+    ask(leader);
+  }
+
+  #lead(): void {
+    // The member was drained between its request and its election.
+    if (this.#wish === 'withdrawn' && this.#hasAsked)
+      void this.#options.member.replica.transferLeadership();
+    if (this.#wish === 'moved') this.#wish = 'lead';
+    this.#hasAsked = false;
+    this.#steadyMs = 0;
+    this.#ledMs += lookMs;
+    if (this.#ledMs >= provenMs) this.#neededMs = steadyMs.least;
+  }
+
+  #checkName(): void {
+    const problem = this.#options.member.hasCaughtUp ? this.#faultOfName() : null;
+    this.#wrongMs = problem === null ? 0 : this.#wrongMs + lookMs;
+    this.#options.problems.set('preferred-leader', this.#wrongMs >= wrongNameMs ? problem : null);
+  }
+
+  #faultOfName(): Problem | null {
+    const { member, flags } = this.#options;
+    const { roster } = member.machine;
+    const nodes = roster.nodesWith(member.replica.status().membership);
+    // One of the first members has its name as its node, and no record until it has started.
+    const members = nodes.map((node) => roster.get(node) ?? { name: node, isLearner: false });
+    const found = members.find(({ name }) => name === flags.preferredLeader);
+    const what = 'the preferred leader cannot lead';
+    if (found === undefined) {
+      const names = members.flatMap(({ name }) => name || []).join(', ');
+      const cause = `--preferred-leader is ${flags.preferredLeader}, and no member has this name`;
+      return { what, cause, remedy: `name one of ${names}, or leave the flag out` };
+    }
+    if (!found.isLearner) return null;
+    const cause = `--preferred-leader is ${found.name}, which is a learner`;
+    return { what, cause, remedy: 'run `etcdctl member promote`, or name another member' };
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * The keys that a request changes. The message types here have the field numbers of api/kv.ts, and lack all values.
+ * So no value can reach the audit log, and none is copied.
+ */
+
+import { bool, bytes, int, long, message, repeated } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { type DeleteRangeRequest, deleteRangeRequest } from '../../api/kv.ts';
+import { emptyMessage } from '../../api/maintenance.ts';
+import { type KeyFields, keyFields, maxNameLength } from './key-fields.ts';
+
+/** The change of a key or a range. Keys are byte strings. */
+export interface KeyChange {
+  readonly action: 'put' | 'delete';
+  readonly key: string;
+  readonly rangeEnd?: string;
+  readonly lease?: bigint;
+  /** The number of keys that were deleted, if it is known. */
+  readonly deleted?: number | undefined;
+}
+
+interface Put {
+  readonly key: string;
+  readonly lease: bigint;
+}
+
+interface Operation {
+  readonly read: object | undefined;
+  readonly put: Put | undefined;
+  readonly deletion: DeleteRangeRequest | undefined;
+  readonly txn: Txn | undefined;
+}
+
+interface Txn {
+  readonly success: readonly Operation[];
+  readonly failure: readonly Operation[];
+}
+
+interface OperationAnswer {
+  readonly deletion: { readonly deleted: number } | undefined;
+  readonly txn: TxnAnswer | undefined;
+}
+
+interface TxnAnswer {
+  readonly succeeded: boolean;
+  readonly responses: readonly OperationAnswer[];
+}
+
+const put: MessageType<Put> = new MessageType({ key: bytes(1), lease: long(3) });
+
+const operation: MessageType<Operation> = new MessageType({
+  read: message(1, () => emptyMessage),
+  put: message(2, () => put),
+  deletion: message(3, () => deleteRangeRequest),
+  txn: message(4, () => txn),
+});
+
+const txn: MessageType<Txn> = new MessageType({
+  success: repeated(message(2, () => operation)),
+  failure: repeated(message(3, () => operation)),
+});
+
+const deletionAnswer = new MessageType<{ readonly deleted: number }>({ deleted: int(2) });
+
+const operationAnswer: MessageType<OperationAnswer> = new MessageType({
+  deletion: message(3, () => deletionAnswer),
+  txn: message(4, () => txnAnswer),
+});
+
+const txnAnswer: MessageType<TxnAnswer> = new MessageType({
+  succeeded: bool(2),
+  responses: repeated(message(3, () => operationAnswer)),
+});
+
+/**
+ * The changes of a request, by its answer. Without an answer, these are all that it asks for.
+ *
+ * @throws ProtobufFault
+ */
+export type ChangesOf = (request: Uint8Array, answer: Uint8Array | null) => readonly KeyChange[];
+
+export const changesOfPut: ChangesOf = (request) => [putOf(put.decode(request))];
+
+export const changesOfDeletion: ChangesOf = (request, answer) => [
+  deletionOf(deleteRangeRequest.decode(request), answer && deletionAnswer.decode(answer)),
+];
+
+export const changesOfTxn: ChangesOf = (request, answer) =>
+  changesIn(txn.decode(request), answer && txnAnswer.decode(answer));
+
+const putOf = ({ key, lease }: Put): KeyChange => ({ action: 'put', key, lease });
+
+function deletionOf(
+  { key, rangeEnd }: DeleteRangeRequest,
+  answer: OperationAnswer['deletion'] | null,
+): KeyChange {
+  return { action: 'delete', key, rangeEnd, deleted: answer?.deleted };
+}
+
+function changesIn({ success, failure }: Txn, answer: TxnAnswer | null): KeyChange[] {
+  const branch = answer === null ? [...success, ...failure] : answer.succeeded ? success : failure;
+  return branch.flatMap(({ read, put, deletion, txn }, at) => {
+    // Of an operation with several kinds, the keyspace runs the first.
+    if (read) return [];
+    const own = answer?.responses[at];
+    if (put) return putOf(put);
+    if (deletion) return deletionOf(deletion, own?.deletion);
+    return txn ? changesIn(txn, own?.txn ?? null) : [];
+  });
+}
+
+/** An id of a lease or a member, as etcdctl prints it. */
+export const hexOf = (id: bigint): string => BigInt.asUintN(64, id).toString(16);
+
+/** The field `keys` of a line, and how many more there are. */
+export interface KeyList {
+  readonly keys: readonly (KeyFields & Pick<KeyChange, 'action' | 'deleted'>)[];
+  readonly moreKeys: number | undefined;
+}
+
+/** About how many bytes a change takes in a line besides its keys. */
+const changeBytes = 40;
+
+/** Lists the first of `count` changes, until they have about `maxBytes`. */
+export function keyList(changes: Iterable<KeyChange>, count: number, maxBytes: number): KeyList {
+  const keys = [];
+  let size = 0;
+  for (const { action, key, rangeEnd = '', lease, deleted } of changes) {
+    if (size >= maxBytes) break;
+    size += Math.min(key.length + rangeEnd.length, 2 * maxNameLength) + changeBytes;
+    keys.push({
+      action,
+      ...keyFields(key, rangeEnd),
+      lease: lease ? hexOf(lease) : undefined,
+      deleted,
+    });
+  }
+  return { keys, moreKeys: count - keys.length || undefined };
+}

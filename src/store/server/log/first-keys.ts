@@ -1,0 +1,62 @@
+/** Finds the keys of a request in its first bytes. A decoder would refuse them, because they are cut off. */
+
+import { readLeb128 } from '../../../common/leb128.ts';
+import { wireTypes } from '../../../rpc/protobuf/reader.ts';
+import { type KeyFields, keyFields } from './key-fields.ts';
+
+type FindKeys = (start: Buffer) => KeyFields;
+
+/** By the number of each field that has bytes or a message, as much of its first occurrence as there is. */
+function fieldsIn(bytes: Buffer): Map<number, Buffer> {
+  const fields = new Map<number, Buffer>();
+  const cursor = { bytes, at: 0 };
+  while (cursor.at < bytes.length) {
+    const tag = readLeb128(cursor);
+    const value = readLeb128(cursor);
+    if ((tag & 7) === wireTypes.varint && value >= 0) continue;
+    if ((tag & 7) !== wireTypes.bytes || !Number.isSafeInteger(value)) break;
+    if (!fields.has(tag >>> 3)) fields.set(tag >>> 3, bytes.subarray(cursor.at, cursor.at + value));
+    cursor.at += value;
+  }
+  return fields;
+}
+
+/** For a message that has its key, and perhaps the end of its range, in the fields with these numbers. */
+function keysAt(keyNumber: number, endNumber?: number): FindKeys {
+  return (start) => {
+    const fields = fieldsIn(start);
+    const key = fields.get(keyNumber)?.toString('latin1');
+    const end = endNumber === undefined ? '' : fields.get(endNumber)?.toString('latin1');
+    return key === undefined ? {} : keyFields(key, end);
+  };
+}
+
+/** For a message that holds others: the keys of the first of these fields that it has. */
+function within(...choices: readonly [number: number, find: FindKeys][]): FindKeys {
+  return (start) => {
+    const fields = fieldsIn(start);
+    for (const [number, find] of choices) {
+      const inner = fields.get(number);
+      if (inner !== undefined) return find(inner);
+    }
+    return {};
+  };
+}
+
+const ofKey = keysAt(1);
+const ofRange = keysAt(1, 2);
+const ofOperation = within([1, ofRange], [2, ofKey], [3, ofRange], [4, (start) => ofTxn(start)]);
+const ofTxn: FindKeys = within([2, ofOperation], [1, keysAt(3, 64)], [3, ofOperation]);
+const ofLeader = within([1, keysAt(2)]);
+
+/** By the name of each method that has keys. A transaction has those of its first operation or comparison. */
+export const firstKeys: { readonly [method: string]: FindKeys } = {
+  Range: ofRange,
+  Put: ofKey,
+  DeleteRange: ofRange,
+  Txn: ofTxn,
+  Unlock: ofKey,
+  Leader: ofKey,
+  Proclaim: ofLeader,
+  Resign: ofLeader,
+};

@@ -1,0 +1,34 @@
+/** Keys as fields of a log line. */
+
+import { isUtf8 } from 'node:buffer';
+
+/** A key or a range. A key that is not UTF-8 has the name that ends in `Base64`. */
+export interface KeyFields {
+  key?: string;
+  keyBase64?: string;
+  rangeEnd?: string;
+  rangeEndBase64?: string;
+  /** The key or the end is longer than it is here. */
+  isCut?: true;
+}
+
+/** Longer keys and names are cut. */
+export const maxNameLength = 4096;
+
+/** The keys are byte strings. An empty `rangeEnd` means one key. */
+export function keyFields(key: string, rangeEnd = ''): KeyFields {
+  const fields: KeyFields = {};
+  add(fields, 'key', key);
+  if (rangeEnd !== '') add(fields, 'rangeEnd', rangeEnd);
+  return fields;
+}
+
+function add(fields: KeyFields, name: 'key' | 'rangeEnd', whole: string): void {
+  const key = whole.slice(0, maxNameLength);
+  if (/[\x80-\xff]/.test(key)) {
+    const bytes = Buffer.from(key, 'latin1');
+    if (isUtf8(bytes)) fields[name] = bytes.toString();
+    else fields[`${name}Base64`] = bytes.toString('base64');
+  } else fields[name] = key;
+  if (key !== whole) fields.isCut = true;
+}

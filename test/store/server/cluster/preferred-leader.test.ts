@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import {
+  PreferredLeader,
+  type PreferredLeaderOptions,
+} from '../../../../src/store/server/cluster/preferred-leader.ts';
+import { Problems } from '../../../../src/store/server/log/problems.ts';
+import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import { Members, post } from '../members.ts';
+import { headerAt } from '../operator.ts';
+
+/** The member a, which follows b and is up to date. */
+function world(preferredLeader = 'a') {
+  const clock = new VirtualClock();
+  const status = {
+    ...{ role: 'follower', leader: 'b', membership: { voters: ['a', 'b'], learners: [] } },
+    ...{ lastIndex: 5, leaderCommit: 5, durableIndex: 5, appliedIndex: 5 },
+  };
+  const asks: number[] = [];
+  const transfers: (string | undefined)[] = [];
+  const replica = {
+    status: () => status,
+    transferLeadership: async (target?: string) => void transfers.push(target),
+  } as unknown as PreferredLeaderOptions['member']['replica'];
+  const roster = new Roster();
+  const problems = new Problems(clock, () => {});
+  const preference = new PreferredLeader({
+    member: { node: 'a', hasCaughtUp: true, takesPart: true, replica, machine: { roster } },
+    flags: { name: 'a', preferredLeader },
+    ask: () => asks.push(clock.now()),
+    ...{ clock, problems, log: () => {} },
+  });
+  return { clock, status, asks, transfers, roster, problems, preference };
+}
+
+for (const index of ['durableIndex', 'appliedIndex'] as const) {
+  test(`the preferred member asks only when its ${index} keeps up`, async () => {
+    const { clock, status, asks } = world();
+    status[index] = 4;
+    await clock.advance(60_000);
+    status[index] = 5;
+    await clock.advance(2000);
+    assert.deepEqual(asks, [62_000]);
+  });
+}
+
+test('it waits twice as long after each request, until it has led for long', async () => {
+  const { clock, status, asks } = world();
+  await clock.advance(30_000);
+  status.role = 'leader';
+  await clock.advance(600_000);
+  status.role = 'follower';
+  await clock.advance(2000);
+  assert.deepEqual(asks, [2000, 6000, 14_000, 30_000, 632_000]);
+});
+
+test('after move-leader, it does not ask until it has led again', async () => {
+  const { clock, status, asks, preference } = world();
+  preference.noteMoved();
+  await clock.advance(600_000);
+  assert.equal(asks.length, 0);
+  status.role = 'leader';
+  await clock.advance(1000);
+  status.role = 'follower';
+  await clock.advance(2000);
+  assert.equal(asks.length, 1);
+});
+
+test('a drained member asks no more, and returns leadership that was on its way', async () => {
+  const { clock, status, asks, transfers, preference } = world();
+  await clock.advance(2000);
+  preference.withdraw();
+  status.role = 'leader';
+  await clock.advance(5000);
+  status.role = 'follower';
+  await clock.advance(600_000);
+  assert.deepEqual([asks, transfers], [[2000], [undefined]]);
+});
+
+test('a member with corrupt keys does not ask', async () => {
+  const { clock, asks, roster } = world();
+  roster.noteCorrupt('a');
+  await clock.advance(60_000);
+  assert.deepEqual(asks, []);
+});
+
+test('of two preferred members, the one that leads stays, and says so', () => {
+  const { status, transfers, problems, preference } = world();
+  status.role = 'leader';
+  preference.receive('b');
+  assert.deepEqual([transfers, problems.open[0]?.peer], [[], 'b']);
+});
+
+test('a name that is no voter is told, until it is one', async () => {
+  const { clock, roster, problems } = world('c');
+  await clock.advance(5000);
+  assert.equal(problems.open[0]?.remedy, 'name one of a, b, or leave the flag out');
+  roster.change({ kind: 'add', node: '17', peerURLs: [], isLearner: true });
+  roster.publish({ node: '17', name: 'c', clientURLs: [] });
+  await clock.advance(60_000);
+  assert.match(problems.open[0]?.cause ?? '', /is a learner/);
+  roster.change({ kind: 'promote', node: '17' });
+  await clock.advance(500);
+  assert.equal(problems.open.length, 0);
+});
+
+test('leadership returns to the preferred member after its restart, and move-leader counts', async () => {
+  const members = await Members.start(3, ['--preferred-leader', 'n2']);
+  const [other, , port] = members.ports;
+  await members.kill(2, 'SIGTERM');
+  await members.restart(2);
+  const { member_id: own } = await headerAt(port);
+  const { member_id: targetID } = await headerAt(other);
+  const leader = async () => (await post(port, 'maintenance/status', {})).body['leader'];
+  do {
+    while ((await leader()) !== own) await setTimeout(20);
+  } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
+  await members.untilLogged(2, /leaves leadership to the others/);
+});

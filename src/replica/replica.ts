@@ -1,5 +1,7 @@
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import {
+  type AppendRequest,
+  type CommitHint,
   createRandom,
   defaultSettings,
   type Effect,
@@ -204,8 +206,8 @@ export class Replica<Command, Query, Result> {
         return this.#setTimer();
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
-        if (message.entries.length > 0 && this.#unappliedBytes > maxUnappliedBytes) return;
-        return this.#step({ kind: 'receive', message });
+        const isIgnored = this.#unappliedBytes > maxUnappliedBytes && message.entries.length > 0;
+        return this.#step({ kind: 'receive', message: isIgnored ? keepaliveOf(message) : message });
       }
       default:
         return this.#step({ kind: 'receive', message });
@@ -406,4 +408,10 @@ export class Replica<Command, Query, Result> {
     if (!this.#options.gather || command.kind !== 'command') return this.#step(input);
     this.#options.gather(command.command, () => this.#step(input));
   }
+}
+
+/** What is left of an append whose entries are ignored: its leader is alive, and has committed so far. */
+function keepaliveOf(append: AppendRequest<unknown>): CommitHint {
+  const { from, to, term, commitIndex, electionTicks } = append;
+  return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };
 }

@@ -82,6 +82,8 @@ export interface WorldOptions {
   readonly observer?: (id: string) => Observer;
   readonly delayMs?: number;
   readonly maxOpenRequests?: number;
+  readonly maxUnappliedBytes?: number;
+  readonly machine?: () => Sum;
   readonly isLargeResult?: (sum: number) => boolean;
   readonly gather?: (command: number, propose: () => void) => void;
   readonly settings?: Settings;
@@ -99,7 +101,7 @@ export async function start(size: number, options: WorldOptions = {}): Promise<W
   const members: Member[] = [];
   const world: World = { clock, members, lose: () => false, sent: [] };
   for (const [position, id] of ids.entries()) {
-    const machine = new Sum();
+    const machine = options.machine?.() ?? new Sum();
     const ownClock = new NodeClock({ clock, rate: 1, deferMs: 0 });
     const replica = await Replica.start<number, 'sum', number>({
       id: asNodeId(id),
@@ -121,6 +123,7 @@ export async function start(size: number, options: WorldOptions = {}): Promise<W
       clock: ownClock,
       ...(options.observer === undefined ? {} : { observer: options.observer(id) }),
       ...(options.isLargeResult && { isLargeResult: options.isLargeResult }),
+      ...(options.maxUnappliedBytes && { maxUnappliedBytes: options.maxUnappliedBytes }),
       ...(options.gather && { gather: options.gather }),
       ...(options.settings === undefined ? {} : { settings: options.settings }),
       ...(options.maxOpenRequests === undefined

@@ -420,3 +420,32 @@ for (const memoryBytes of [0, 1e9]) {
 after(() => {
   for (const [what, count] of Object.entries(seen)) assert.ok(count >= 5, `${count} ${what}`);
 });
+
+test('commands that read more than the cache holds are applied without loading it all', async () => {
+  const state = new MemberState(new MemoryDisk(), { ...options, shortKeys: 1000, memoryBytes: 0 });
+  const [machine, plain] = [state.createMachine(), new StoreMachine()];
+  await state.open(null);
+  const applyAll = async (commands: readonly Uint8Array[]): Promise<void> => {
+    const expected = commands.map((command) => Buffer.from(plain.apply(command)));
+    assert.deepEqual(await apply(machine, commands), expected);
+  };
+  const put = (key: string, value: string, prevKv = false): Uint8Array =>
+    commandOf(commandKinds.put, putRequest.encode({ key, value, prevKv }));
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+  await applyAll([allAreNew]);
+  for (const key of keys) await applyAll([put(key, key.repeat(key === 'g' ? 60_000 : 30_000))]);
+  await state.save();
+  const small = ['a', 'b', 'c'].map((key) => put(key, 'small', true));
+  await machine.prepare?.(small);
+  assert.equal(state.isUnprepared, true);
+  await applyAll(small);
+  await applyAll([put('g', 'small', true)]);
+  const deletion = commandOf(
+    commandKinds.delete,
+    deleteRangeRequest.encode({ key: 'd', rangeEnd: 'g' }),
+  );
+  await machine.prepare?.([deletion]);
+  const result = machine.applyInSteps?.(deletion);
+  assert.ok(result instanceof Promise);
+  assert.deepEqual(await result, plain.apply(deletion));
+});

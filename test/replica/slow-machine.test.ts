@@ -1,0 +1,34 @@
+/** A follower whose machine is slower than its leader. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { add, leaderAndFollower, leaderOf, Sum, withLeader } from './world.ts';
+
+class WaitingSum extends Sum {
+  waiting: Promise<void> | null = null;
+
+  prepare(): Promise<void> | null {
+    return this.waiting;
+  }
+}
+
+test('its log stops growing, it keeps its leader, and it catches up later', async () => {
+  const world = await withLeader(3, { machine: () => new WaitingSum(), maxUnappliedBytes: 1000 });
+  const { leader, follower } = leaderAndFollower(world);
+  const machine = follower.machine as WaitingSum;
+  let goOn = (): void => {};
+  machine.waiting = new Promise((resolve) => {
+    goOn = resolve;
+  });
+  for (let count = 0; count < 200; count++) {
+    void leader.replica.submit(add(1), 5000);
+    await world.clock.advance(20);
+    assert.equal(follower.replica.leader, leader.id);
+  }
+  assert.equal(leader.machine.total, 200);
+  assert.ok(follower.replica.status().lastIndex < 30);
+  machine.waiting = null;
+  goOn();
+  await world.clock.advance(2000);
+  assert.deepEqual([machine.total, leaderOf(world)], [200, leader]);
+});

@@ -1,0 +1,30 @@
+/** The memory budget. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { getHeapStatistics } from 'node:v8';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+
+const memoryOf = (...args: string[]) => parseMemberFlags(args, {}).memory;
+
+test('a size may have a unit, in any letter case', () => {
+  for (const text of ['268435456', '256M', '256Mi', '256MiB', '256mb', '0.25G', '256 MiB']) {
+    assert.equal(memoryOf('--memory-bytes', text).budgetBytes, 2 ** 28, text);
+  }
+  for (const text of ['', 'M', '256', '256X', '-1G', 'much']) {
+    assert.throws(() => memoryOf('--memory-bytes', text), /is a size from 134217728 to/, text);
+  }
+});
+
+test('the budget is never more than the container or the heap allows', (t) => {
+  assert.ok(memoryOf('--memory-bytes', '1T').budgetBytes <= getHeapStatistics().heap_size_limit);
+  t.mock.method(process, 'constrainedMemory', () => 2 ** 28);
+  const { budgetBytes, keysBytes, memtableBytes } = memoryOf();
+  assert.deepEqual([budgetBytes, keysBytes, memtableBytes], [2 ** 28, 2 ** 24, 2 ** 22]);
+});
+
+test('the flags of single limits come before the budget', () => {
+  const flags = ['--memory-bytes=256M', '--keys-in-memory-bytes=0', '--memtable-bytes=2K'];
+  const { keysBytes, memtableBytes, tableBytes } = memoryOf(...flags);
+  assert.deepEqual([keysBytes, memtableBytes, tableBytes], [0, 2048, 1024]);
+});

@@ -1,0 +1,67 @@
+/** The turns of reads, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { Reads, type Turn } from '../../../../src/store/server/kv/reads.ts';
+import { accountOf, clientsOf } from '../net/accounts.ts';
+
+const tooMany = 'etcdserver: too many requests';
+
+/** With two long turns. */
+function setUp() {
+  const clock = new VirtualClock();
+  const reads = new Reads(8 * 2 ** 20, clock);
+  const clients = clientsOf();
+  const events: string[] = [];
+  const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
+    ({ account, timeoutMs: 1e9, isOver: false, waitingBytes }) as unknown as UnaryCall;
+  const run = (name: string, call: UnaryCall, read: (turn: Turn) => Promise<void>): void => {
+    reads.run(call, 1, read).then(
+      () => events.push(name),
+      ({ message }: Error) => events.push(`${name}: ${message}`),
+    );
+  };
+  const longFor = (ms: number) => async (turn: Turn) => {
+    turn.prolong();
+    await new Promise<void>((resolve) => clock.after(ms, resolve));
+  };
+  return { clock, clients, events, callOf, run, longFor };
+}
+
+test('long reads wait their turn or are refused, and hold up no short one', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  for (const name of 'abcde') run(name, callOf(), longFor(5000));
+  run('short', callOf(), async () => {});
+  await clock.advance(20_000);
+  assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
+});
+
+test('one connection does not get all turns, however many reads it has', async () => {
+  const { clock, clients, events, callOf, run, longFor } = setUp();
+  const greedy = accountOf(clients);
+  for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
+  await clock.advance(100);
+  run('other', callOf(), longFor(100));
+  await clock.advance(5000);
+  assert.deepEqual(events, ['other', 'a', 'b', 'c']);
+  assert.equal(greedy.requests.pool.heldBytes, 0);
+});
+
+test('a client that has stopped reading keeps its turn only until another needs it', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const call = callOf(undefined, 2 ** 21);
+  run('stalled', call, (turn) => {
+    turn.prolong();
+    turn.hold(1000);
+    return turn.untilRead();
+  });
+  run('busy', callOf(), longFor(1e6));
+  await clock.advance(10_000);
+  assert.deepEqual(events, []);
+  run('next', callOf(), longFor(10));
+  await clock.advance(100);
+  assert.deepEqual(events, [`stalled: ${tooMany}`, 'next']);
+  assert.equal(call.account.answers.heldBytes, 0);
+});

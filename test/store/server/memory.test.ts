@@ -1,0 +1,119 @@
+/** A member whose state is larger than the memory that it has for answers. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
+import * as api from '../../../src/store/api/kv.ts';
+import { type WatchResponse, watchRequest, watchResponse } from '../../../src/store/api/watch.ts';
+import { sortOrders, sortTargets } from '../../../src/store/mvcc/requests.ts';
+import { Members, post, program } from './members.ts';
+
+const count = 24;
+const keyOf = (at: number): string => `k${String(at).padStart(2, '0')}`;
+const contentOf = (at: number): string => String.fromCharCode(65 + at).repeat(500_000);
+const all = { key: 'k', rangeEnd: 'l' };
+const tooLarge = { code: 8, message: /^the answer needs more than 5592405 bytes/ };
+
+const members = await Members.start(1, ['--memory-bytes', '128MiB']);
+const [port = 0] = members.ports;
+const client = await GrpcClient.connect(port);
+const call = (name: string, request: Uint8Array): Promise<Buffer> =>
+  client.unary(`/etcdserverpb.KV/${name}`, request);
+const range = async (request: Partial<api.RangeRequest>): Promise<api.RangeResponse> =>
+  api.rangeResponse.decode(await call('Range', api.rangeRequest.encode(request)));
+for (let at = 0; at < count; at++) {
+  await call('Put', api.putRequest.encode({ key: keyOf(at), value: contentOf(at) }));
+}
+
+const isWhole = (kvs: readonly { readonly key: string; readonly value: string }[]): boolean =>
+  kvs.length === count &&
+  kvs.every(({ key, value }, at) => key === keyOf(at) && value === contentOf(at));
+
+test('a range that does not fit is answered whole, also of an earlier revision and as JSON', async () => {
+  assert.ok(isWhole((await range(all)).kvs));
+  const { body } = await post(port, 'kv/range', { key: btoa('k'), range_end: btoa('l') });
+  const kvs = body['kvs'] as { key: string; value: string }[];
+  assert.ok(isWhole(kvs.map(({ key, value }) => ({ key: atob(key), value: atob(value) }))));
+  assert.equal(body['count'], String(count));
+  await call('Put', api.putRequest.encode({ key: keyOf(3), value: 'later' }));
+  assert.ok(isWhole((await range({ ...all, revision: count + 1 })).kvs));
+  await call('Put', api.putRequest.encode({ key: keyOf(3), value: contentOf(3) }));
+});
+
+test('a sorted range needs memory only for what it returns', async () => {
+  const sorted = { ...all, sortTarget: sortTargets.mod, sortOrder: sortOrders.descend };
+  await assert.rejects(range(sorted), tooLarge);
+  const { kvs, more } = await range({ ...sorted, limit: 2 });
+  assert.deepEqual([kvs.map(({ key }) => key), more], [[keyOf(3), keyOf(count - 1)], true]);
+  assert.equal((await range({ ...sorted, keysOnly: true })).kvs.length, count);
+});
+
+test('a write whose result would not fit is refused, and has no effect', async () => {
+  const txn = (...success: object[]): Promise<Buffer> =>
+    call('Txn', api.txnRequest.encode({ success: success as api.RequestOp[] }));
+  const mark = { requestPut: { key: 'mark' } };
+  const each = Array.from({ length: count }, (_, at) => ({ requestRange: { key: keyOf(at) } }));
+  await assert.rejects(txn({ requestRange: all }), tooLarge);
+  await assert.rejects(txn(mark, { requestTxn: { success: [{ requestRange: all }] } }), tooLarge);
+  await assert.rejects(txn(mark, ...each), tooLarge);
+  const deletion = api.deleteRangeRequest.encode({ ...all, prevKv: true });
+  await assert.rejects(call('DeleteRange', deletion), tooLarge);
+  assert.equal((await range({ key: 'k', rangeEnd: 'n', countOnly: true })).count, count);
+  await txn(mark, { requestRange: { ...all, limit: 2 } });
+  assert.equal((await range({ key: 'mark' })).count, 1);
+});
+
+test('only the watch for which a revision is too large is cancelled', async () => {
+  const watch = (createRequest: object): Promise<WatchResponse> =>
+    new Promise((resolve, reject) => {
+      const onMessage = (bytes: Buffer): void => {
+        const response = watchResponse.decode(bytes);
+        if (!response.created) resolve(response);
+      };
+      const stream = client.stream('/etcdserverpb.Watch/Watch', {}, { onMessage, onEnd: reject });
+      stream.send(watchRequest.encode({ createRequest } as never));
+    });
+  const answers = Promise.all([
+    watch({ ...all, prevKv: true }),
+    watch(all),
+    watch({ key: keyOf(5), prevKv: true }),
+  ]);
+  const deleted = await call('DeleteRange', api.deleteRangeRequest.encode(all));
+  const revision = api.deleteRangeResponse.decode(deleted).header?.revision ?? 0;
+  const [greedy, plain, single] = await answers;
+  assert.deepEqual([greedy.canceled, greedy.compactRevision], [true, revision + 1]);
+  assert.equal(plain.events.length, count);
+  assert.ok(single.events[0]?.prevKv?.value === contentOf(5));
+  await members.untilLogged(0, /a watch is cancelled/);
+  client.close();
+});
+
+test('leaked connections leave a member the descriptors for its files', async () => {
+  const limited = join(members.directory, 'limited');
+  writeFileSync(limited, `#!/bin/sh\nulimit -n 200\nexec '${program}' "$@"\n`, { mode: 0o755 });
+  const few = await Members.start(1, ['--snapshot-count', '5'], [limited]);
+  const [port = 0] = few.ports;
+  const writer = await GrpcClient.connect(port);
+  // With an open call, it is never the one that gives way.
+  await new Promise((onMessage) => {
+    const stream = writer.stream('/etcdserverpb.Watch/Watch', {}, { onMessage, onEnd() {} });
+    stream.send(watchRequest.encode({ createRequest: { key: 'z' } } as never));
+  });
+  const leaked = [];
+  for (let at = 0; at < 250; at++) {
+    const socket = connect(port, '127.0.0.1').on('error', () => {});
+    leaked.push(socket);
+    await once(socket, 'connect');
+  }
+  await few.untilLogged(0, /too many connections.*limit of open files/);
+  for (let at = 0; at < 40; at++) {
+    await writer.unary('/etcdserverpb.KV/Put', api.putRequest.encode({ key: `${at}` }));
+  }
+  assert.doesNotMatch(few.logOf(0), /EMFILE/);
+  for (const socket of leaked) socket.destroy();
+  writer.close();
+});

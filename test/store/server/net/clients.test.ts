@@ -1,0 +1,107 @@
+/** The limits of connections, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { guaranteedBytes, type Share } from '../../../../src/rpc/shares.ts';
+import type { Problem } from '../../../../src/store/server/log/problems.ts';
+import type { Client } from '../../../../src/store/server/net/client.ts';
+import { type ClientsSetup, clientsOf, FakeSocket } from './accounts.ts';
+
+const mebibyte = 2 ** 20;
+
+/** With 16 MiB for requests. */
+function setUp(setup: ClientsSetup = {}) {
+  const clock = new VirtualClock();
+  const noted: Problem[] = [];
+  const clients = clientsOf({ budgetBytes: 256 * mebibyte, clock, noted, ...setup });
+  const connect = (): { socket: FakeSocket; client: Client } => {
+    const socket = new FakeSocket();
+    return { socket, client: clients.admit(socket) as Client };
+  };
+  return { clock, noted, connect };
+}
+
+/** Returns how many mebibytes it has got. */
+function takeAll(share: Share): number {
+  let count = 0;
+  while (share.take(mebibyte)) count++;
+  return count;
+}
+
+test('each greedy connection gets half of what is left, and a modest one always a little', () => {
+  const { connect } = setUp();
+  const got = Array.from({ length: 6 }, () => takeAll(connect().client.requests));
+  assert.deepEqual(got, [8, 4, 2, 1, 1, 0]);
+  const { requests } = connect().client;
+  assert.deepEqual([requests.take(guaranteedBytes), requests.take(1)], [true, false]);
+});
+
+test('a request that is larger than the pool gets in when the pool is empty', () => {
+  const { connect } = setUp();
+  assert.equal(connect().client.arriving.take(20 * mebibyte), true);
+  assert.equal(connect().client.arriving.take(mebibyte), false);
+});
+
+test('answers take room until they are read, or their connection has closed', async () => {
+  const { clock, connect } = setUp();
+  const [slow, other] = [connect(), connect()];
+  const fill = (): void => {
+    slow.client.sent(21 * mebibyte);
+    slow.socket.writableLength = 21 * mebibyte;
+  };
+  for (const free of [() => (slow.socket.writableLength = 0), () => slow.socket.destroy()]) {
+    fill();
+    assert.equal(other.client.answers.hasRoom(mebibyte), false);
+    free();
+    await clock.advance(1);
+    assert.equal(other.client.answers.hasRoom(mebibyte), true);
+  }
+  slow.client.sent(mebibyte);
+  assert.equal(other.client.answers.pool.heldBytes, 0);
+});
+
+test('stalled clients that hold much are disconnected, and slow or small ones are not', async () => {
+  const { clock, connect, noted } = setUp();
+  const [unread, unsent, small, slow] = [connect(), connect(), connect(), connect()];
+  unread.socket.writableLength = 6 * mebibyte;
+  unsent.client.arriving.add(5 * mebibyte);
+  small.socket.writableLength = mebibyte;
+  slow.socket.writableLength = 8 * mebibyte;
+  for (let look = 0; look < 20; look++) {
+    slow.socket.bytesWritten += 100_000;
+    // Sending is no excuse for not reading.
+    unread.socket.bytesRead += 100_000;
+    await clock.advance(500);
+  }
+  const closed = [unread, unsent, small, slow].map(({ socket }) => socket.isClosed);
+  assert.deepEqual(closed, [true, true, false, false]);
+  assert.match(noted[0]?.what ?? '', /stalled/);
+});
+
+test('at the limit, a new connection replaces an idle one, or is refused', async () => {
+  const { clock, connect, noted } = setUp({ descriptors: () => 3 });
+  const [watching, between, unused] = [connect(), connect(), connect()];
+  watching.client.calls.add(100);
+  watching.client.hasCalled = true;
+  between.client.hasCalled = true;
+  assert.equal(connect().client, null);
+  assert.match(noted[0]?.cause ?? '', /limit of open files allows 3/);
+  await clock.advance(1000);
+  connect().client.calls.add(100);
+  assert.deepEqual([between.socket.isClosed, unused.socket.isClosed], [false, true]);
+  assert.equal(connect().client, null);
+  await clock.advance(30_000);
+  assert.notEqual(connect().client, null);
+  assert.deepEqual([watching.socket.isClosed, between.socket.isClosed], [false, true]);
+});
+
+test('when tables need more descriptors, the longest idle connections give theirs back', async () => {
+  let descriptors = 2;
+  const { clock, connect } = setUp({ descriptors: () => descriptors });
+  const [busy, idle] = [connect(), connect()];
+  busy.client.calls.add(100);
+  descriptors = 1;
+  await clock.advance(500);
+  assert.deepEqual([busy.socket.isClosed, idle.socket.isClosed], [false, true]);
+});

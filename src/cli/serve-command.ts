@@ -93,6 +93,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     log('warn', 'unrecognized environment variable', { 'environment-variable': variable });
   }
   if (flags.local > 0) return await runLocal(flags);
+  log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });
   fitGarbageCollector(flags.memory.budgetBytes);
   compileEarly();
   const running = await serve(flags, log, version).catch((error: unknown) => {

@@ -12,6 +12,8 @@ export const guaranteedBytes: number = 16 * 1024;
 export class Pool {
   readonly limitBytes: number;
   heldBytes = 0;
+  /** Set when a connection has found no room. */
+  wasShort = false;
 
   constructor(limitBytes: number = Number.POSITIVE_INFINITY) {
     this.limitBytes = limitBytes;
@@ -28,6 +30,12 @@ export class Share {
   }
 
   hasRoom(bytes: number): boolean {
+    const hasRoom = this.fits(bytes);
+    if (!hasRoom) this.pool.wasShort = true;
+    return hasRoom;
+  }
+
+  protected fits(bytes: number): boolean {
     const { limitBytes, heldBytes } = this.pool;
     const freeBytes = limitBytes - heldBytes;
     // Closed connections may still hold their guarantee, so that has a limit too.

@@ -146,6 +146,10 @@ export class Members {
     await this.#children[at]?.until(({ stderr }) => sign.test(stderr));
   }
 
+  pidOf(at: number): number | undefined {
+    return this.#children[at]?.process.pid;
+  }
+
   dataOf(at: number): string {
     return join(this.directory, `n${at}`);
   }

@@ -51,10 +51,10 @@ class AnswerShare extends Share {
     this.#recount = recount;
   }
 
-  override hasRoom(bytes: number): boolean {
-    if (super.hasRoom(bytes)) return true;
+  protected override fits(bytes: number): boolean {
+    if (super.fits(bytes)) return true;
     this.#recount();
-    return super.hasRoom(bytes);
+    return super.fits(bytes);
   }
 }
 

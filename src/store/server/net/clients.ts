@@ -117,7 +117,10 @@ export class Clients {
   #look(): void {
     const nowMs = this.#options.clock.now();
     for (const client of this.#open) client.look(nowMs);
-    this.#closeStalled(nowMs);
+    const { requests, answers } = this.#pools;
+    if (requests.wasShort || answers.wasShort) this.#closeStalled(nowMs);
+    requests.wasShort = false;
+    answers.wasShort = false;
     // The state has grown, and its tables need descriptors.
     const excess = this.#open.size - this.#maxConnections;
     if (excess <= 0) return;

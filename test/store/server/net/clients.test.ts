@@ -61,21 +61,26 @@ test('answers take room until they are read, or their connection has closed', as
   assert.equal(other.client.answers.pool.heldBytes, 0);
 });
 
-test('stalled clients that hold much are disconnected, and slow or small ones are not', async () => {
+test('when memory is short, stalled clients that hold much are disconnected, and no others', async () => {
   const { clock, connect, noted } = setUp();
   const [unread, unsent, small, slow] = [connect(), connect(), connect(), connect()];
   unread.socket.writableLength = 6 * mebibyte;
   unsent.client.arriving.add(5 * mebibyte);
   small.socket.writableLength = mebibyte;
   slow.socket.writableLength = 8 * mebibyte;
+  slow.socket.bytesWritten = 8 * mebibyte;
+  await clock.advance(1000);
   for (let look = 0; look < 20; look++) {
     slow.socket.bytesWritten += 100_000;
     // Sending is no excuse for not reading.
     unread.socket.bytesRead += 100_000;
     await clock.advance(500);
   }
-  const closed = [unread, unsent, small, slow].map(({ socket }) => socket.isClosed);
-  assert.deepEqual(closed, [true, true, false, false]);
+  const closed = () => [unread, unsent, small, slow].map(({ socket }) => socket.isClosed);
+  assert.deepEqual(closed(), [false, false, false, false]);
+  assert.equal(connect().client.answers.hasRoom(10 * mebibyte), false);
+  await clock.advance(500);
+  assert.deepEqual(closed(), [true, true, false, false]);
   assert.match(noted[0]?.what ?? '', /stalled/);
 });
 

@@ -1,0 +1,97 @@
+/** Members with 256 MiB, a state of 2 GB, and 200 clients that ask for all of it. It prints the peak of each phase. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
+import * as api from '../../../src/store/api/kv.ts';
+import { watchRequest } from '../../../src/store/api/watch.ts';
+import { deep } from '../../deep.ts';
+import { Members } from './members.ts';
+
+const [keys, valueBytes, clients, phaseMs] = [200_000, 10_000, 200, 10_000];
+const everything = api.rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
+const kv = '/etcdserverpb.KV';
+const ignoring = { onMessage() {}, onEnd() {} };
+
+function askForAll(socket: Socket): void {
+  const stream = new GrpcClient(socket, 'a').stream(`${kv}/Range`, {}, ignoring);
+  stream.send(everything);
+  stream.end();
+}
+
+/** What each client does. Those that read drop the bytes unseen. */
+const phases: { readonly [name: string]: (socket: Socket) => void } = {
+  'ranges that are not read': (socket) => {
+    askForAll(socket);
+    socket.pause();
+  },
+  'watches from the first revision that are not read': (socket) => {
+    const createRequest = { key: '\0', rangeEnd: '\0', startRevision: 1 };
+    const stream = new GrpcClient(socket, 'a').stream('/etcdserverpb.Watch/Watch', {}, ignoring);
+    stream.send(watchRequest.encode({ createRequest } as never));
+    socket.pause();
+  },
+  'ranges as JSON': (socket) => {
+    const body = JSON.stringify({ key: 'AA==', range_end: 'AA==' });
+    socket.write(`POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n`);
+    socket.resume().write(body);
+  },
+  'ranges of 500 keys that are not read': (socket) => {
+    const client = new GrpcClient(socket, 'a');
+    const request = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', limit: 500 });
+    for (let at = 0; at < 20; at++) client.unary(`${kv}/Range`, request).catch(() => {});
+    socket.pause();
+  },
+};
+
+test('a member stays within 256 MiB, and serves a modest client meanwhile', deep, async (t) => {
+  const flags = ['--memory-bytes=256MiB', '--quota-backend-bytes=-1'];
+  const members = await Members.start(1, flags);
+  const [port = 0] = members.ports;
+  const notePeak = (phase: string): void => {
+    const directory = `/proc/${members.pidOf(0)}`;
+    const peak = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`${directory}/status`, 'utf8'))?.[1]);
+    t.diagnostic(`${phase}: ${Math.round(peak / 1024)} MiB`);
+    assert.ok(peak < 256 * 1024, `${phase}: ${peak} KiB`);
+    writeFileSync(`${directory}/clear_refs`, '5');
+  };
+  let client = await GrpcClient.connect(port);
+  const value = 'v'.repeat(valueBytes);
+  let next = 0;
+  const fill = async (): Promise<void> => {
+    while (next < keys) {
+      const put = () => ({ requestPut: { key: `k${String(next++).padStart(6, '0')}`, value } });
+      const success = Array.from({ length: 10 }, put) as api.RequestOp[];
+      await client.unary(`${kv}/Txn`, api.txnRequest.encode({ success }));
+    }
+  };
+  await Promise.all(Array.from({ length: 8 }, fill));
+  notePeak('writing');
+  for (const [name, begin] of Object.entries(phases)) {
+    const sockets = Array.from({ length: clients }, () => connect(port).on('error', () => {}));
+    await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+    for (const socket of sockets) begin(socket);
+    let longestMs = 0;
+    for (const endMs = performance.now() + phaseMs; performance.now() < endMs; ) {
+      const startMs = performance.now();
+      await client.unary(`${kv}/Put`, api.putRequest.encode({ key: 'modest' }));
+      await client.unary(`${kv}/Range`, api.rangeRequest.encode({ key: 'modest' }));
+      longestMs = Math.max(longestMs, performance.now() - startMs);
+      await setTimeout(20);
+    }
+    for (const socket of sockets) socket.destroy();
+    notePeak(`${name} (a put and a get took up to ${Math.round(longestMs)} ms)`);
+  }
+  client.close();
+  await members.kill(0);
+  await members.restart(0);
+  client = await GrpcClient.connect(port);
+  const counting = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', countOnly: true });
+  assert.equal(api.rangeResponse.decode(await client.unary(`${kv}/Range`, counting)).count, keys);
+  client.close();
+  notePeak('restart');
+});

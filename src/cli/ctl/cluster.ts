@@ -1,6 +1,7 @@
 /** The commands of `raftwright ctl` about the members of a store. */
 
 import { messageOf } from '../../common/message-of.ts';
+import { sizeText } from '../../common/size-text.ts';
 import { compactionRequest } from '../../store/api/kv.ts';
 import {
   alarmRequest,
@@ -17,7 +18,7 @@ import {
 } from '../../store/api/maintenance.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand } from './commands.ts';
-import { print, printJson, printTable, sizeText } from './output.ts';
+import { print, printJson, printTable } from './output.ts';
 import type { Session } from './session.ts';
 
 const hex = (id: bigint): string => id.toString(16);

@@ -35,11 +35,3 @@ export function jsonValue(value: Uint8Array): { readonly [name: string]: string 
 export function jsonEntry({ value, ...entry }: Entry<Uint8Array>): object {
   return { ...entry, ...jsonValue(value) };
 }
-
-export function sizeText(bytes: number): string {
-  const units = ['B', 'kB', 'MB', 'GB', 'TB'];
-  let size = bytes;
-  let unit = 0;
-  for (; size >= 1000 && unit < units.length - 1; unit++) size /= 1000;
-  return `${size >= 10 || unit === 0 ? Math.round(size) : size.toFixed(1)} ${units[unit]}`;
-}

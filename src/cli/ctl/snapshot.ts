@@ -2,9 +2,10 @@
 
 import { createHash } from 'node:crypto';
 import { open, rename, unlink } from 'node:fs/promises';
+import { sizeText } from '../../common/size-text.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import type { CtlCommand } from './commands.ts';
-import { print, printJson, sizeText } from './output.ts';
+import { print, printJson } from './output.ts';
 import type { Session } from './session.ts';
 
 export const snapshotCommands: readonly CtlCommand[] = [

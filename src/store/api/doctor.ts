@@ -3,12 +3,14 @@
  *
  * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are texts,
  * and a field with 0, false, an empty text or an empty list is left out: see `AsJson`. The member answers within about
- * a second, also without a leader. If the store checks users, only root may ask; others get 401 or 403.
+ * a second, also without a leader. If the store checks users, each user may ask, but only root sees the causes
+ * and remedies that come from the members' logs.
  */
 
-import { int, message, repeated, text, unsigned } from '../../rpc/protobuf/fields.ts';
+import { bool, int, message, repeated, text, unsigned } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type ResponseHeader, responseHeader } from './kv.ts';
+import { type Member, member } from './maintenance.ts';
 
 /** The method in gRPC. Its request has no fields. */
 export const doctorMethod = '/raftwright.Member/Doctor';
@@ -48,8 +50,8 @@ export interface MemberHealth {
   readonly clientURLs: readonly string[];
   /** `up`: it runs. `unreachable`: no member that has answered hears it. */
   readonly state: 'up' | 'unreachable' | 'not started';
-  /** `voter`: it has not said whether it leads. */
-  readonly role: 'leader' | 'follower' | 'candidate' | 'voter' | 'learner';
+  /** `voter`: it follows no leader, or that is not known. */
+  readonly role: 'leader' | 'follower' | 'voter' | 'learner';
   /** Of raftwright. Empty if it is not known. */
   readonly version: string;
   /** How many committed entries of the log it has not applied; -1 if that is not known. */
@@ -75,6 +77,130 @@ const memberHealth: MessageType<MemberHealth> = new MessageType(
   'as here',
 );
 
+/** A member, as the author of a report knows it. */
+export interface KnownMember {
+  /** Its name among Raft's nodes. Unlike the id, it is the same before and after a member has joined. */
+  readonly node: string;
+  readonly listed: Member | undefined;
+  /** Whether it votes in the newest membership, and in the one that a joint configuration leaves. */
+  readonly isVoter: boolean;
+  readonly isOutgoing: boolean;
+  /** Whether it has the alarm CORRUPT. */
+  readonly isCorrupt: boolean;
+  /** Whether the author's connection to it is open. */
+  readonly isConnected: boolean;
+  /** Of raftwright. Empty if it has not connected to the author. */
+  readonly version: string;
+  /** The level of commands that its version understands. */
+  readonly level: number;
+  /** From a leader: whether it answers, and up to where it has the log on disk. */
+  readonly isFollowing: boolean;
+  readonly matchIndex: number;
+}
+
+export const knownMember: MessageType<KnownMember> = new MessageType(
+  {
+    node: text(1),
+    listed: message(2, () => member),
+    isVoter: bool(3),
+    isOutgoing: bool(4),
+    isCorrupt: bool(5),
+    isConnected: bool(6),
+    version: text(7),
+    level: int(8),
+    isFollowing: bool(9),
+    matchIndex: int(10),
+  },
+  'as here',
+);
+
+/** A state that a member has logged as a warning, and that has not ended. */
+export interface ReportedProblem {
+  /** Such as `peer`, `certificate` or `disk`. */
+  readonly kind: string;
+  /** The name of the other member that it concerns, if any. */
+  readonly peer: string;
+  readonly what: string;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+const reportedProblem: MessageType<ReportedProblem> = new MessageType({
+  kind: text(1),
+  peer: text(2),
+  what: text(3),
+  cause: text(4),
+  remedy: text(5),
+});
+
+/** What a member says about itself. */
+export interface Report {
+  readonly node: string;
+  /** The identity of its cluster. Empty while it has none. */
+  readonly cluster: string;
+  /** Whether it was made from etcd's `Status`, which tells nothing of links, disks, history and problems. */
+  readonly isBrief: boolean;
+  /** False while its cluster has not admitted it, or it has lost data. */
+  readonly takesPart: boolean;
+  readonly isDrained: boolean;
+  readonly hasUsers: boolean;
+  readonly term: number;
+  /** The node that leads in this term; empty if it hears none. */
+  readonly leader: string;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** Its commit index some seconds ago. A member that has not come so far lags, however busy the cluster is. */
+  readonly earlierCommitIndex: number;
+  /** Whether an entry has waited for its commit for some seconds, in one term. */
+  readonly isStuck: boolean;
+  /** The median and the 99th percentile of its recent syncs, in microseconds; 0 without any. */
+  readonly usualSyncMicros: number;
+  readonly slowSyncMicros: number;
+  readonly stateBytes: number;
+  /** 0 if it is not known. */
+  readonly quotaBytes: number;
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** Whether its flags let it compact the history while it leads. */
+  readonly compactsRegularly: boolean;
+  /** The time since the last compaction, or since its start, in seconds. */
+  readonly uncompactedSeconds: number;
+  /** When the first of its certificates expires, in seconds since 1970; 0 without certificates. */
+  readonly certificateEnd: number;
+  /** All members, also the author. */
+  readonly members: readonly KnownMember[];
+  readonly problems: readonly ReportedProblem[];
+}
+
+export const report: MessageType<Report> = new MessageType(
+  {
+    node: text(1),
+    cluster: text(2),
+    isBrief: bool(3),
+    takesPart: bool(4),
+    isDrained: bool(5),
+    hasUsers: bool(6),
+    term: int(7),
+    leader: text(8),
+    commitIndex: int(9),
+    appliedIndex: int(10),
+    earlierCommitIndex: int(11),
+    isStuck: bool(12),
+    usualSyncMicros: int(13),
+    slowSyncMicros: int(14),
+    stateBytes: int(15),
+    quotaBytes: int(16),
+    revision: int(17),
+    compactRevision: int(18),
+    compactsRegularly: bool(19),
+    uncompactedSeconds: int(20),
+    certificateEnd: int(21),
+    members: repeated(message(22, () => knownMember)),
+    problems: repeated(message(23, () => reportedProblem)),
+  },
+  'as here',
+);
+
 export interface Diagnosis {
   readonly header: ResponseHeader | undefined;
   readonly verdict: Verdict;
@@ -85,6 +211,10 @@ export interface Diagnosis {
   readonly members: readonly MemberHealth[];
   /** The most severe first. */
   readonly findings: readonly Finding[];
+  /** Whole sentences on the quota, the history and the certificates, also if all is well. */
+  readonly facts: readonly string[];
+  /** What all this is concluded from. A client can join the reports that members on both sides of a partition have. */
+  readonly reports: readonly Report[];
 }
 
 export const diagnosis: MessageType<Diagnosis> = new MessageType(
@@ -95,6 +225,8 @@ export const diagnosis: MessageType<Diagnosis> = new MessageType(
     spareVoters: int(4),
     members: repeated(message(5, () => memberHealth)),
     findings: repeated(message(6, () => finding)),
+    facts: repeated(text(7)),
+    reports: repeated(message(8, () => report)),
   },
   'as here',
 );

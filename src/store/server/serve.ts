@@ -28,6 +28,7 @@ import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { raftSettings } from './config/raft-settings.ts';
 import { portOf } from './config/urls.ts';
+import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { type OpenFile, openAuditFile } from './log/audit-file.ts';
 import type { Log } from './log/logger.ts';
@@ -126,6 +127,8 @@ class Running implements RunningMember {
   /** The timers that end with this member. */
   readonly #timers = new TimerScope(clock);
   readonly #problems: Problems;
+  readonly #syncs = new SyncTimes(clock);
+  #isDrained = false;
   #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
   #member: Member | null = null;
@@ -158,7 +161,7 @@ class Running implements RunningMember {
     });
     this.#machine = this.#state.createMachine();
     this.#logStore = new FileStore({
-      disk: diskOf(dataDir, this.#metrics.wal),
+      disk: diskOf(dataDir, this.#syncs.beside(this.#metrics.wal)),
       node: bootstrap.node,
       cluster: bootstrap.cluster,
       format: storedFormat.command,
@@ -296,6 +299,12 @@ class Running implements RunningMember {
       ...{ member, flags, clock, storedBytes, log, signedTokens },
       problems: this.#problems,
       auditFile: this.#setup.auditFile,
+      vitals: {
+        version: this.#setup.version,
+        levels: this.#peers.levels,
+        syncs: this.#syncs,
+        isDrained: () => this.#isDrained,
+      },
       guard: this.#peers.guard,
       maxMessageBytes: flags.maxRequestBytes + grpcOverheadBytes,
       tell: (to, bytes) => this.#links?.tell(to, bytes),
@@ -388,6 +397,7 @@ class Running implements RunningMember {
   /** Clients go to other members. This one goes on with its part in Raft. */
   async #drain(): Promise<void> {
     this.#setup.log('info', 'leadership and clients are moved away');
+    this.#isDrained = true;
     await this.#handOver();
     // The call that has asked for this is open, too, and ends first.
     void this.#closeListeners();

@@ -15,6 +15,8 @@ import { watchDisk } from './cluster/disk-watch.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
 import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
+import { Doctor } from './doctor/doctor.ts';
+import { Reporter, type ReporterOptions } from './doctor/reporter.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { rangeStream } from './kv/range-stream.ts';
@@ -55,6 +57,8 @@ export interface ServicesOptions {
   readonly problems: Problems;
   /** Null: there is no audit log. */
   readonly auditFile: OpenFile | null;
+  /** What only the doctor needs. */
+  readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'syncs' | 'isDrained'>;
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
   /** Resolves when this member serves no clients any more. */
@@ -62,7 +66,7 @@ export interface ServicesOptions {
 }
 
 /** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
-const channels = { leases: 1, hashes: 2, leadership: 9 } as const;
+const channels = { leases: 1, hashes: 2, doctor: 3, leadership: 9 } as const;
 
 export class Services {
   readonly methods: ReadonlyMap<string, Method>;
@@ -74,6 +78,7 @@ export class Services {
   /** Stops all background work. */
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
+  readonly #doctor: Doctor;
 
   constructor({
     member,
@@ -86,6 +91,7 @@ export class Services {
     log,
     problems,
     auditFile: file,
+    vitals,
     signedTokens,
     drain,
   }: ServicesOptions) {
@@ -161,6 +167,8 @@ export class Services {
       after: given.after.bind(given),
     };
     this.auditLog = file && new AuditLog({ file, member, flags, clock: lasting, log, problems });
+    const reporter = new Reporter({ member, flags, guard, clock, problems, ...vitals });
+    this.#doctor = new Doctor({ member, reporter, clock, tell: tellOn(channels.doctor) });
     const tokens = new Tokens(clock, flags.tokenTtlMs);
     machine.onToken = (note) => {
       // Tokens in the log from before the start may have expired long ago.
@@ -182,6 +190,7 @@ export class Services {
       snapshotService(member, clock),
       ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
       ...healthService,
+      this.#doctor.method,
       ...maintenanceServices(member, {
         storedBytes,
         quotaBytes: flags.quotaBytes,
@@ -202,6 +211,7 @@ export class Services {
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
     else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
     else if (bytes[0] === channels.leadership) this.preferredLeader.receive(from);
+    else if (bytes[0] === channels.doctor) this.#doctor.receive(from, body);
   }
 }
 

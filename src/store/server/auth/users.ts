@@ -2,6 +2,7 @@
 
 import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { doctorMethod } from '../../api/doctor.ts';
 import { apiError } from '../../api/errors.ts';
 import { drainMethod } from '../../api/maintenance.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
@@ -30,11 +31,12 @@ const onlyRoot: ReadonlySet<string> = new Set([
 ]);
 
 /** The methods that a member still serves when its keys are corrupt. */
-const forOperators: ReadonlySet<string> = new Set(
-  ['Maintenance/Status', 'Maintenance/Alarm', 'Cluster/MemberList'].map(
+const forOperators: ReadonlySet<string> = new Set([
+  doctorMethod,
+  ...['Maintenance/Status', 'Maintenance/Alarm', 'Cluster/MemberList'].map(
     (name) => `/etcdserverpb.${name}`,
   ),
-);
+]);
 
 /** On this stream, each watch is refused individually. */
 const watchPath = '/etcdserverpb.Watch/Watch';

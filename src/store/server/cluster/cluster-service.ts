@@ -48,7 +48,7 @@ export function membersOf(member: Member): MemberMessage[] {
 }
 
 /** The members, each with the change that is decided for it and not complete yet. */
-function listedMembers(member: Member): MemberMessage[] {
+export function listedMembers(member: Member): MemberMessage[] {
   const { roster } = member.machine;
   const nodes = nodesOf(member);
   return membersOf(member).map((listed, at) => {
@@ -59,7 +59,8 @@ function listedMembers(member: Member): MemberMessage[] {
   });
 }
 
-function nodesOf({ replica, machine: { roster } }: Member): string[] {
+/** The node ids of the members, in the order of their lists. */
+export function nodesOf({ replica, machine: { roster } }: Member): string[] {
   const { membership, committedMembership } = replica.status();
   // A new leader may undo a removal that is not committed, and then needs that member again.
   const needed = new Set([membership, committedMembership].flatMap(raftMembersOf));

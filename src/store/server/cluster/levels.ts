@@ -19,7 +19,7 @@ import type { LevelRise } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
 
 /** The details that members exchange when they connect. */
-interface About {
+export interface About {
   readonly level: number;
   /** The package version, for error messages. */
   readonly version: string;
@@ -36,8 +36,8 @@ const parseAbout = (about: string | null): About =>
 export class Levels {
   readonly #own: About;
   readonly #clusterLevel: () => number;
-  /** The level that each other member last sent. */
-  readonly #told = new Map<string, number>();
+  /** What each other member last sent. */
+  readonly #told = new Map<string, About>();
 
   /**
    * @param version of the package
@@ -69,14 +69,19 @@ export class Levels {
 
   /** Records the level of a member that has connected and was accepted. */
   admit(node: string, about: string | null): void {
-    this.#told.set(node, parseAbout(about).level);
+    this.#told.set(node, parseAbout(about));
+  }
+
+  /** What another member has said about itself; undefined if it has not connected. */
+  toldBy(node: string): About | undefined {
+    return this.#told.get(node);
   }
 
   /** Raises the cluster's level when this member leads, and all members have a higher one. */
   keep(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;
     const levelOf = (other: string): number =>
-      other === node ? this.#own.level : (this.#told.get(other) ?? 0);
+      other === node ? this.#own.level : (this.#told.get(other)?.level ?? 0);
     let isBusy = false;
     const done = (): void => {
       isBusy = false;

@@ -64,9 +64,9 @@ const waits = {
 export class Peers {
   readonly guard: Guard;
   readonly network: TcpNetwork;
+  readonly levels: Levels;
   readonly #options: PeersOptions;
   readonly #addressBook: AddressBook;
-  readonly #levels: Levels;
   readonly #discovery: PeerDiscovery;
   readonly #refusals: Refusals;
   #member: Member | null = null;
@@ -80,7 +80,7 @@ export class Peers {
     const { bootstrap, flags, peerTls, version, disk, machine, clock, log } = options;
     const [url] = flags.advertisePeerUrls;
     this.#refusals = new Refusals(clock, log);
-    this.#levels = new Levels(version, () => this.#addressBook.level, url);
+    this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
       ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
       createId: () => randomBytes(16).toString('hex'),
@@ -97,10 +97,10 @@ export class Peers {
       addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
       listen: flags.listenPeerUrls.map((listen) => dialled(String(listen))).join(),
       introduction: () => this.#introduce(),
-      about: this.#levels.about,
+      about: this.levels.about,
       maxWaitingBytes: flags.memory.peerBytes,
       admit: (peer, about) => {
-        if (this.#addressBook.admit(peer)) this.#levels.check(about);
+        if (this.#addressBook.admit(peer)) this.levels.check(about);
       },
       ...(peerTls && { tls: peerTls }),
       observer: this.#observer(),
@@ -144,7 +144,7 @@ export class Peers {
     };
     this.#timers = [
       clock.every(lookMs, look),
-      this.#levels.keep(member, clock),
+      this.levels.keep(member, clock),
       keepPublished({
         member,
         flags,
@@ -166,7 +166,7 @@ export class Peers {
     return {
       onConnected: (peer) => this.#refusals.noteConnected(peer),
       onWelcomed: (peer, about) => {
-        this.#levels.admit(peer, about ?? null);
+        this.levels.admit(peer, about ?? null);
         const url = urlIn(about);
         if (url !== null) this.#discovery.noteSighting(peer, url);
       },

@@ -3,6 +3,7 @@
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import * as auth from '../../api/auth.ts';
 import * as concurrency from '../../api/concurrency.ts';
+import { diagnosis, doctorMethod } from '../../api/doctor.ts';
 import * as kv from '../../api/kv.ts';
 import * as lease from '../../api/lease.ts';
 import * as maintenance from '../../api/maintenance.ts';
@@ -20,7 +21,7 @@ const route = <Request extends object, Response extends object>(
   request: MessageType<Request>,
   response: MessageType<Response>,
 ): Route => ({
-  method: `/${method.includes('pb.') ? method : `etcdserverpb.${method}`}`,
+  method: `/${method.includes('.') ? method : `etcdserverpb.${method}`}`,
   request: request as unknown as MessageType<object>,
   response: response as unknown as MessageType<object>,
 });
@@ -77,6 +78,7 @@ export const routes: { readonly [path: string]: Route } = {
     maintenance.alarmRequest,
     maintenance.alarmResponse,
   ),
+  'maintenance/doctor': route(doctorMethod.slice(1), emptyMessage, diagnosis),
   'maintenance/defragment': route('Maintenance/Defragment', emptyMessage, emptyMessage),
   'maintenance/hash': route('Maintenance/Hash', emptyMessage, maintenance.hashResponse),
   'maintenance/hashkv': route(

@@ -1,0 +1,161 @@
+/** Findings and facts on what members store: alarms, the quota, the history, and disks. */
+
+import { sizeText } from '../../../common/size-text.ts';
+import type { Finding, Report } from '../../api/doctor.ts';
+import type { Take } from './member-findings.ts';
+import type { Picture, Seen } from './picture.ts';
+import { counted, groupsOf, type Reason, reasonsOf, subject, syncText } from './wording.ts';
+
+/** From this share of the quota on, a person should make room. */
+const fullShare = 0.8;
+
+/** A history that nothing compacts is mentioned from this length on, in revisions. */
+const notableRevisions = 1000;
+
+/** It needs a person from this length on, or when the state takes this share of the quota. */
+const longHistory = { revisions: 100_000, share: 0.25 };
+
+/** After this time without a compaction, the clients that compacted have stopped to do so. In seconds. */
+const abandonedSeconds = 24 * 3600;
+
+/** A disk is slow if half of its syncs take this long, or one in a hundred. In microseconds. */
+const slowDisk = { usual: 50_000, slow: 500_000 };
+
+/** A quota from this size on stands for none. */
+const unlimitedBytes = 1e15;
+
+const isLimit = (quotaBytes: number): boolean => quotaBytes > 0 && quotaBytes < unlimitedBytes;
+
+type Reporting = Seen & { readonly report: Report };
+
+const reporting = ({ members }: Picture): Reporting[] =>
+  members.filter((one): one is Reporting => one.report !== undefined);
+
+const shareOf = ({ stateBytes, quotaBytes }: Report): number =>
+  isLimit(quotaBytes) ? stateBytes / quotaBytes : 0;
+
+function usageOf(report: Report): string {
+  const { stateBytes, quotaBytes } = report;
+  if (!isLimit(quotaBytes)) return sizeText(stateBytes);
+  const percent = Math.floor(100 * shareOf(report));
+  return `${sizeText(stateBytes)}, ${percent} % of the quota of ${sizeText(quotaBytes)}`;
+}
+
+/** The report of the member that is nearest to its quota. */
+const fullestOf = (picture: Picture): Report =>
+  reporting(picture).reduce(
+    (a, { report }) => (shareOf(report) > shareOf(a) ? report : a),
+    picture.main,
+  );
+
+export function quotaFindings(picture: Picture, take: Take): Finding[] {
+  take(({ kind }) => kind === 'quota');
+  const all = reporting(picture);
+  const fullest = fullestOf(picture);
+  const over = all.filter(({ report }) => shareOf(report) > 1);
+  const findings: Finding[] = [];
+  if (shareOf(fullest) >= fullShare) {
+    findings.push({
+      severity: over.length > 0 ? 'broken' : 'attention',
+      what:
+        over.length > 0
+          ? `${subject(over, 'has', 'have')} the alarm NOSPACE: puts and new leases are refused`
+          : 'The quota is nearly used up',
+      cause: `the state takes ${usageOf(fullest)}`,
+      remedy:
+        `forget the history by "raftwright ctl compaction ${picture.main.revision}", or raise ` +
+        '--quota-backend-bytes on all members. Keys that you no longer need take space until they are deleted and compacted',
+    });
+  }
+  // Earlier versions of etcd do not tell their quota.
+  const told = all.filter(({ report }) => !report.isBrief);
+  const groups = groupsOf(told, ({ report }) => String(report.quotaBytes));
+  if (groups.length > 1) {
+    const quotas = groups.map((group) => {
+      const { quotaBytes } = group[0].report;
+      return `${subject(group, 'has', 'have')} ${isLimit(quotaBytes) ? sizeText(quotaBytes) : 'none'}`;
+    });
+    findings.push({
+      severity: 'note',
+      what: 'The members have different quotas',
+      cause: quotas.join('; '),
+      remedy: 'give all members the same --quota-backend-bytes',
+    });
+  }
+  return findings;
+}
+
+export function corruptionFindings({ members }: Picture, take: Take): Finding[] {
+  // The alarm NOSPACE has its finding with the quota.
+  take(({ kind }) => kind === 'alarm');
+  return members
+    .filter(({ known }) => known.isCorrupt)
+    .map(({ name, ID }) => ({
+      severity: 'attention',
+      what: `${name} has the alarm CORRUPT, and refuses clients`,
+      cause: 'its keys differ from those of a majority',
+      remedy: `check its disk and memory. Then run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
+    }));
+}
+
+const lengthOfHistory = ({ revision, compactRevision }: Report): number =>
+  revision - Math.max(1, compactRevision);
+
+export function historyFindings(picture: Picture): Finding[] {
+  const { main } = picture;
+  const length = lengthOfHistory(main);
+  const isNever = main.compactRevision === 0;
+  const isLeft = isNever || main.uncompactedSeconds >= abandonedSeconds;
+  if (main.isBrief || main.compactsRegularly || !isLeft) return [];
+  const isLarge = shareOf(fullestOf(picture)) >= longHistory.share;
+  if (length < notableRevisions && !isLarge) return [];
+  const since = counted(Math.floor(main.uncompactedSeconds / 3600), 'hour');
+  return [
+    {
+      severity: isLarge || length >= longHistory.revisions ? 'attention' : 'note',
+      what: isNever
+        ? 'The history is never compacted'
+        : `The history was not compacted for ${since}`,
+      cause: `the store keeps every version of every key, ${counted(length, 'revision')} so far, and grows with each write`,
+      remedy:
+        'start all members with --auto-compaction-retention 1h, or with the time that your watches may be behind',
+    },
+  ];
+}
+
+export function diskFindings(picture: Picture, take: Take): Finding[] {
+  const logged = take(({ kind }) => kind === 'disk');
+  const measured = reporting(picture).flatMap(({ name, report }): Reason[] => {
+    const { usualSyncMicros: usual, slowSyncMicros: slow } = report;
+    const isSlow = usual >= slowDisk.usual || slow >= slowDisk.slow;
+    if (!isSlow || logged.some((complaint) => complaint.name === name)) return [];
+    const cause = `half of the recent syncs took ${syncText(usual)} or more, and the slowest ${syncText(slow)}`;
+    const remedy = 'move other work off the disk, or move the data directory to an SSD of its own';
+    return [{ name, cause, remedy }];
+  });
+  const slow = [...logged, ...measured];
+  if (slow.length === 0) return [];
+  const what = subject(slow, 'has a slow disk', 'have slow disks');
+  return [{ severity: 'attention', what, ...reasonsOf(slow) }];
+}
+
+/** What a person wants to know, also if all is well. */
+export function factsOf(picture: Picture): string[] {
+  const { main } = picture;
+  const size = `The state takes ${usageOf(fullestOf(picture))}.`;
+  if (main.isBrief) return [size];
+  const compaction = main.compactsRegularly
+    ? 'is compacted automatically'
+    : main.compactRevision === 0
+      ? 'was never compacted'
+      : `was compacted at revision ${main.compactRevision}`;
+  const [first] = reporting(picture)
+    .filter(({ report }) => report.certificateEnd > 0)
+    .sort((a, b) => a.report.certificateEnd - b.report.certificateEnd);
+  const day = new Date(1000 * (first?.report.certificateEnd ?? 0)).toISOString().slice(0, 10);
+  return [
+    size,
+    `The history has ${counted(lengthOfHistory(main), 'revision')}, and ${compaction}.`,
+    ...(first ? [`The certificate that ends first, of ${first.name}, is valid until ${day}.`] : []),
+  ];
+}

@@ -1,0 +1,94 @@
+/** Concludes the doctor's answer from the reports of members. It is pure, and runs in members and in `raftwright ctl`. */
+
+import type { Diagnosis, Finding, MemberHealth, Report, Verdict } from '../../api/doctor.ts';
+import {
+  corruptionFindings,
+  diskFindings,
+  factsOf,
+  historyFindings,
+  quotaFindings,
+} from './data-findings.ts';
+import {
+  absenceFindings,
+  changeFindings,
+  linkFindings,
+  progressFindings,
+  quorumFindings,
+  type Take,
+  versionFindings,
+} from './member-findings.ts';
+import { type Picture, pictureOf, type Seen } from './picture.ts';
+import { type Complaint, counted, groupsOf, namesOf, reasonsOf } from './wording.ts';
+
+const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
+  ...[quorumFindings, absenceFindings, linkFindings, corruptionFindings, quotaFindings],
+  ...[diskFindings, progressFindings, changeFindings, versionFindings, historyFindings],
+];
+
+const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];
+
+/** The kinds of problems that any client or stranger can cause, in a cluster that is well. */
+const fromOutside: readonly string[] = ['slow-request', 'caller'];
+
+const verdictTexts: { readonly [verdict in Verdict]: string } = {
+  well: 'The cluster is well.',
+  attention: 'The cluster works, but needs attention.',
+  broken: 'The cluster does not work.',
+};
+
+/**
+ * @param reports of different members of one cluster, at least one
+ * @param more findings of the client
+ */
+export function diagnose(reports: readonly Report[], more: readonly Finding[] = []): Diagnosis {
+  const picture = pictureOf(reports);
+  let complaints = picture.members.flatMap(({ name, report }) =>
+    (report?.problems ?? []).map((problem): Complaint => ({ name, ...problem })),
+  );
+  const take: Take = (isWanted) => {
+    const taken = complaints.filter(isWanted);
+    complaints = complaints.filter((complaint) => !taken.includes(complaint));
+    return taken;
+  };
+  const examined = examinations.flatMap((examine) => examine(picture, take));
+  const all = [...examined, ...problemFindings(complaints), ...more];
+  const findings = severities.flatMap((severity) => all.filter((it) => it.severity === severity));
+  const worst = findings[0]?.severity ?? 'note';
+  const verdict = worst === 'note' ? 'well' : worst;
+  return {
+    header: undefined,
+    verdict,
+    summary: `${verdictTexts[verdict]} ${quorumText(picture)}`,
+    spareVoters: picture.spareVoters,
+    members: picture.members.map(healthOf),
+    findings,
+    facts: factsOf(picture),
+    reports,
+  };
+}
+
+/** The problems that explain no other finding. One that several members have is said once. */
+function problemFindings(complaints: readonly Complaint[]): Finding[] {
+  return groupsOf(complaints, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
+    const [{ kind, what, peer }] = group;
+    return {
+      severity: fromOutside.includes(kind) ? 'note' : 'attention',
+      what: `${namesOf(group)}: ${what}${peer === '' ? '' : ` (${peer})`}`,
+      ...reasonsOf(group),
+    };
+  });
+}
+
+function quorumText({ leader, voters, spareVoters }: Picture): string {
+  const working = voters.filter(({ works }) => works).length;
+  const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
+  if (spareVoters < 0) return `${count}, which is no quorum.`;
+  if (leader === undefined) return `${count}, but none leads.`;
+  const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
+  return `${leader.name} leads, and ${count}. It survives ${reserve}.`;
+}
+
+function healthOf(seen: Seen): MemberHealth {
+  const { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes } = seen;
+  return { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes };
+}

@@ -1,0 +1,128 @@
+/**
+ * Serves the doctor's answer. The member that is asked collects the reports of the others over the links between
+ * members, so a client needs to reach only one. Nothing here uses the log, so it also works without a leader.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { int, message } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { diagnosis, doctorMethod, type Report, report } from '../../api/doctor.ts';
+import { apiError } from '../../api/errors.ts';
+import type { Member } from '../member.ts';
+import { attempt, unary } from '../net/unary.ts';
+import { diagnose } from './diagnose.ts';
+import { isEarlier } from './picture.ts';
+import type { Reporter } from './reporter.ts';
+
+/** A question, or with a report its answer. */
+interface Note {
+  readonly round: number;
+  readonly report: Report | undefined;
+}
+
+const note: MessageType<Note> = new MessageType({
+  round: int(1),
+  report: message(2, () => report),
+});
+
+export interface DoctorOptions {
+  readonly member: Pick<Member, 'node' | 'header' | 'machine'>;
+  readonly reporter: Pick<Reporter, 'report'>;
+  readonly clock: Clock;
+  readonly tell: (member: string, bytes: Uint8Array) => void;
+}
+
+/** How long the other members have for their reports, in milliseconds. */
+const patienceMs = 1000;
+
+/** The most calls that wait for one round. */
+const maxCalls = 100;
+
+/** One collection of reports. All calls that arrive meanwhile share it. */
+interface Round {
+  readonly number: number;
+  readonly calls: UnaryCall[];
+  readonly reports: Map<string, Report>;
+  readonly cancel: () => void;
+}
+
+export class Doctor {
+  readonly method: [path: string, method: Method] = [
+    doctorMethod,
+    unary((_, call) => this.#ask(call)),
+  ];
+  readonly #options: DoctorOptions;
+  #rounds = 0;
+  #round: Round | null = null;
+
+  constructor(options: DoctorOptions) {
+    this.#options = options;
+  }
+
+  /** Handles a message that another member has sent by `tell`. */
+  receive(from: string, bytes: Uint8Array): void {
+    const { reporter, tell } = this.#options;
+    const { round, report } = note.decode(bytes);
+    if (report === undefined) return tell(from, note.encode({ round, report: reporter.report() }));
+    if (this.#round?.number === round && report.node === from) this.#add(this.#round, report);
+  }
+
+  #ask(call: UnaryCall): void {
+    if (this.#round !== null) {
+      if (this.#round.calls.length >= maxCalls) throw apiError('tooManyRequests');
+      return void this.#round.calls.push(call);
+    }
+    const { reporter, clock, tell } = this.#options;
+    const own = reporter.report();
+    const round: Round = {
+      number: ++this.#rounds,
+      calls: [call],
+      reports: new Map(),
+      cancel: clock.after(patienceMs, () => {
+        // There may have been an election meanwhile.
+        round.reports.set(own.node, reporter.report());
+        this.#end(round);
+      }),
+    };
+    this.#round = round;
+    const question = note.encode({ round: round.number });
+    for (const { node } of own.members) if (node !== own.node) tell(node, question);
+    this.#add(round, own);
+  }
+
+  #add(round: Round, added: Report): void {
+    const { reports } = round;
+    reports.set(added.node, added);
+    const mayAnswer = [...reports.values()]
+      .flatMap(({ members }) => members)
+      .filter((known) => known.isConnected && !isEarlier(known));
+    if (mayAnswer.every(({ node }) => reports.has(node))) this.#end(round);
+  }
+
+  #end({ calls, reports, cancel }: Round): void {
+    cancel();
+    this.#round = null;
+    const { member } = this.#options;
+    const all = [...reports.values()];
+    // After a restart without a leader, this member may not know that the store has users.
+    const hasUsers = all.some((one) => one.hasUsers);
+    for (const call of calls) {
+      attempt(call, () => {
+        const isRoot = call.identity && member.machine.access.isRoot(call.identity.user);
+        const shown = hasUsers && !isRoot ? all.map(withoutDetails) : all;
+        call.reply(member.header(), diagnosis.encode(diagnose(shown)));
+      });
+    }
+  }
+}
+
+/** The causes of problems name files, keys and users. */
+const withoutDetails = (full: Report): Report => ({
+  ...full,
+  problems: full.problems.map((problem) => ({
+    ...problem,
+    cause: 'only root may see it',
+    remedy: 'ask again as root, or read the log of the member',
+  })),
+});

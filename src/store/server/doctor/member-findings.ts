@@ -1,0 +1,247 @@
+/** Findings on the quorum, on members, and on the links between them. */
+
+import type { Finding } from '../../api/doctor.ts';
+import { type Picture, quorumOf, type Seen } from './picture.ts';
+import { type Complaint, counted, groupsOf, namesOf, reasonsOf, subject } from './wording.ts';
+
+/** Takes the problems that explain a finding, so that they are not told a second time. */
+export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
+
+export function quorumFindings(picture: Picture, take: Take): Finding[] {
+  const { members, main, leader, voters, spareVoters } = picture;
+  const complaints = take(({ kind }) => kind === 'leader');
+  const severity = 'broken';
+  if (spareVoters < 0) {
+    const missing = members.filter(
+      ({ known, works }) => !works && (known.isVoter || known.isOutgoing),
+    );
+    const answering = members.filter(({ report }) => report !== undefined);
+    const isCutOff = missing.some(({ state }) => state !== 'up');
+    const doubt = `. If the others run, the network is divided, and they may work without ${namesOf(answering)}`;
+    return [
+      {
+        severity,
+        what: 'The quorum is lost',
+        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'takes', 'take')} no part${isCutOff ? doubt : ''}`,
+        remedy:
+          'bring these members back with their data. Only if they are lost for good, see "When a majority is lost" in docs/backup.md',
+      },
+    ];
+  }
+  if (leader === undefined) {
+    const usual = {
+      cause:
+        'an election is under way, or the voters cannot reach each other or write to their disks',
+      remedy: 'ask again in some seconds. If it lasts, repair the links and disks of the voters',
+    };
+    const what = 'Enough voters run, but none leads';
+    return [{ severity, what, ...(complaints.length > 0 ? reasonsOf(complaints) : usual) }];
+  }
+  if (main !== leader.report || !main.isStuck) return [];
+  return [
+    {
+      severity,
+      what: `${leader.name} leads, but has not committed a write for some seconds`,
+      cause: 'no majority of the voters gets the write to its disks',
+      remedy: 'check the disks of the voters, and the network between them',
+    },
+  ];
+}
+
+const isAbout = ({ name, known }: Seen, { kind, peer }: Complaint): boolean =>
+  kind === 'peer' && (peer === name || peer === known.node);
+
+const addressOf = ({ known }: Seen): string => known.listed?.peerURLs.join() || 'its peer address';
+
+const hex = ({ ID }: Seen): string => ID.toString(16);
+
+export function absenceFindings({ members }: Picture, take: Take): Finding[] {
+  const absent = members.filter(({ state }) => state !== 'up');
+  return absent.map((one): Finding => {
+    const complaints = take((complaint) => isAbout(one, complaint));
+    const removal = `"raftwright ctl member remove ${hex(one)}"`;
+    const isAdded = one.state === 'not started';
+    const usual = isAdded
+      ? {
+          cause: `no member has joined from ${addressOf(one)}`,
+          remedy: `start it with --initial-cluster-state existing, or undo the change by ${removal}`,
+        }
+      : {
+          cause: `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
+          remedy: `start it, or check its log, its machine and the network. If it is lost for good, run ${removal}`,
+        };
+    const reasons = complaints.length > 0 ? reasonsOf(complaints) : usual;
+    return {
+      severity: 'attention',
+      what: isAdded ? `${one.name} was added, and has not started` : `${one.name} is unreachable`,
+      cause: reasons.cause,
+      remedy: isAdded ? usual.remedy : reasons.remedy,
+    };
+  });
+}
+
+interface Link {
+  readonly from: Seen;
+  readonly to: Seen;
+}
+
+/** The links between running members that are not open. Each member opens one to each other. */
+function brokenLinks({ members }: Picture): Link[] {
+  const running = members.filter(({ state }) => state === 'up');
+  return running.flatMap((from) => {
+    const views = from.report?.isBrief === false ? from.report.members : [];
+    const isBroken = (to: Seen): boolean =>
+      to !== from && views.some(({ node, isConnected }) => node === to.known.node && !isConnected);
+    return running.filter(isBroken).map((to) => ({ from, to }));
+  });
+}
+
+/** One finding for all broken links of a member, because they probably have one cause. */
+export function linkFindings(picture: Picture, take: Take): Finding[] {
+  const findings: Finding[] = [];
+  for (let left = brokenLinks(picture); left.length > 0; ) {
+    const linksOf = (one: Seen): Link[] =>
+      left.filter(({ from, to }) => from === one || to === one);
+    const center = picture.members.reduce((a, b) =>
+      linksOf(b).length > linksOf(a).length ? b : a,
+    );
+    const links = linksOf(center);
+    left = left.filter((link) => !links.includes(link));
+    const isBetween = (complaint: Complaint, a: Seen, b: Seen): boolean =>
+      complaint.name === a.name && isAbout(b, complaint);
+    const complaints = take((it) =>
+      links.some(({ from, to }) => isBetween(it, from, to) || isBetween(it, to, from)),
+    );
+    const targets = [...new Set(links.map(({ to }) => addressOf(to)))];
+    const usual = {
+      cause: `these members run, but no connection to ${targets.join(' or ')} stays open`,
+      remedy:
+        'check the network, the firewall, and the peer addresses and certificates of both sides',
+    };
+    findings.push({
+      severity: 'attention',
+      what: linksText(center, links),
+      ...(complaints.length > 0 ? reasonsOf(complaints) : usual),
+    });
+  }
+  return findings;
+}
+
+function linksText(center: Seen, links: readonly Link[]): string {
+  const called = namesOf(links.filter(({ from }) => from === center).map(({ to }) => to));
+  const callers = namesOf(links.filter(({ to }) => to === center).map(({ from }) => from));
+  if (called === callers) return `${center.name} has no connection to or from ${called}`;
+  return [
+    ...(called === '' ? [] : [`${center.name} cannot connect to ${called}`]),
+    ...(callers === '' ? [] : [`${callers} cannot connect to ${center.name}`]),
+  ].join(', and ');
+}
+
+/** Members that run, but do not do their part. Each gets the first finding that fits. */
+export function progressFindings(picture: Picture): Finding[] {
+  const { members, leader } = picture;
+  const unlinked = new Set(brokenLinks(picture).flatMap(({ from, to }) => [from, to]));
+  const faultOf = (one: Seen): Omit<Finding, 'severity'> | undefined => {
+    const { name, report, lag } = one;
+    // The finding on its links has the cause.
+    const isExplained = unlinked.has(one);
+    if (report === undefined && !one.isEarlier && !isExplained) {
+      return {
+        what: `${name} runs, but its report has not arrived`,
+        cause:
+          'it is overloaded or has just stopped, or its link to the member that was asked is cut',
+        remedy: 'ask again. If it lasts, check its log, its load and the network',
+      };
+    }
+    if (report?.takesPart === false && !isExplained) {
+      return {
+        what: `${name} runs, but takes no part yet`,
+        cause: 'a majority of the members has not admitted it, or it has lost data',
+        remedy: 'let a majority of the members run. Its log says what it waits for',
+      };
+    }
+    if (leader === undefined) return undefined;
+    if (one.isLagging) {
+      return {
+        what: `${name} lags ${counted(lag, 'entry', 'entries')} behind`,
+        cause:
+          'it catches up after a start or an outage, or its disk, processor or network is too slow',
+        remedy:
+          'ask again in a minute. If the lag does not shrink, check its disk, its load and the network',
+      };
+    }
+    if (report?.leader !== '' || isExplained) return undefined;
+    return {
+      what: `${name} does not hear the leader ${leader.name}`,
+      cause: 'it has just started, or messages between the two are lost or late',
+      remedy: 'ask again. If it lasts, check the network between the two',
+    };
+  };
+  return members
+    .flatMap((one) => (one.state === 'up' && faultOf(one)) || [])
+    .map((fault) => ({ severity: 'attention', ...fault }));
+}
+
+/** Changes of the members that have begun and not ended. */
+export function changeFindings({ members, voters }: Picture): Finding[] {
+  const isJoint = members.some(({ known }) => known.isOutgoing);
+  const findings = members.flatMap((one): Finding[] => {
+    const { name, known, report, state } = one;
+    const isMoving = isJoint && known.isVoter !== known.isOutgoing;
+    const change = known.listed?.pending || (isMoving && (known.isVoter ? 'promotion' : 'removal'));
+    const found: Finding[] = [];
+    if (change && state !== 'not started') {
+      found.push({
+        severity: 'attention',
+        what: `The ${change} of ${name} is pending`,
+        cause:
+          change === 'removal'
+            ? 'it is decided, and is completed when the voters that stay have a majority'
+            : 'it is decided, and is completed when the member answers and has nearly all data',
+        remedy: `keep ${name} and the other members running until the change is complete`,
+      });
+    } else if (one.role === 'learner' && state === 'up') {
+      found.push({
+        severity: 'note',
+        what: `${name} is a learner`,
+        cause: 'it was added with --learner, and does not count towards the quorum',
+        remedy: `to give it a vote, run "raftwright ctl member promote ${hex(one)}"`,
+      });
+    }
+    if (report?.isDrained) {
+      found.push({
+        severity: 'attention',
+        what: `${name} serves no clients`,
+        cause: 'it was drained',
+        remedy: 'restart it',
+      });
+    }
+    return found;
+  });
+  if (voters.length % 2 === 1 || findings.length > 0) return findings;
+  return [
+    {
+      severity: 'note',
+      what: `The cluster has ${counted(voters.length, 'voter')}`,
+      cause: `they survive no more failures than ${voters.length - 1}`,
+      remedy: 'add or remove a voter',
+    },
+  ];
+}
+
+export function versionFindings({ members }: Picture): Finding[] {
+  const running = members.filter(({ state, version }) => state === 'up' && version !== '');
+  const groups = groupsOf(running, ({ version }) => version);
+  const earlier = running.filter(({ isEarlier }) => isEarlier);
+  const unchecked = `. The disks, links and certificates of ${namesOf(earlier)} cannot be checked`;
+  if (groups.length < 2) return [];
+  const versions = groups.map((group) => `${subject(group, 'runs', 'run')} ${group[0].version}`);
+  return [
+    {
+      severity: 'attention',
+      what: 'The members run different versions',
+      cause: `${versions.join('; ')}${earlier.length > 0 ? unchecked : ''}`,
+      remedy: 'finish the upgrade, one member after the other: see "Upgrade" in docs/deployment.md',
+    },
+  ];
+}

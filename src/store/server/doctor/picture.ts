@@ -1,0 +1,131 @@
+/** Joins the reports of some members into one picture of the cluster: who runs, who leads, and who lags. */
+
+import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
+
+/** The level of the first version that makes reports. */
+const reportingLevel = 4;
+
+/** Whether a member runs a version that makes no reports. */
+export const isEarlier = ({ version, level }: Pick<KnownMember, 'version' | 'level'>): boolean =>
+  version !== '' && level < reportingLevel;
+
+/** All that is known of one member. */
+export interface Seen extends MemberHealth {
+  /** As the most advanced member knows it. */
+  readonly known: KnownMember;
+  readonly report: Report | undefined;
+  readonly isEarlier: boolean;
+  /** Whether it lacks entries that were committed some seconds ago. */
+  readonly isLagging: boolean;
+  /** Whether the cluster can rely on it for a quorum now. */
+  readonly works: boolean;
+}
+
+export interface Picture {
+  readonly members: readonly Seen[];
+  /** The report of the leader, or else of the most advanced member. */
+  readonly main: Report;
+  readonly leader: Seen | undefined;
+  readonly voters: readonly Seen[];
+  /** How many more voters may fail; negative if the quorum is lost. */
+  readonly spareVoters: number;
+}
+
+/** @param reports of different members of one cluster, at least one */
+export function pictureOf(reports: readonly Report[]): Picture {
+  const leaderNode = leaderIn(reports);
+  const full = reports.filter(({ isBrief }) => !isBrief);
+  const leading = full.find(({ node }) => node === leaderNode);
+  const main =
+    leading ??
+    (full.length > 0 ? full : reports).reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
+  const sources = { reports, main, leading, leaderNode };
+  const members = withLevels(
+    main.members.map((known) => see(known, sources)),
+    reports,
+  );
+  members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const leader = members.find(({ known }) => known.node === leaderNode);
+  const voters = members.filter(({ known }) => known.isVoter);
+  const outgoing = members.filter(({ known }) => known.isOutgoing);
+  const spare = Math.min(spareOf(voters), ...(outgoing.length > 0 ? [spareOf(outgoing)] : []));
+  // A leader steps down without a quorum. If its report is missing, it hears members that the others do not.
+  const isTrusted = leader !== undefined && leading === undefined;
+  return { members, main, leader, voters, spareVoters: Math.max(spare, isTrusted ? 0 : -1) };
+}
+
+/** The size of a majority. */
+export const quorumOf = (voters: readonly Seen[]): number => Math.floor(voters.length / 2) + 1;
+
+const spareOf = (voters: readonly Seen[]): number =>
+  voters.filter(({ works }) => works).length - quorumOf(voters);
+
+/** The node that leads in the newest term, unless it denies that. */
+function leaderIn(reports: readonly Report[]): string | undefined {
+  const newest = Math.max(...reports.map(({ term, takesPart }) => (takesPart ? term : 0)));
+  const current = reports.filter(({ term }) => term === newest);
+  const named = current.find(({ leader }) => leader !== '')?.leader;
+  return current.some(({ node, leader }) => node === named && leader !== named) ? undefined : named;
+}
+
+interface Sources {
+  readonly reports: readonly Report[];
+  readonly main: Report;
+  /** The full report of the leader. */
+  readonly leading: Report | undefined;
+  readonly leaderNode: string | undefined;
+}
+
+function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources): Seen {
+  const { node, listed, isFollowing, matchIndex } = known;
+  const report = reports.find((one) => one.node === node);
+  const views = viewsOf(node, reports);
+  const [about = known] = views.filter(({ version }) => version !== '');
+  const isLeader = node === leaderNode;
+  // The connection to a paused member stays open for some seconds, so it only counts if no report can be expected.
+  const isHeard = leading
+    ? isFollowing
+    : isEarlier(about) && views.some(({ isConnected }) => isConnected);
+  const isUp = report !== undefined || isLeader || isHeard;
+  const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);
+  const index = report?.appliedIndex ?? (isFollowing ? matchIndex : undefined);
+  const isLogBehind = isFollowing && matchIndex < main.earlierCommitIndex;
+  const isVoter = known.isVoter || known.isOutgoing;
+  const ID = listed?.ID ?? 0n;
+  return {
+    ID,
+    name: listed?.name || ID.toString(16),
+    clientURLs: listed?.clientURLs ?? [],
+    state: isUp ? 'up' : listed?.name === '' ? 'not started' : 'unreachable',
+    role: isLeader ? 'leader' : !isVoter ? 'learner' : follows ? 'follower' : 'voter',
+    version: about.version,
+    lag: index === undefined ? -1 : lagOf(main, isLogBehind ? Math.min(index, matchIndex) : index),
+    syncMicros: report?.slowSyncMicros ?? 0,
+    stateBytes: report?.stateBytes ?? 0,
+    ...{ known, report, isEarlier: isEarlier(about) },
+    isLagging: isLogBehind || (index !== undefined && index < main.earlierCommitIndex),
+    works: leading
+      ? isLeader || (isFollowing && !isLogBehind)
+      : isUp && (report?.takesPart ?? true),
+  };
+}
+
+const lagOf = ({ commitIndex }: Report, index: number): number => Math.max(0, commitIndex - index);
+
+/** What the reports say about a member, its own first. */
+const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
+  reports
+    .toSorted((a, b) => Number(b.node === node) - Number(a.node === node))
+    .flatMap(({ members }) => members.filter((one) => one.node === node));
+
+/** Adds the level to versions, if only the level tells two of them apart. */
+function withLevels(members: readonly Seen[], reports: readonly Report[]): Seen[] {
+  const levelOf = ({ known }: Seen): number | undefined =>
+    viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;
+  return members.map((one) => {
+    const isAmbiguous = members.some(
+      (other) => other.version === one.version && levelOf(other) !== levelOf(one),
+    );
+    return isAmbiguous ? { ...one, version: `${one.version} (level ${levelOf(one)})` } : one;
+  });
+}

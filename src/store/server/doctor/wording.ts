@@ -1,0 +1,58 @@
+/** Parts of the doctor's sentences. */
+
+import type { Finding, ReportedProblem } from '../../api/doctor.ts';
+import type { Seen } from './picture.ts';
+
+type Named = Pick<Seen, 'name'>;
+
+/** `n1`, `n1 and n2`, or `n1, n2 and n3`. */
+export function namesOf(members: readonly Named[]): string {
+  const names = [...new Set(members.map(({ name }) => name))];
+  const last = names.pop() ?? '';
+  return names.length === 0 ? last : `${names.join(', ')} and ${last}`;
+}
+
+/** Names with the form of a verb that fits their number: `n1 is`, or `n1 and n2 are`. */
+export const subject = (members: readonly Named[], one: string, many: string): string =>
+  `${namesOf(members)} ${members.length === 1 ? one : many}`;
+
+/** `1 entry`, or `2,000 entries`. */
+export const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
+
+/** A time in microseconds as `0.4 ms` or `120 ms`. */
+export const syncText = (micros: number): string =>
+  `${(micros / 1000).toFixed(micros < 10_000 ? 1 : 0)} ms`;
+
+/** The items with equal keys, in the order of their first ones. */
+export function groupsOf<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): (readonly [Item, ...Item[]])[] {
+  const groups = new Map<string, [Item, ...Item[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
+  }
+  return [...groups.values()];
+}
+
+/** A problem, with the name of the member that has it. */
+export interface Complaint extends ReportedProblem, Named {}
+
+/** What a member says about a fault. */
+export type Reason = Pick<Complaint, 'name' | 'cause' | 'remedy'>;
+
+/** The most causes or remedies in one finding, so that all findings fit on a screen. */
+const maxReasons = 3;
+
+/** The causes and remedies of some problems, each said once. */
+export function reasonsOf(complaints: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
+  const causes = groupsOf(complaints, ({ cause }) => cause).slice(0, maxReasons);
+  const remedies = new Set(causes.map(([{ remedy }]) => remedy));
+  return {
+    cause: causes.map((group) => `at ${namesOf(group)}: ${group[0].cause}`).join('\n'),
+    remedy: [...remedies].join('\n'),
+  };
+}

@@ -18,7 +18,7 @@ import {
 } from '../../store/api/maintenance.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand } from './commands.ts';
-import { print, printJson, printTable } from './output.ts';
+import { oneLine, print, printJson, printTable } from './output.ts';
 import type { Session } from './session.ts';
 
 const hex = (id: bigint): string => id.toString(16);
@@ -152,7 +152,7 @@ export const clusterCommands: readonly CtlCommand[] = [
       print(
         `Added ${id}. Start it with an empty data directory:\n\n`,
         `  raftwright serve --name ${name} --initial-cluster-state existing \\\n`,
-        `    --initial-cluster ${cluster.join()} …\n`,
+        `    --initial-cluster ${oneLine(cluster.join())} …\n`,
       );
     },
   },
@@ -185,7 +185,7 @@ export const clusterCommands: readonly CtlCommand[] = [
       const options = { isRepeatable: false, timeoutMs: session.timeoutMs };
       await session.channel(member.clientURLs).call(drainMethod, emptyMessage.encode({}), options);
       if (json) printJson({ drained: id });
-      else print(`${member.name} serves no clients any more, and may be stopped\n`);
+      else print(`${oneLine(member.name)} serves no clients any more, and may be stopped\n`);
     },
   },
   changeOfMember('remove', 'MemberRemove', 'remove a member'),

@@ -1,5 +1,6 @@
 /** `raftwright ctl`: a store's command line, with the names of `etcdctl`. */
 
+import { escapeControls } from '../../common/escape-controls.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { StoreError } from '../../store/client/index.ts';
 import { exitStatus, UsageError } from '../exit-status.ts';
@@ -111,7 +112,7 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
     const note = isUnclear ? '. The change may have taken effect' : '';
     // The client library names its options, which are flags here.
     const message = messageOf(error).replace('tls.cert', '--cert').replace('tls.ca', '--cacert');
-    process.stderr.write(`raftwright ctl: ${message}${note}\n`);
+    process.stderr.write(`raftwright ctl: ${escapeControls(message)}${note}\n`);
     return exitStatus.invalid;
   } finally {
     session.close();

@@ -3,7 +3,7 @@
 import type { Keys } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand, CtlFlags } from './commands.ts';
-import { jsonEntry, jsonValue, print, printJson, whileRead } from './output.ts';
+import { jsonEntry, jsonValue, oneLine, print, printJson, whileRead } from './output.ts';
 
 function keysOf([key = '', to]: readonly string[], flags: CtlFlags): Keys {
   const isRange = to !== undefined;
@@ -35,9 +35,9 @@ export const keyCommands: readonly CtlCommand[] = [
       let left = flags.limit || Number.POSITIVE_INFINITY;
       for await (const entry of whileRead(store.range(keys, options))) {
         if (flags.json) printJson(jsonEntry(entry));
-        else if (flags.keysOnly) print(entry.key, newline);
+        else if (flags.keysOnly) print(oneLine(entry.key), newline);
         else if (flags.printValueOnly) print(entry.value, newline);
-        else print(entry.key, newline, entry.value, newline);
+        else print(oneLine(entry.key), newline, entry.value, newline);
         if (--left === 0) break;
       }
     },
@@ -77,7 +77,15 @@ export const keyCommands: readonly CtlCommand[] = [
       const watch = whileRead(store.watch(keysOf(args, flags), from));
       for await (const { kind, key, value, revision } of watch) {
         if (flags.json) printJson({ kind, key, revision, ...(value && jsonValue(value)) });
-        else print(kind === 'put' ? 'PUT' : 'DELETE', newline, key, newline, value ?? '', newline);
+        else
+          print(
+            kind === 'put' ? 'PUT' : 'DELETE',
+            newline,
+            oneLine(key),
+            newline,
+            value ?? '',
+            newline,
+          );
       }
     },
   },

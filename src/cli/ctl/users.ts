@@ -19,7 +19,7 @@ import { emptyMessage } from '../../store/api/maintenance.ts';
 import { afterPrefix } from '../../store/api/prefix.ts';
 import { UsageError } from '../exit-status.ts';
 import type { CtlCommand } from './commands.ts';
-import { print, printJson } from './output.ts';
+import { oneLine, print, printJson } from './output.ts';
 
 const permissionTypes = ['read', 'write', 'readwrite'] as const;
 
@@ -64,7 +64,7 @@ const listing = (
     const answer = await session.call(`Auth/${method}`, encode(args), { isRepeatable: true });
     for (const line of decode(answer)) {
       if (json) printJson(line);
-      else print(`${line}\n`);
+      else print(`${oneLine(line)}\n`);
     }
   },
 });

@@ -9,6 +9,9 @@ export const exitStatus = {
   crashed: 255,
 } as const;
 
+/** The exit statuses of `raftwright ctl doctor`, by its verdict. They are those of Nagios' plugins. */
+export const doctorStatus = { well: 0, attention: 1, broken: 2, unknown: 3 } as const;
+
 /** The command line, or a file that it names, is not valid. The message says what and why. */
 export class UsageError extends Error {
   override readonly name: string = 'UsageError';

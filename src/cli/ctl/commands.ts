@@ -25,6 +25,14 @@ export interface CtlCommand {
   /** Its own flags, besides those of all commands. */
   readonly flags: readonly string[];
   readonly about: string;
-  /** @throws StoreError, UsageError */
-  readonly run: (session: Session, args: readonly string[], flags: CtlFlags) => Promise<void>;
+  /**
+   * Resolves to the exit status, if that tells more than success.
+   *
+   * @throws StoreError, UsageError
+   */
+  readonly run: (
+    session: Session,
+    args: readonly string[],
+    flags: CtlFlags,
+  ) => Promise<void> | Promise<number>;
 }

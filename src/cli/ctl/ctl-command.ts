@@ -1,19 +1,19 @@
 /** `raftwright ctl`: a store's command line, with the names of `etcdctl`. */
 
 import { escapeControls } from '../../common/escape-controls.ts';
-import { messageOf } from '../../common/message-of.ts';
 import { StoreError } from '../../store/client/index.ts';
 import { exitStatus, UsageError } from '../exit-status.ts';
 import { integerFlag, numberFlag, parseFlags } from '../flags.ts';
 import { clusterCommands } from './cluster.ts';
 import type { CtlCommand, CtlFlags } from './commands.ts';
+import { doctorCommand } from './doctor.ts';
 import { keyCommands } from './keys.ts';
-import { Session } from './session.ts';
+import { explanationOf, Session } from './session.ts';
 import { snapshotCommands } from './snapshot.ts';
 import { userCommands } from './users.ts';
 
 const commands: readonly CtlCommand[] = [
-  ...[...keyCommands, ...clusterCommands, ...snapshotCommands, ...userCommands],
+  ...[...keyCommands, doctorCommand, ...clusterCommands, ...snapshotCommands, ...userCommands],
 ];
 
 const commandLines = commands.map(({ name, usage, about }) => {
@@ -38,6 +38,7 @@ ${commandLines.join('\n')}
   --command-timeout SECONDS   how long to try (5)
 
 ETCDCTL_ENDPOINTS, ETCDCTL_USER and so on stand for the flags about servers and users.
+doctor exits with 0 (well), 1 (needs attention), 2 (does not work) or 3 (cannot tell).
 `;
 
 const texts = [
@@ -104,15 +105,12 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
     limit: integerFlag('limit', String(given['limit']), 0, Number.MAX_SAFE_INTEGER),
   };
   try {
-    await command.run(session, rest, flags);
-    return exitStatus.valid;
+    return (await command.run(session, rest, flags)) ?? exitStatus.valid;
   } catch (error) {
     if (error instanceof UsageError) throw error;
     const isUnclear = error instanceof StoreError && error.mayHaveHappened;
     const note = isUnclear ? '. The change may have taken effect' : '';
-    // The client library names its options, which are flags here.
-    const message = messageOf(error).replace('tls.cert', '--cert').replace('tls.ca', '--cacert');
-    process.stderr.write(`raftwright ctl: ${escapeControls(message)}${note}\n`);
+    process.stderr.write(`raftwright ctl: ${escapeControls(explanationOf(error))}${note}\n`);
     return exitStatus.invalid;
   } finally {
     session.close();

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
+import { messageOf } from '../../common/message-of.ts';
 import { type Member, memberListRequest, memberListResponse } from '../../store/api/maintenance.ts';
 import { Channel } from '../../store/client/channel.ts';
 import { parseEndpoints } from '../../store/client/endpoints.ts';
@@ -86,6 +87,13 @@ export class Session {
     for (const channel of this.#channels.values()) channel.close();
   }
 }
+
+/** The text of an error. The client library names its options, which are flags here. */
+export const explanationOf = (error: unknown): string =>
+  messageOf(error)
+    .replace('tls.cert', '--cert')
+    .replace('tls.ca', '--cacert')
+    .replace('in the option auth of connect', 'with --user');
 
 function tlsOf({ cacert, cert, key }: SessionFlags): ConnectionOptions | undefined {
   if (cacert === '' && cert === '' && key === '') return undefined;

@@ -24,7 +24,7 @@ export type AsJson<T> = T extends number | bigint
       ? { readonly [Name in keyof T]?: AsJson<T[Name]> }
       : T;
 
-/** `attention`: the cluster works, and needs a person. `broken`: it takes no writes. */
+/** `attention`: the cluster works, and needs a person. `broken`: it refuses writes, or does not answer them. */
 export type Verdict = 'well' | 'attention' | 'broken';
 
 export interface Finding {
@@ -156,6 +156,8 @@ export interface Report {
   /** The median and the 99th percentile of its recent syncs, in microseconds; 0 without any. */
   readonly usualSyncMicros: number;
   readonly slowSyncMicros: number;
+  /** Whether it has the alarm NOSPACE. */
+  readonly isFull: boolean;
   readonly stateBytes: number;
   /** 0 if it is not known. */
   readonly quotaBytes: number;
@@ -197,6 +199,7 @@ export const report: MessageType<Report> = new MessageType(
     certificateEnd: int(21),
     members: repeated(message(22, () => knownMember)),
     problems: repeated(message(23, () => reportedProblem)),
+    isFull: bool(24),
   },
   'as here',
 );

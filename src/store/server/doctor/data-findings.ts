@@ -52,9 +52,9 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
   take(({ kind }) => kind === 'quota');
   const all = reporting(picture);
   const fullest = fullestOf(picture);
-  const over = all.filter(({ report }) => shareOf(report) > 1);
+  const over = all.filter(({ report }) => report.isFull);
   const findings: Finding[] = [];
-  if (shareOf(fullest) >= fullShare) {
+  if (over.length > 0 || shareOf(fullest) >= fullShare) {
     findings.push({
       severity: over.length > 0 ? 'broken' : 'attention',
       what:

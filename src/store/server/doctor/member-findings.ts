@@ -55,11 +55,13 @@ const addressOf = ({ known }: Seen): string => known.listed?.peerURLs.join() || 
 
 const hex = ({ ID }: Seen): string => ID.toString(16);
 
-export function absenceFindings({ members }: Picture, take: Take): Finding[] {
+export function absenceFindings({ members, spareVoters }: Picture, take: Take): Finding[] {
   const absent = members.filter(({ state }) => state !== 'up');
   return absent.map((one): Finding => {
     const complaints = take((complaint) => isAbout(one, complaint));
     const removal = `"raftwright ctl member remove ${hex(one)}"`;
+    // A removal needs the quorum.
+    const lastResort = spareVoters < 0 ? '' : `. If it is lost for good, run ${removal}`;
     const isAdded = one.state === 'not started';
     const usual = isAdded
       ? {
@@ -68,7 +70,7 @@ export function absenceFindings({ members }: Picture, take: Take): Finding[] {
         }
       : {
           cause: `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
-          remedy: `start it, or check its log, its machine and the network. If it is lost for good, run ${removal}`,
+          remedy: `start it, or check its log, its machine and the network${lastResort}`,
         };
     const reasons = complaints.length > 0 ? reasonsOf(complaints) : usual;
     return {
@@ -234,6 +236,18 @@ export function versionFindings({ members }: Picture): Finding[] {
   const groups = groupsOf(running, ({ version }) => version);
   const earlier = running.filter(({ isEarlier }) => isEarlier);
   const unchecked = `. The disks, links and certificates of ${namesOf(earlier)} cannot be checked`;
+  const brief = members.filter(({ report }) => report?.isBrief);
+  if (groups.length < 2 && brief.length > 0) {
+    return [
+      {
+        severity: 'note',
+        what: `${subject(brief, 'is', 'are')} only checked in part`,
+        cause:
+          'etcd and earlier versions tell nothing of links, disks, certificates and the history',
+        remedy: 'run this version on all members',
+      },
+    ];
+  }
   if (groups.length < 2) return [];
   const versions = groups.map((group) => `${subject(group, 'runs', 'run')} ${group[0].version}`);
   return [

@@ -35,7 +35,8 @@ export interface Picture {
 export function pictureOf(reports: readonly Report[]): Picture {
   const leaderNode = leaderIn(reports);
   const full = reports.filter(({ isBrief }) => !isBrief);
-  const leading = full.find(({ node }) => node === leaderNode);
+  // Its report may be from before its election.
+  const leading = full.find(({ node, leader }) => node === leaderNode && leader === node);
   const main =
     leading ??
     (full.length > 0 ? full : reports).reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
@@ -77,7 +78,8 @@ interface Sources {
 }
 
 function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources): Seen {
-  const { node, listed, isFollowing, matchIndex } = known;
+  const { node, listed, matchIndex } = known;
+  const isFollowing = leading !== undefined && known.isFollowing;
   const report = reports.find((one) => one.node === node);
   const views = viewsOf(node, reports);
   const [about = known] = views.filter(({ version }) => version !== '');

@@ -11,6 +11,7 @@ import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
+import { alarmsOf } from '../maintenance/alarms.ts';
 import type { Member } from '../member.ts';
 import type { SyncTimes } from './sync-times.ts';
 
@@ -72,6 +73,7 @@ export class Reporter {
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
       usualSyncMicros: syncs.quantileMicros(0.5),
       slowSyncMicros: syncs.quantileMicros(0.99),
+      isFull: alarmsOf(member, flags.quotaBytes).some(({ name }) => name === 'NOSPACE'),
       stateBytes: keyspace.bytes,
       quotaBytes: flags.quotaBytes,
       revision: keyspace.revision,

@@ -1,0 +1,211 @@
+/** Gets the reports of as many members as possible, quickly: from all endpoints, and then from the missing members. */
+
+import type { GrpcClient } from '../../rpc/grpc/client.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import type { Headers } from '../../rpc/http2/header-table.ts';
+import { after } from '../../rpc/timers.ts';
+import {
+  diagnosis,
+  doctorMethod,
+  knownMember,
+  type Report,
+  report,
+} from '../../store/api/doctor.ts';
+import {
+  type Member,
+  memberListResponse,
+  type StatusResponse,
+  statusResponse,
+} from '../../store/api/maintenance.ts';
+import type { Channel } from '../../store/client/channel.ts';
+import { StoreError } from '../../store/client/index.ts';
+import { explanationOf, type Session } from './session.ts';
+
+/** Why an endpoint has given no report. */
+export interface Failure {
+  readonly endpoint: string;
+  /** `silent`: no member answers there. `waiting`: one runs, but has not logged the user in. `refused`: all else. */
+  readonly kind: 'silent' | 'waiting' | 'refused';
+  readonly reason: string;
+}
+
+export interface Consultation {
+  /** At most one of each member. */
+  readonly reports: readonly Report[];
+  /** Of the endpoints that the user has named. */
+  readonly failures: readonly Failure[];
+  /** The endpoints whose members belong to another cluster than that of the reports. */
+  readonly strangers: readonly string[];
+}
+
+/** The answer of a member that does not know the doctor: an earlier version, or etcd. */
+interface Brief {
+  readonly status: StatusResponse;
+  readonly members: readonly Member[];
+}
+
+interface Answer {
+  readonly endpoint: string;
+  /** Its own is the first. */
+  readonly reports: readonly Report[];
+  readonly brief?: Brief;
+}
+
+/**
+ * The share of the command's time that the other members have after the first answer: 2 s by default. A member waits up
+ * to a second for its peers, and may have to check a password before.
+ */
+const graceShare = 0.4;
+
+const empty = new Uint8Array(0);
+
+export async function consult(session: Session): Promise<Consultation> {
+  const answers: Answer[] = [];
+  const failures = new Map<string, Failure>();
+  const visits = new Map<string, Promise<void>>();
+  let isOver = false;
+  let end = (): void => {};
+  const ended = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  let cancel = after(session.timeoutMs, end);
+  const visit = async (urls: readonly string[]): Promise<void> => {
+    const endpoint = urls.join();
+    // What holds if the time runs out.
+    const expect = (kind: Failure['kind'], reason: string): void =>
+      void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
+    try {
+      expect('silent', 'no answer in time');
+      const answer = await ask(session.channel(urls), () =>
+        expect('waiting', 'the member runs, but has not logged the user in'),
+      );
+      if (isOver) return;
+      failures.delete(endpoint);
+      if (answers.push({ endpoint, ...answer }) === 1) {
+        cancel();
+        cancel = after(graceShare * session.timeoutMs, end);
+      }
+      await Promise.all(missingIn(answers).map(visitOnce));
+    } catch (error) {
+      const reason = explanationOf(error);
+      const hasAddress = /^\S+:\d+: /.test(reason);
+      const kind = isSilence(error) ? 'silent' : 'refused';
+      failures.set(endpoint, {
+        endpoint,
+        kind,
+        reason: hasAddress ? reason : `${endpoint}: ${reason}`,
+      });
+    }
+  };
+  /** Resolves at once if the member is being asked already. */
+  const visitOnce = async (urls: readonly string[]): Promise<void> => {
+    if (visits.has(urls.join()) || urls.some((url) => visits.has(hostOf(url)))) return;
+    const visiting = visit(urls);
+    for (const key of [urls.join(), ...urls.map(hostOf)]) visits.set(key, visiting);
+    await visiting;
+  };
+  await Promise.race([ended, Promise.all(session.endpoints.map((url) => visitOnce([url])))]);
+  isOver = true;
+  cancel();
+  return {
+    ...join(answers),
+    failures: session.endpoints.flatMap((endpoint) => failures.get(endpoint) ?? []),
+  };
+}
+
+/** An endpoint or a URL as `host:port`. */
+export const hostOf = (url: string): string => url.replace(/^\w+:\/\/|\/$/g, '');
+
+const isSilence = (error: unknown): boolean =>
+  (error instanceof GrpcError || error instanceof StoreError) &&
+  (error.code === codes.unavailable || error.code === codes.deadlineExceeded);
+
+/**
+ * Asks one member, once. It does so without the user, too, because a login needs a majority, and the store may not
+ * check users.
+ *
+ * @param onLogin called when the answer depends on the login
+ */
+async function ask(channel: Channel, onLogin: () => void): Promise<Omit<Answer, 'endpoint'>> {
+  const client = await channel.connected();
+  const asUser = channel.metadata().then((metadata) => {
+    if (metadata.length > 0) return askWith(client, metadata);
+    return asNobody;
+  });
+  const asNobody = askWith(client, []);
+  void asNobody.catch(onLogin);
+  return Promise.any([asUser, asNobody]).catch(() => asUser);
+}
+
+async function askWith(client: GrpcClient, metadata: Headers): Promise<Omit<Answer, 'endpoint'>> {
+  const call = (path: string): Promise<Buffer> => client.unary(path, empty, { metadata });
+  try {
+    return { reports: diagnosis.decode(await call(doctorMethod)).reports };
+  } catch (error) {
+    if (!(error instanceof GrpcError) || error.code !== codes.unimplemented) throw error;
+    const status = statusResponse.decode(await call('/etcdserverpb.Maintenance/Status'));
+    const { members } = memberListResponse.decode(await call('/etcdserverpb.Cluster/MemberList'));
+    return { reports: [], brief: { status, members } };
+  }
+}
+
+/** The client addresses of the members without a report. */
+function missingIn(answers: readonly Answer[]): (readonly string[])[] {
+  const { reports } = join(answers);
+  return reports
+    .flatMap(({ members }) => members)
+    .filter(({ node }) => !reports.some((one) => one.node === node))
+    .map(({ listed }) => listed?.clientURLs ?? [])
+    .filter((urls) => urls.length > 0);
+}
+
+/** Keeps the reports of the cluster from which most have come. */
+function join(answers: readonly Answer[]): Omit<Consultation, 'failures'> {
+  const full = answers.flatMap(({ reports }) => reports);
+  const countOf = ({ cluster }: Report): number =>
+    cluster === '' ? 0 : full.filter((other) => other.cluster === cluster).length;
+  const [best] = full.toSorted((a, b) => countOf(b) - countOf(a));
+  const isOurs = ({ cluster }: Report): boolean => cluster === '' || cluster === best?.cluster;
+  const ours = full.filter(isOurs);
+  const briefs = answers.flatMap(({ brief }) => brief ?? []);
+  // Members tell ids. Only full reports have the names of their nodes.
+  const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
+  const isKnown = ({ status }: Brief): boolean =>
+    known.some(({ listed }) => listed?.ID === status.header?.memberId);
+  const all = [...ours, ...briefs.filter(isKnown).map((brief) => reportOf(brief, known))];
+  return {
+    reports: all.filter((one, at) => all.findIndex(({ node }) => node === one.node) === at),
+    strangers: answers
+      .filter(({ reports, brief }) => !reports.every(isOurs) || (brief && !isKnown(brief)))
+      .map(({ endpoint }) => endpoint),
+  };
+}
+
+function reportOf({ status, members }: Brief, known: Report['members']): Report {
+  const nodeOf = (id = 0n): string =>
+    known.find(({ listed }) => listed?.ID === id)?.node ?? (id === 0n ? '' : id.toString(16));
+  const own = status.header?.memberId;
+  const hasAlarm = (id: bigint, name: string): boolean =>
+    status.errors.some((error) => error.includes(`memberID:${id} alarm:${name}`));
+  return report.create({
+    node: nodeOf(own),
+    isBrief: true,
+    takesPart: true,
+    term: status.raftTerm,
+    leader: nodeOf(status.leader),
+    commitIndex: status.raftIndex,
+    appliedIndex: status.raftAppliedIndex,
+    isFull: status.errors.some((error) => error.includes('alarm:NOSPACE')),
+    stateBytes: status.dbSizeInUse,
+    quotaBytes: status.dbSizeQuota,
+    revision: status.header?.revision ?? 0,
+    members: members.map((listed) =>
+      knownMember.create({
+        node: nodeOf(listed.ID),
+        listed,
+        isVoter: !listed.isLearner,
+        isCorrupt: hasAlarm(listed.ID, 'CORRUPT'),
+      }),
+    ),
+  });
+}

@@ -1,0 +1,155 @@
+/** `raftwright ctl doctor`: whether a cluster is well, and if not, what to do. */
+
+import { escapeControls } from '../../common/escape-controls.ts';
+import { sizeText } from '../../common/size-text.ts';
+import { after } from '../../rpc/timers.ts';
+import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
+import { diagnose } from '../../store/server/doctor/diagnose.ts';
+import { pictureOf } from '../../store/server/doctor/picture.ts';
+import { syncText } from '../../store/server/doctor/wording.ts';
+import { doctorStatus } from '../exit-status.ts';
+import { table } from '../table.ts';
+import type { CtlCommand } from './commands.ts';
+import { type Consultation, consult, type Failure, hostOf } from './consultation.ts';
+import { print, printJson } from './output.ts';
+
+/** A diagnosis, or why there is none. */
+interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'findings' | 'facts'> {
+  readonly verdict: keyof typeof doctorStatus;
+  /** Null if it is not known. */
+  readonly spareVoters: number | null;
+}
+
+/** An election should end within this time, in milliseconds. */
+const electionMs = 1000;
+
+export const doctorCommand: CtlCommand = {
+  name: 'doctor',
+  usage: '',
+  flags: [],
+  about: 'say whether the cluster is well, and what to do',
+  async run(session, _, { json }) {
+    let consultation = await consult(session);
+    if (mayBeElecting(consultation)) {
+      await new Promise<void>((resolve) => void after(electionMs, resolve));
+      consultation = await consult(session);
+    }
+    const result = resultOf(consultation);
+    const members = result.members.map(({ ID, ...member }) => ({ id: ID.toString(16), ...member }));
+    if (json) printJson({ ...result, members });
+    else print(screenOf(result, Math.min(process.stdout.columns || 100, 120)));
+    return doctorStatus[result.verdict];
+  },
+};
+
+function mayBeElecting({ reports }: Consultation): boolean {
+  if (reports.length === 0) return false;
+  const { leader, spareVoters } = pictureOf(reports);
+  return leader === undefined && spareVoters >= 0;
+}
+
+export function resultOf({ reports, failures, strangers }: Consultation): Result {
+  if (reports.length === 0) return withoutReports(failures);
+  // These have a finding of their own.
+  const explained = pictureOf(reports)
+    .members.filter(
+      ({ state, report }) => state !== 'up' || report === undefined || report.isDrained,
+    )
+    .flatMap(({ clientURLs }) => clientURLs.map(hostOf));
+  const failed = failures.filter(({ endpoint }) => !explained.includes(hostOf(endpoint)));
+  const own: Finding[] = [
+    ...failed.map(
+      ({ endpoint, reason }): Finding => ({
+        severity: 'attention',
+        what: `The endpoint ${endpoint} gives no answer`,
+        cause: reason,
+        remedy: 'check this address in --endpoints, the way to it, and the log of its member',
+      }),
+    ),
+    ...strangers.map(
+      (endpoint): Finding => ({
+        severity: 'attention',
+        what: `The endpoint ${endpoint} belongs to another cluster`,
+        cause: 'its member has another history than the members above',
+        remedy: 'correct --endpoints, or the --data-dir and --initial-cluster of that member',
+      }),
+    ),
+  ];
+  const { verdict, summary, spareVoters, members, findings, facts } = diagnose(reports, own);
+  return { verdict, summary, spareVoters, members, findings, facts };
+}
+
+/** The meaning of each kind of failure, if no member has reported. The first that occurs decides. */
+const obstacles = [
+  {
+    kind: 'refused',
+    verdict: 'unknown',
+    summary: 'The state of the cluster is not known.',
+    what: 'The doctor is refused',
+    remedy:
+      'check --user, --cacert, --cert and --key, and whether the endpoints need http:// or https://',
+  },
+  {
+    kind: 'waiting',
+    verdict: 'broken',
+    summary: 'The cluster does not work.',
+    what: 'The members that run cannot log the user in, probably because they have no majority',
+    remedy: 'ask as root, who can log in without a majority, or start the other members',
+  },
+  {
+    kind: 'silent',
+    verdict: 'broken',
+    summary: 'The cluster does not work, or cannot be reached from here.',
+    what: 'No member answers',
+    remedy:
+      'start the members, or read in their logs why they have stopped or wait. Name all of them in --endpoints, because others may run',
+  },
+] as const;
+
+function withoutReports(failures: readonly Failure[]): Result {
+  const { verdict, summary, what, remedy } =
+    obstacles.find(({ kind }) => failures.some((failure) => failure.kind === kind)) ?? obstacles[0];
+  const cause = failures.map(({ reason }) => reason).join('\n');
+  const findings = [{ severity: 'broken', what, cause, remedy } as const];
+  return { verdict, summary, spareVoters: null, members: [], findings, facts: [] };
+}
+
+const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'ADDRESS'];
+
+const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as const;
+
+/** @param width of the lines, in characters. Only the table and long words exceed it */
+export function screenOf({ summary, members, findings, facts }: Result, width: number): string {
+  const paragraphs = [
+    wrapped('', [summary], width),
+    members.length === 0 ? [] : table([header, ...members.map(rowOf)]),
+    ...findings.map(({ severity, what, cause, remedy }) => [
+      ...wrapped(labels[severity].padEnd(11), [what], width),
+      ...wrapped('  cause:   ', cause.split('\n'), width),
+      ...wrapped('  remedy:  ', remedy.split('\n'), width),
+    ]),
+    wrapped('', facts, width),
+  ];
+  const texts = paragraphs.filter(({ length }) => length > 0).map((lines) => lines.join('\n'));
+  return `${texts.join('\n\n')}\n`;
+}
+
+function rowOf(member: MemberHealth): string[] {
+  const { name, state, role, version, lag, syncMicros, stateBytes, clientURLs } = member;
+  const numbers = [
+    lag < 0 ? '' : String(lag),
+    syncMicros === 0 ? '' : syncText(syncMicros),
+    stateBytes === 0 ? '' : sizeText(stateBytes),
+  ];
+  const cells = [name, state, role, version, ...numbers, clientURLs.join()];
+  return cells.map((cell) => escapeControls(cell) || '-');
+}
+
+/** Each text begins a line. The first has the label before it, and all others as many spaces. */
+function wrapped(label: string, texts: readonly string[], width: number): string[] {
+  const room = Math.max(20, width - label.length);
+  const line = new RegExp(`\\S.{0,${room - 1}}(?= |$)|\\S+`, 'g');
+  return texts
+    .flatMap((text) => escapeControls(text).match(line) ?? [])
+    .map((text, at) => `${at === 0 ? label : ' '.repeat(label.length)}${text}`);
+}

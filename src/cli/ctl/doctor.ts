@@ -92,7 +92,7 @@ const obstacles = [
   {
     kind: 'waiting',
     verdict: 'broken',
-    summary: 'The cluster does not work.',
+    summary: 'The cluster does not take writes.',
     what: 'The members that run cannot log the user in, probably because they have no majority',
     remedy: 'ask as root, who can log in without a majority, or start the other members',
   },

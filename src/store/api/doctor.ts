@@ -153,7 +153,9 @@ export interface Report {
   readonly earlierCommitIndex: number;
   /** Whether an entry has waited for its commit for some seconds, in one term. */
   readonly isStuck: boolean;
-  /** The median and the 99th percentile of its recent syncs, in microseconds; 0 without any. */
+  /** The number of its recent syncs. */
+  readonly syncCount: number;
+  /** Their median and their 99th percentile, in microseconds; 0 without any. */
   readonly usualSyncMicros: number;
   readonly slowSyncMicros: number;
   /** Whether it has the alarm NOSPACE. */
@@ -200,6 +202,7 @@ export const report: MessageType<Report> = new MessageType(
     members: repeated(message(22, () => knownMember)),
     problems: repeated(message(23, () => reportedProblem)),
     isFull: bool(24),
+    syncCount: int(25),
   },
   'as here',
 );

@@ -18,8 +18,8 @@ const longHistory = { revisions: 100_000, share: 0.25 };
 /** After this time without a compaction, the clients that compacted have stopped to do so. In seconds. */
 const abandonedSeconds = 24 * 3600;
 
-/** A disk is slow if half of its syncs take this long, or one in a hundred. In microseconds. */
-const slowDisk = { usual: 50_000, slow: 500_000 };
+/** A disk is slow if half of its syncs take this long. Fewer syncs may all be from the start, when the process is busy. */
+const slowDisk = { micros: 50_000, syncs: 20 };
 
 /** A quota from this size on stands for none. */
 const unlimitedBytes = 1e15;
@@ -126,10 +126,10 @@ export function historyFindings(picture: Picture): Finding[] {
 export function diskFindings(picture: Picture, take: Take): Finding[] {
   const logged = take(({ kind }) => kind === 'disk');
   const measured = reporting(picture).flatMap(({ name, report }): Reason[] => {
-    const { usualSyncMicros: usual, slowSyncMicros: slow } = report;
-    const isSlow = usual >= slowDisk.usual || slow >= slowDisk.slow;
+    const { syncCount, usualSyncMicros: usual, slowSyncMicros: slow } = report;
+    const isSlow = syncCount >= slowDisk.syncs && usual >= slowDisk.micros;
     if (!isSlow || logged.some((complaint) => complaint.name === name)) return [];
-    const cause = `half of the recent syncs took ${syncText(usual)} or more, and the slowest ${syncText(slow)}`;
+    const cause = `half of the last ${syncCount} syncs took ${syncText(usual)} or more, and some ${syncText(slow)}`;
     const remedy = 'move other work off the disk, or move the data directory to an SSD of its own';
     return [{ name, cause, remedy }];
   });

@@ -33,7 +33,7 @@ const fromOutside: readonly string[] = ['slow-request', 'caller'];
 const verdictTexts: { readonly [verdict in Verdict]: string } = {
   well: 'The cluster is well.',
   attention: 'The cluster works, but needs attention.',
-  broken: 'The cluster does not work.',
+  broken: 'The cluster does not take writes.',
 };
 
 /**

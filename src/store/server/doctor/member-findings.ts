@@ -9,7 +9,7 @@ export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
 
 export function quorumFindings(picture: Picture, take: Take): Finding[] {
   const { members, main, leader, voters, spareVoters } = picture;
-  const complaints = take(({ kind }) => kind === 'leader');
+  const complaints = take(({ kind }) => kind === 'leader' && leader === undefined);
   const severity = 'broken';
   if (spareVoters < 0) {
     const missing = members.filter(
@@ -21,10 +21,10 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     return [
       {
         severity,
-        what: 'The quorum is lost',
+        what: 'There is no quorum',
         cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'takes', 'take')} no part${isCutOff ? doubt : ''}`,
         remedy:
-          'bring these members back with their data. Only if they are lost for good, see "When a majority is lost" in docs/backup.md',
+          'bring these members up, each on its own data directory. Only if they are lost for good, see "When a majority is lost" in docs/backup.md',
       },
     ];
   }
@@ -140,11 +140,13 @@ function linksText(center: Seen, links: readonly Link[]): string {
 }
 
 /** Members that run, but do not do their part. Each gets the first finding that fits. */
-export function progressFindings(picture: Picture): Finding[] {
+export function progressFindings(picture: Picture, take: Take): Finding[] {
   const { members, leader } = picture;
   const unlinked = new Set(brokenLinks(picture).flatMap(({ from, to }) => [from, to]));
   const faultOf = (one: Seen): Omit<Finding, 'severity'> | undefined => {
     const { name, report, lag } = one;
+    const complaints = take((it) => it.kind === 'leader' && it.name === name);
+    const logged = complaints.length > 0 && reasonsOf(complaints);
     // The finding on its links has the cause.
     const isExplained = unlinked.has(one);
     if (report === undefined && !one.isEarlier && !isExplained) {
@@ -160,6 +162,7 @@ export function progressFindings(picture: Picture): Finding[] {
         what: `${name} runs, but takes no part yet`,
         cause: 'a majority of the members has not admitted it, or it has lost data',
         remedy: 'let a majority of the members run. Its log says what it waits for',
+        ...logged,
       };
     }
     if (leader === undefined) return undefined;
@@ -177,6 +180,7 @@ export function progressFindings(picture: Picture): Finding[] {
       what: `${name} does not hear the leader ${leader.name}`,
       cause: 'it has just started, or messages between the two are lost or late',
       remedy: 'ask again. If it lasts, check the network between the two',
+      ...logged,
     };
   };
   return members

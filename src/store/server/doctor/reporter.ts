@@ -1,4 +1,4 @@
-/** Makes a member's report on itself, from memory: it needs neither a leader nor the disk of the log. */
+/** Makes a member's report on itself, which the doctor joins with others. It needs no leader. */
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ export interface ReporterOptions {
   /** Of the package. */
   readonly version: string;
   readonly levels: Pick<Levels, 'toldBy'>;
-  readonly syncs: Pick<SyncTimes, 'quantileMicros'>;
+  readonly syncs: Pick<SyncTimes, 'summary'>;
   readonly isDrained: () => boolean;
 }
 
@@ -71,8 +71,7 @@ export class Reporter {
       ...{ term, leader: status.leader ?? '', commitIndex, appliedIndex },
       earlierCommitIndex: earlier?.commitIndex ?? 0,
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
-      usualSyncMicros: syncs.quantileMicros(0.5),
-      slowSyncMicros: syncs.quantileMicros(0.99),
+      ...syncs.summary(),
       isFull: alarmsOf(member, flags.quotaBytes).some(({ name }) => name === 'NOSPACE'),
       stateBytes: keyspace.bytes,
       quotaBytes: flags.quotaBytes,

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { DiskObserver } from '../../../storage/index.ts';
+import type { Report } from '../../api/doctor.ts';
 
 /** How many syncs are kept. */
 const kept = 128;
@@ -31,13 +32,16 @@ export class SyncTimes {
     };
   }
 
-  /**
-   * The time within which this share of the recent syncs has ended, in microseconds; 0 without any. The rank is rounded
-   * down, so that one slow sync among a few does not decide.
-   */
-  quantileMicros(share: number): number {
+  summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
     const sinceMs = this.#clock.now() - recentMs;
     const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();
-    return Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * share)] ?? 0));
+    // The rank is rounded down, so that a single slow sync does not decide.
+    const quantile = (share: number): number =>
+      Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * share)] ?? 0));
+    return {
+      syncCount: recent.length,
+      usualSyncMicros: quantile(0.5),
+      slowSyncMicros: quantile(0.99),
+    };
   }
 }

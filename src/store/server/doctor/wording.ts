@@ -50,7 +50,9 @@ const maxReasons = 3;
 /** The causes and remedies of some problems, each said once. */
 export function reasonsOf(complaints: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
   const causes = groupsOf(complaints, ({ cause }) => cause).slice(0, maxReasons);
-  const remedies = new Set(causes.map(([{ remedy }]) => remedy));
+  const remedies = new Set(
+    causes.map((group) => group[0].remedy.replaceAll('this member', () => namesOf(group))),
+  );
   return {
     cause: causes.map((group) => `at ${namesOf(group)}: ${group[0].cause}`).join('\n'),
     remedy: [...remedies].join('\n'),

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from '../../src/store/client/index.ts';
 import { Child, repositoryFile, run } from '../process.ts';
-import { Members } from '../store/server/members.ts';
+import { Members, post } from '../store/server/members.ts';
 
 const program = repositoryFile('bin/raftwright');
 const patience = ['--command-timeout', '1000'];
@@ -96,4 +96,27 @@ test('mistakes are named', async () => {
   await refused(['member', 'remove', 'n1'], /an id is a number such as/);
   await refused(['member', 'add', 'n1'], /member add needs --peer-urls/);
   await refused(['user', 'add', 'ann'], /user add needs a password/);
+});
+
+test('texts of the store stay text on a terminal, and keep their bytes in a pipe', async () => {
+  const [raw, shown] = ['x\x1b[2J\u009b\u202e\ny', 'x\\u001b[2J\\u009b\\u202e\\ny'];
+  const { endpoints, ports } = await Members.start(1);
+  const base64 = Buffer.from(raw).toString('base64');
+  await post(ports[0], 'kv/put', { key: base64, value: base64 });
+  await post(ports[0], 'auth/user/add', { name: raw, options: { no_password: true } });
+  const flags = ['--endpoints', endpoints, ...patience];
+  const terminal = ['--import', 'data:text/javascript,process.stdout.isTTY=true', program, 'ctl'];
+  const onTerminal = async (...args: readonly string[]): Promise<string> =>
+    (await run(process.execPath, [...terminal, ...args, ...flags])).stdout;
+  const lines = shown.replace('\\n', '\n');
+  assert.equal(await onTerminal('get', raw), `${shown}\n${lines}\n`);
+  assert.equal(await onTerminal('user', 'list'), `${shown}\n`);
+  const json = await onTerminal('get', raw, '--json');
+  assert.ok(json.includes(shown));
+  assert.equal(JSON.parse(json).value, raw);
+  assert.equal((await run(program, ['ctl', 'get', raw, ...flags])).stdout, `${raw}\n${raw}\n`);
+
+  const watch = new Child(process.execPath, [...terminal, 'watch', raw, '--rev', '2', ...flags]);
+  await watch.until(({ stdout }) => stdout === `PUT\n${shown}\n${lines}\n`);
+  watch.process.kill();
 });

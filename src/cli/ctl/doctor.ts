@@ -87,7 +87,7 @@ const obstacles = [
     summary: 'The state of the cluster is not known.',
     what: 'The doctor is refused',
     remedy:
-      'check --user, --cacert, --cert and --key, and whether the endpoints need http:// or https://',
+      'name a user with --user if the store has users. For TLS, check https://, --cacert, --cert and --key',
   },
   {
     kind: 'waiting',
@@ -110,7 +110,8 @@ function withoutReports(failures: readonly Failure[]): Result {
   const { verdict, summary, what, remedy } =
     obstacles.find(({ kind }) => failures.some((failure) => failure.kind === kind)) ?? obstacles[0];
   const cause = failures.map(({ reason }) => reason).join('\n');
-  const findings = [{ severity: 'broken', what, cause, remedy } as const];
+  const severity = verdict === 'broken' ? verdict : 'attention';
+  const findings = [{ severity, what, cause, remedy } as const];
   return { verdict, summary, spareVoters: null, members: [], findings, facts: [] };
 }
 

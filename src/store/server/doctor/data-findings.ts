@@ -133,7 +133,9 @@ export function diskFindings(picture: Picture, take: Take): Finding[] {
     const remedy = 'move other work off the disk, or move the data directory to an SSD of its own';
     return [{ name, cause, remedy }];
   });
-  const slow = [...logged, ...measured];
+  const slow = picture.members.flatMap(({ name }) =>
+    [...logged, ...measured].filter((it) => it.name === name),
+  );
   if (slow.length === 0) return [];
   const what = subject(slow, 'has a slow disk', 'have slow disks');
   return [{ severity: 'attention', what, ...reasonsOf(slow) }];

@@ -79,10 +79,11 @@ function problemFindings(complaints: readonly Complaint[]): Finding[] {
   });
 }
 
-function quorumText({ leader, voters, spareVoters }: Picture): string {
+function quorumText({ members, leader, voters, spareVoters }: Picture): string {
   const working = voters.filter(({ works }) => works).length;
   const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
-  if (spareVoters < 0) return `${count}, which is no quorum.`;
+  const witnesses = namesOf(members.filter(({ report }) => report !== undefined));
+  if (spareVoters < 0) return `As far as ${witnesses} can see, ${count}, which is no quorum.`;
   if (leader === undefined) return `${count}, but none leads.`;
   const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
   return `${leader.name} leads, and ${count}. It survives ${reserve}.`;

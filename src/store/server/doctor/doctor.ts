@@ -27,14 +27,19 @@ const note: MessageType<Note> = new MessageType({
 });
 
 export interface DoctorOptions {
-  readonly member: Pick<Member, 'node' | 'header' | 'machine'>;
+  readonly member: Pick<Member, 'header' | 'machine'>;
   readonly reporter: Pick<Reporter, 'report'>;
   readonly clock: Clock;
   readonly tell: (member: string, bytes: Uint8Array) => void;
 }
 
-/** How long the other members have for their reports, in milliseconds. */
-const patienceMs = 1000;
+/**
+ * While a report is missing, all members are asked again after this time, in milliseconds. So a lost message does no
+ * harm, and no report is from before an election that has happened meanwhile.
+ */
+const attemptMs = 250;
+
+const maxAttempts = 4;
 
 /** The most calls that wait for one round. */
 const maxCalls = 100;
@@ -74,21 +79,22 @@ export class Doctor {
       return void this.#round.calls.push(call);
     }
     const { reporter, clock, tell } = this.#options;
-    const own = reporter.report();
+    let attempts = 0;
+    const askAll = (): void => {
+      if (attempts++ === maxAttempts) return this.#end(round);
+      const own = reporter.report();
+      const question = note.encode({ round: round.number });
+      for (const { node } of own.members) if (node !== own.node) tell(node, question);
+      this.#add(round, own);
+    };
     const round: Round = {
       number: ++this.#rounds,
       calls: [call],
       reports: new Map(),
-      cancel: clock.after(patienceMs, () => {
-        // There may have been an election meanwhile.
-        round.reports.set(own.node, reporter.report());
-        this.#end(round);
-      }),
+      cancel: clock.every(attemptMs, askAll),
     };
     this.#round = round;
-    const question = note.encode({ round: round.number });
-    for (const { node } of own.members) if (node !== own.node) tell(node, question);
-    this.#add(round, own);
+    askAll();
   }
 
   #add(round: Round, added: Report): void {

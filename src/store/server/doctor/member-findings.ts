@@ -69,7 +69,9 @@ export function absenceFindings({ members, spareVoters }: Picture, take: Take): 
           remedy: `start it with --initial-cluster-state existing, or undo the change by ${removal}`,
         }
       : {
-          cause: `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
+          cause: one.isConnected
+            ? `it accepts connections at ${addressOf(one)}, but sends nothing: it is paused, or cannot connect back`
+            : `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
           remedy: `start it, or check its log, its machine and the network${lastResort}`,
         };
     const reasons = complaints.length > 0 ? reasonsOf(complaints) : usual;
@@ -224,8 +226,10 @@ export function changeFindings({ members, voters }: Picture): Finding[] {
     }
     return found;
   });
-  if (voters.length % 2 === 1 || findings.length > 0) return findings;
+  // A member without a vote may be about to get one.
+  if (voters.length % 2 === 1 || voters.length < members.length || isJoint) return findings;
   return [
+    ...findings,
     {
       severity: 'note',
       what: `The cluster has ${counted(voters.length, 'voter')}`,

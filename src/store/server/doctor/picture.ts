@@ -15,6 +15,8 @@ export interface Seen extends MemberHealth {
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly isEarlier: boolean;
+  /** Whether the connection of any member to it is open. */
+  readonly isConnected: boolean;
   /** Whether it lacks entries that were committed some seconds ago. */
   readonly isLagging: boolean;
   /** Whether the cluster can rely on it for a quorum now. */
@@ -84,10 +86,9 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
   const views = viewsOf(node, reports);
   const [about = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
+  const isConnected = views.some((view) => view.isConnected);
   // The connection to a paused member stays open for some seconds, so it only counts if no report can be expected.
-  const isHeard = leading
-    ? isFollowing
-    : isEarlier(about) && views.some(({ isConnected }) => isConnected);
+  const isHeard = leading ? isFollowing : isEarlier(about) && isConnected;
   const isUp = report !== undefined || isLeader || isHeard;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);
   const index = report?.appliedIndex ?? (isFollowing ? matchIndex : undefined);
@@ -96,7 +97,7 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
   const ID = listed?.ID ?? 0n;
   return {
     ID,
-    name: listed?.name || ID.toString(16),
+    name: listed?.name || (report && views[0]?.listed?.name) || ID.toString(16),
     clientURLs: listed?.clientURLs ?? [],
     state: isUp ? 'up' : listed?.name === '' ? 'not started' : 'unreachable',
     role: isLeader ? 'leader' : !isVoter ? 'learner' : follows ? 'follower' : 'voter',
@@ -104,11 +105,11 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
     lag: index === undefined ? -1 : lagOf(main, isLogBehind ? Math.min(index, matchIndex) : index),
     syncMicros: report?.slowSyncMicros ?? 0,
     stateBytes: report?.stateBytes ?? 0,
-    ...{ known, report, isEarlier: isEarlier(about) },
+    ...{ known, report, isConnected, isEarlier: isEarlier(about) },
     isLagging: isLogBehind || (index !== undefined && index < main.earlierCommitIndex),
     works: leading
       ? isLeader || (isFollowing && !isLogBehind)
-      : isUp && (report?.takesPart ?? true),
+      : isUp && (report === undefined || (leaderNode === undefined ? report.takesPart : follows)),
   };
 }
 

@@ -17,7 +17,16 @@ import type { SyncTimes } from './sync-times.ts';
 
 export interface ReporterOptions {
   readonly member: Member;
-  readonly flags: Pick<MemberFlags, 'quotaBytes' | 'retention' | 'peerTls' | 'clientTls'>;
+  readonly flags: Pick<
+    MemberFlags,
+    | 'name'
+    | 'advertiseClientUrls'
+    | 'advertisePeerUrls'
+    | 'quotaBytes'
+    | 'retention'
+    | 'peerTls'
+    | 'clientTls'
+  >;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   readonly clock: Clock;
   readonly problems: Pick<Problems, 'open'>;
@@ -86,14 +95,19 @@ export class Reporter {
   }
 
   #members({ membership, peers, electionTicks }: RaftStatus): KnownMember[] {
-    const { member, guard, levels, version } = this.#options;
+    const { member, flags, guard, levels, version } = this.#options;
     const listed = listedMembers(member);
-    return nodesOf(member).map((node, at) => {
+    // A new member is not in its own list until it has got the log.
+    const own = {
+      ...{ ID: member.id, name: flags.name, isLearner: true },
+      ...{ peerURLs: flags.advertisePeerUrls, clientURLs: flags.advertiseClientUrls },
+    };
+    return [...new Set([...nodesOf(member), member.node])].map((node, at) => {
       const about = node === member.node ? { version, level: ownLevel } : levels.toldBy(node);
       const { ticksSinceContact = 0, matchIndex = 0 } = peers.find((it) => it.peer === node) ?? {};
       return {
         node,
-        listed: listed[at],
+        listed: listed[at] ?? own,
         isVoter: membership.voters.some((voter) => voter === node),
         isOutgoing: membership.outgoing.some((voter) => voter === node),
         isCorrupt: member.machine.roster.corrupt.has(node),

@@ -1,0 +1,91 @@
+/** `raftwright ctl doctor` with members as processes. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { resultOf, screenOf } from '../../src/cli/ctl/doctor.ts';
+import { deep } from '../deep.ts';
+import { run } from '../process.ts';
+import { gone, listing, three } from '../store/server/doctor/reports.ts';
+import { earlierVersion } from '../store/server/earlier-version.ts';
+import { Members, post, program } from '../store/server/members.ts';
+
+const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof run> =>
+  run(program, ['ctl', ...args, '--endpoints', endpoints, '--command-timeout', '1000']);
+
+/** Asks until the screen shows something, because a slow machine causes findings of its own. Resolves to the status. */
+async function untilShown(
+  sign: RegExp,
+  endpoints: string,
+  ...flags: readonly string[]
+): Promise<number | null> {
+  for (;;) {
+    const { status, stdout, stderr } = await ctl(endpoints, 'doctor', ...flags);
+    assert.equal(stderr, '');
+    if (sign.test(stdout)) return status;
+  }
+}
+
+/** Without syncs, a slow disk cannot keep a cluster from being well. */
+const quickDisk = ['--unsafe-no-fsync'];
+
+test('the verdict and the exit status follow a cluster with users as its members die', async () => {
+  const members = await Members.start(3, quickDisk);
+  const { endpoints, ports } = members;
+  assert.equal(await untilShown(/^The cluster is well\./, `127.0.0.1:${ports[0]}`), 0);
+  assert.equal(((await post(ports[1], 'maintenance/doctor', {})).body['members'] as []).length, 3);
+
+  await post(ports[0], 'auth/user/add', { name: 'root', password: 'pw' });
+  await post(ports[0], 'auth/role/add', { name: 'root' });
+  await post(ports[0], 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(ports[0], 'auth/enable', {});
+  assert.equal(await untilShown(/name a user with --user/, endpoints), 3);
+
+  const root = ['--user', 'root:pw'];
+  await members.kill(0);
+  assert.equal(await untilShown(/^The cluster works.*\nn0 +unreachable/s, endpoints, ...root), 1);
+  await members.kill(1);
+  assert.equal(await untilShown(/There is no quorum/, endpoints, ...root), 2);
+  const json = JSON.parse((await ctl(endpoints, 'doctor', '--json', ...root)).stdout);
+  assert.deepEqual([json.verdict, json.spareVoters], ['broken', -1]);
+  await members.kill(2);
+  assert.equal(await untilShown(/No member answers/, endpoints, ...root), 2);
+});
+
+test('an endpoint of another cluster is named, and not mixed in', deep, async () => {
+  const [ours, other] = await Promise.all([Members.start(3, quickDisk), Members.start(1)]);
+  const sign = new RegExp(`3 of 3 voters.*${other.endpoints} belongs to another cluster`, 's');
+  assert.equal(await untilShown(sign, `${other.endpoints},${ours.endpoints}`), 1);
+});
+
+test('members of the earlier version are asked for their status', deep, async () => {
+  const earlier = await earlierVersion();
+  const members = await Members.start(3, [], [earlier, earlier, earlier]);
+  const first = `127.0.0.1:${members.ports[0]}`;
+  assert.equal(await untilShown(/3 of 3 voters.*only checked in part/s, first), 0);
+  await members.kill(2, 'SIGTERM');
+  members.program = program;
+  await members.restart(2);
+  assert.equal(await untilShown(/^The cluster works.*different versions/s, first), 1);
+});
+
+test('an endpoint that fails is a finding, unless its member has one already', () => {
+  const failures = ['h3:2379', 'typo:2379'].map(
+    (endpoint) => ({ endpoint, kind: 'silent', reason: '' }) as const,
+  );
+  const reports = three({ sees: { n3: gone } }).slice(0, 2);
+  assert.deepEqual(
+    resultOf({ reports, failures, strangers: [] }).findings.map(({ what }) => what),
+    ['n3 is unreachable', 'The endpoint typo:2379 gives no answer'],
+  );
+});
+
+test('the screen fits the terminal, and names stay text', () => {
+  const n3 = { ...gone, listed: listing(3, { name: '\x1b[2J\nn3' }) };
+  const reports = three({ sees: { n3 } }).slice(0, 2);
+  const lines = screenOf(resultOf({ reports, failures: [], strangers: [] }), 80).split('\n');
+  assert.ok(lines.includes('ATTENTION  \\u001b[2J\\nn3 is unreachable'));
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80 || /\p{Cc}/u.test(line)),
+    [],
+  );
+});

@@ -1,0 +1,224 @@
+/** What the doctor concludes from the reports of members. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Report, ReportedProblem } from '../../../../src/store/api/doctor.ts';
+import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
+import { earlier, gone, listing, reportOf, three } from './reports.ts';
+
+/** The verdict, the number of spare voters, and the headlines. */
+function outline(reports: readonly Report[]): unknown[] {
+  const { verdict, spareVoters, findings } = diagnose(reports);
+  return [verdict, spareVoters, ...findings.map(({ what }) => what)];
+}
+
+const problem = (kind: string, more: Partial<ReportedProblem> = {}): ReportedProblem => ({
+  ...{ kind, peer: '', what: `a ${kind} fault`, cause: 'why', remedy: 'repair this member' },
+  ...more,
+});
+
+const dead = { sees: { n3: gone } };
+const withoutN3 = [reportOf('n1', dead), reportOf('n2', dead)];
+const alone = reportOf('n3', { leader: '', sees: { n1: gone, n2: gone } });
+
+test('a cluster that is well says how many failures it survives', () => {
+  const { summary, findings } = diagnose(three());
+  assert.equal(
+    summary,
+    'The cluster is well. n1 leads, and 3 of 3 voters work. It survives 1 more failure.',
+  );
+  assert.deepEqual(findings, []);
+  const sized = (size: number): unknown[] =>
+    outline(Array.from({ length: size }, (_, at) => reportOf(`n${at + 1}`, {}, size)));
+  assert.deepEqual(sized(1), ['well', 0]);
+  assert.deepEqual(sized(4), ['well', 1, 'The cluster has 4 voters']);
+  assert.deepEqual(sized(5), ['well', 2]);
+});
+
+test('a dead member is no follower, and its cause in two logs is said once', () => {
+  const problems = [problem('peer', { peer: 'n3' })];
+  const { members, findings } = diagnose(withoutN3.map((one) => ({ ...one, problems })));
+  assert.deepEqual(
+    members.map(({ state, role, lag }) => `${state} ${role} ${lag}`),
+    ['up leader 0', 'up follower 0', 'unreachable voter -1'],
+  );
+  const reasons = { cause: 'at n1 and n2: why', remedy: 'repair n1 and n2' };
+  assert.deepEqual(findings, [{ severity: 'attention', what: 'n3 is unreachable', ...reasons }]);
+});
+
+test('without a quorum, nobody is told to remove a member', () => {
+  const reports = [{ ...alone, problems: [problem('leader')] }];
+  assert.deepEqual(outline(reports), [
+    'broken',
+    -1,
+    'There is no quorum',
+    'n1 is unreachable',
+    'n2 is unreachable',
+  ]);
+  assert.doesNotMatch(JSON.stringify(diagnose(reports).findings), /member remove/);
+});
+
+test('paused members do not count, although their connections are still open', () => {
+  assert.deepEqual(outline([reportOf('n3', { leader: '' })]).slice(0, 2), ['broken', -1]);
+  const silent = { isFollowing: false };
+  assert.deepEqual(outline([reportOf('n1', { sees: { n2: silent, n3: silent } })]).slice(0, 2), [
+    'broken',
+    -1,
+  ]);
+});
+
+test('both sides of a partition make one finding, and the majority decides', () => {
+  const expected = ['attention', 0, 'n3 has no connection to or from n1 and n2'];
+  assert.deepEqual(outline([alone, ...withoutN3]), expected);
+  // The former leader has not noticed yet.
+  const former = reportOf('n3', { leader: 'n3', term: 1, sees: { n1: gone, n2: gone } });
+  assert.deepEqual(outline([former, ...withoutN3]), expected);
+});
+
+test('a link that is cut in one direction is named with its direction', () => {
+  const reports = three({}, { n2: { sees: { n3: { isConnected: false } } } });
+  assert.deepEqual(outline(reports), ['attention', 1, 'n2 cannot connect to n3']);
+  // n2 was asked, so its question is lost. Or n3 was, and the answer is lost.
+  assert.deepEqual(outline(reports.slice(0, 2)), ['attention', 1, 'n2 cannot connect to n3']);
+  assert.deepEqual(outline(reports.toSpliced(1, 1)), [
+    'attention',
+    1,
+    'n2 runs, but its report has not arrived',
+  ]);
+});
+
+test('a cluster does not work without a leader, or if its leader commits nothing', () => {
+  assert.deepEqual(outline(three({ leader: '' })), [
+    'broken',
+    1,
+    'Enough voters run, but none leads',
+  ]);
+  assert.equal(diagnose(three({}, { n1: { leader: '' } })).verdict, 'broken');
+  assert.deepEqual(outline(three({ isStuck: true })), [
+    'broken',
+    1,
+    'n1 leads, but has not committed a write for some seconds',
+  ]);
+});
+
+test('a report from before an election does not cost the quorum', () => {
+  const sees = { n1: gone };
+  const reports = [reportOf('n2', { sees }), reportOf('n3', { leader: 'n2', term: 3, sees })];
+  assert.deepEqual(outline(reports).slice(0, 3), ['attention', 0, 'n1 is unreachable']);
+});
+
+test('a member lags if it lacks what was committed seconds ago, and not because the cluster is busy', () => {
+  const busy = { n1: { commitIndex: 50_000, appliedIndex: 50_000 } };
+  assert.deepEqual(outline(three({}, busy)), ['well', 1]);
+  assert.deepEqual(outline(three({}, { n3: { appliedIndex: 80 } })), [
+    'attention',
+    1,
+    'n3 lags 20 entries behind',
+  ]);
+  const stalled = { n1: { sees: { n3: { matchIndex: 70 } } } };
+  assert.deepEqual(outline(three({}, stalled)), ['attention', 0, 'n3 lags 30 entries behind']);
+});
+
+test('a slow disk is found by enough syncs or by the log, and said once', () => {
+  const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
+  assert.deepEqual(outline(three({ ...slow, syncCount: 5 })), ['well', 1]);
+  const reports = three({}, { n2: slow, n3: { ...slow, problems: [problem('disk')] } });
+  assert.deepEqual(outline(reports), ['attention', 1, 'n2 and n3 have slow disks']);
+});
+
+test('the quota needs attention before it stops writes', () => {
+  const filled = (stateBytes: number, more = {}): unknown[] =>
+    outline(three({ stateBytes, compactsRegularly: true, ...more }));
+  assert.deepEqual(filled(790_000), ['well', 1]);
+  assert.deepEqual(filled(800_000, { problems: [problem('quota')] }), [
+    'attention',
+    1,
+    'The quota is nearly used up',
+  ]);
+  assert.deepEqual(filled(1_000_001, { isFull: true, problems: [problem('alarm')] }), [
+    ...['broken', 1, 'n1, n2 and n3 have the alarm NOSPACE: puts and new leases are refused'],
+  ]);
+  assert.deepEqual(outline(three({}, { n2: { quotaBytes: 2 ** 50 } })), [
+    'well',
+    1,
+    'The members have different quotas',
+  ]);
+});
+
+test('a history that nothing compacts is a note, and later needs attention', () => {
+  const never = 'The history is never compacted';
+  assert.deepEqual(outline(three({ revision: 2000 })), ['well', 1, never]);
+  assert.deepEqual(outline(three({ revision: 200_000 })), ['attention', 1, never]);
+  assert.deepEqual(outline(three({ stateBytes: 300_000 })), ['attention', 1, never]);
+  assert.deepEqual(outline(three({ revision: 200_000, compactsRegularly: true })), ['well', 1]);
+  const byClients = { revision: 200_000, compactRevision: 5 };
+  assert.deepEqual(outline(three(byClients)), ['well', 1]);
+  assert.deepEqual(outline(three({ ...byClients, uncompactedSeconds: 30 * 3600 })), [
+    'attention',
+    1,
+    'The history was not compacted for 30 hours',
+  ]);
+});
+
+test('a corrupt member is named once', () => {
+  const reports = three({ sees: { n2: { isCorrupt: true } }, problems: [problem('alarm')] });
+  assert.deepEqual(outline(reports), [
+    'attention',
+    1,
+    'n2 has the alarm CORRUPT, and refuses clients',
+  ]);
+});
+
+test('members of the earlier version are up without a report, also as the leader', () => {
+  const reports = [reportOf('n3', { sees: { n1: earlier, n2: earlier } })];
+  assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
+  const sameNumber = { ...earlier, version: '0.2.0' };
+  const { members } = diagnose([reportOf('n1', { sees: { n2: sameNumber, n3: sameNumber } })]);
+  assert.deepEqual(
+    members.map(({ version }) => version),
+    ['0.2.0 (level 4)', '0.2.0 (level 2)', '0.2.0 (level 2)'],
+  );
+});
+
+test('changes of the members are shown until they are complete', () => {
+  const added = { ...gone, isVoter: false, listed: listing(3, { name: '', ID: 0xabn }) };
+  const two = ['n1', 'n2'].map((node) => reportOf(node, { sees: { n3: added } }));
+  assert.deepEqual(outline(two), ['attention', 0, 'ab was added, and has not started']);
+  assert.deepEqual(outline(three({ sees: { n3: { isVoter: false } } })), [
+    'well',
+    0,
+    'n3 is a learner',
+  ]);
+  const leaving = { isVoter: false, isOutgoing: true, listed: listing(3, { pending: 'removal' }) };
+  const joint = three({
+    sees: { n1: { isOutgoing: true }, n2: { isOutgoing: true }, n3: leaving },
+  });
+  assert.deepEqual(outline(joint), ['attention', 0, 'The removal of n3 is pending']);
+  assert.deepEqual(outline(three({}, { n2: { isDrained: true } })), [
+    'attention',
+    1,
+    'n2 serves no clients',
+  ]);
+});
+
+test('other problems of the logs are findings, but a client cannot make a cluster unwell', () => {
+  assert.deepEqual(outline(three({ problems: [problem('certificate')] })), [
+    'attention',
+    1,
+    'n1, n2 and n3: a certificate fault',
+  ]);
+  assert.deepEqual(outline(three({}, { n2: { problems: [problem('slow-request')] } })), [
+    'well',
+    1,
+    'n2: a slow-request fault',
+  ]);
+});
+
+test('the facts name the certificate that ends first', () => {
+  const reports = three({ certificateEnd: 2e9 }, { n2: { certificateEnd: 1.9e9 } });
+  assert.deepEqual(diagnose(reports).facts, [
+    'The state takes 1.0 kB, 0 % of the quota of 1.0 MB.',
+    'The history has 49 revisions, and was never compacted.',
+    'The certificate that ends first, of n2, is valid until 2030-03-17.',
+  ]);
+});

@@ -1,0 +1,112 @@
+/** How a member collects the reports of the others, and whom it shows them. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { type Diagnosis, diagnosis, type Report } from '../../../../src/store/api/doctor.ts';
+import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/doctor.ts';
+import { SyncTimes } from '../../../../src/store/server/doctor/sync-times.ts';
+import { earlier, gone, reportOf, three } from './reports.ts';
+
+/** Members that have these reports. Their messages take a millisecond. */
+class World {
+  readonly clock = new VirtualClock();
+  readonly #doctors = new Map<string, Doctor>();
+  readonly answers: Diagnosis[] = [];
+  readonly errors: string[] = [];
+  messages = 0;
+  isLosing = false;
+
+  constructor(reports: readonly Report[]) {
+    const machine = { access: { isRoot: (user: string) => user === 'root' } };
+    for (const own of reports) {
+      const member = {
+        header: () => new Uint8Array(0),
+        machine,
+      } as unknown as DoctorOptions['member'];
+      const tell = (to: string, bytes: Uint8Array): void => {
+        this.messages++;
+        if (this.isLosing) return;
+        this.clock.after(1, () => this.#doctors.get(to)?.receive(own.node, bytes));
+      };
+      const reporter = { report: () => own };
+      this.#doctors.set(own.node, new Doctor({ member, reporter, clock: this.clock, tell }));
+    }
+  }
+
+  /** Asks n1. */
+  ask(user?: string): void {
+    const call: UnaryCall = {
+      identity: user === undefined ? undefined : { user, since: null },
+      ...{ metadata: () => undefined, timeoutMs: Number.POSITIVE_INFINITY, isOver: false },
+      reply: (...parts) => this.answers.push(diagnosis.decode(Buffer.concat(parts))),
+      fail: ({ message }) => this.errors.push(message),
+    };
+    const method = this.#doctors.get('n1')?.method[1];
+    if (method?.kind === 'unary') method.handle(Buffer.alloc(0), call);
+  }
+
+  /** The number of reports in each answer, after some time. */
+  async after(ms: number): Promise<number[]> {
+    await this.clock.advance(ms);
+    return this.answers.map(({ reports }) => reports.length);
+  }
+}
+
+test('the answer waits neither for a dead member nor for one of the earlier version', async () => {
+  for (const n3 of [gone, earlier]) {
+    const world = new World(three({ sees: { n3 } }).slice(0, 2));
+    world.ask();
+    assert.deepEqual(await world.after(2), [2]);
+  }
+});
+
+test('a paused member delays the answer by a second', async () => {
+  const world = new World(three().slice(0, 2));
+  world.ask();
+  assert.deepEqual(await world.after(999), []);
+  assert.deepEqual(await world.after(1), [2]);
+  const { messages } = world;
+  assert.deepEqual([await world.after(5000), world.messages], [[2], messages]);
+});
+
+test('a lost question is asked again', async () => {
+  const world = new World(three());
+  world.isLosing = true;
+  world.ask();
+  world.isLosing = false;
+  assert.deepEqual(await world.after(300), [3]);
+});
+
+test('calls share one round, up to a limit', async () => {
+  const world = new World(three());
+  for (let count = 0; count < 101; count++) world.ask();
+  assert.equal((await world.after(2)).length, 100);
+  assert.deepEqual([world.messages, world.errors], [4, ['etcdserver: too many requests']]);
+});
+
+test('only root sees causes from the logs, also at a member that does not know of users yet', async () => {
+  const problems = [{ kind: 'x', peer: '', what: 'slow', cause: 'secret', remedy: 'secret' }];
+  const world = new World([reportOf('n1'), reportOf('n2', { hasUsers: true, problems })]);
+  for (const user of ['root', 'ann', undefined]) world.ask(user);
+  await world.after(1000);
+  const isShown = world.answers.map((answer) => diagnosis.encode(answer).includes('secret'));
+  assert.deepEqual(isShown, [true, false, false]);
+});
+
+test('only recent syncs count, and a single slow one does not decide', async () => {
+  const clock = new VirtualClock();
+  const syncs = new SyncTimes(clock);
+  const { onPersisted } = syncs.beside({});
+  for (const ms of [...Array<number>(200).fill(900), ...Array<number>(127).fill(2)]) {
+    onPersisted(1, 0, ms);
+  }
+  assert.deepEqual(syncs.summary(), {
+    syncCount: 128,
+    usualSyncMicros: 2000,
+    slowSyncMicros: 2000,
+  });
+  await clock.advance(5 * 60_000);
+  assert.deepEqual(syncs.summary(), { syncCount: 0, usualSyncMicros: 0, slowSyncMicros: 0 });
+});

@@ -1,0 +1,55 @@
+/** Reports of a cluster that is well, for tests to spoil. */
+
+import {
+  type KnownMember,
+  knownMember,
+  type Report,
+  report,
+} from '../../../../src/store/api/doctor.ts';
+
+export interface Changes extends Partial<Report> {
+  /** How the author sees other members, by their names. */
+  readonly sees?: { readonly [node: string]: Partial<KnownMember> };
+}
+
+/** A member that nobody hears. */
+export const gone: Partial<KnownMember> = { isConnected: false, isFollowing: false };
+
+/** A member of the released version. */
+export const earlier: Partial<KnownMember> = { version: '0.1.0', level: 2 };
+
+export const listing = (number: number, more = {}): KnownMember['listed'] => ({
+  ID: BigInt(number),
+  name: `n${number}`,
+  peerURLs: [`http://h${number}:2380`],
+  clientURLs: [`http://h${number}:2379`],
+  isLearner: false,
+  ...more,
+});
+
+/** The report of one of the members n1, n2, …, of which n1 leads. */
+export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, size = 3): Report {
+  const { leader = 'n1' } = changes;
+  const members = Array.from({ length: size }, (_, at) => {
+    const other = `n${at + 1}`;
+    const isPeer = other !== node;
+    return knownMember.create({
+      ...{ node: other, listed: listing(at + 1), isVoter: true, version: '0.2.0', level: 4 },
+      isConnected: isPeer,
+      ...(isPeer && node === leader && { isFollowing: true, matchIndex: 100 }),
+      ...sees[other],
+    });
+  });
+  return report.create({
+    ...{ node, cluster: 'c', takesPart: true, term: 2, leader, members },
+    ...{ commitIndex: 100, appliedIndex: 100, earlierCommitIndex: 90 },
+    ...{ stateBytes: 1000, quotaBytes: 1_000_000, revision: 50 },
+    ...changes,
+  });
+}
+
+/** The reports of three members: `all` changes each, and `each` single ones. */
+export const three = (
+  all: Changes = {},
+  each: { readonly [node: string]: Changes } = {},
+): Report[] => ['n1', 'n2', 'n3'].map((node) => reportOf(node, { ...all, ...each[node] }));

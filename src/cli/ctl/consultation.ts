@@ -116,9 +116,11 @@ export async function consult(session: Session): Promise<Consultation> {
 /** An endpoint or a URL as `host:port`. */
 export const hostOf = (url: string): string => url.replace(/^\w+:\/\/|\/$/g, '');
 
+/** A server that closes the connection is there, and usually wants TLS or another certificate. */
 const isSilence = (error: unknown): boolean =>
   (error instanceof GrpcError || error instanceof StoreError) &&
-  (error.code === codes.unavailable || error.code === codes.deadlineExceeded);
+  (error.code === codes.unavailable || error.code === codes.deadlineExceeded) &&
+  !error.message.includes('the server has closed the connection');
 
 /**
  * Asks one member, once. It does so without the user, too, because a login needs a majority, and the store may not

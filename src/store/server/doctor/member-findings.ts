@@ -9,7 +9,6 @@ export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
 
 export function quorumFindings(picture: Picture, take: Take): Finding[] {
   const { members, main, leader, voters, spareVoters } = picture;
-  const complaints = take(({ kind }) => kind === 'leader' && leader === undefined);
   const severity = 'broken';
   if (spareVoters < 0) {
     const missing = members.filter(
@@ -34,6 +33,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
         'an election is under way, or the voters cannot reach each other or write to their disks',
       remedy: 'ask again in some seconds. If it lasts, repair the links and disks of the voters',
     };
+    const complaints = take(({ kind }) => kind === 'leader');
     const what = 'Enough voters run, but none leads';
     return [{ severity, what, ...(complaints.length > 0 ? reasonsOf(complaints) : usual) }];
   }
@@ -168,7 +168,7 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
       };
     }
     if (leader === undefined) return undefined;
-    if (one.isLagging) {
+    if (one.isLagging && !(isExplained && report?.leader === '')) {
       return {
         what: `${name} lags ${counted(lag, 'entry', 'entries')} behind`,
         cause:

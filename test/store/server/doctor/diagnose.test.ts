@@ -69,7 +69,7 @@ test('paused members do not count, although their connections are still open', (
 
 test('both sides of a partition make one finding, and the majority decides', () => {
   const expected = ['attention', 0, 'n3 has no connection to or from n1 and n2'];
-  assert.deepEqual(outline([alone, ...withoutN3]), expected);
+  assert.deepEqual(outline([{ ...alone, appliedIndex: 10 }, ...withoutN3]), expected);
   // The former leader has not noticed yet.
   const former = reportOf('n3', { leader: 'n3', term: 1, sees: { n1: gone, n2: gone } });
   assert.deepEqual(outline([former, ...withoutN3]), expected);

@@ -37,14 +37,13 @@ class World {
 
   /** Asks n1. */
   ask(user?: string): void {
-    const call: UnaryCall = {
+    const call: Pick<UnaryCall, 'identity' | 'reply' | 'fail'> = {
       identity: user === undefined ? undefined : { user, since: null },
-      ...{ metadata: () => undefined, timeoutMs: Number.POSITIVE_INFINITY, isOver: false },
       reply: (...parts) => this.answers.push(diagnosis.decode(Buffer.concat(parts))),
       fail: ({ message }) => this.errors.push(message),
     };
     const method = this.#doctors.get('n1')?.method[1];
-    if (method?.kind === 'unary') method.handle(Buffer.alloc(0), call);
+    if (method?.kind === 'unary') method.handle(Buffer.alloc(0), call as UnaryCall);
   }
 
   /** The number of reports in each answer, after some time. */

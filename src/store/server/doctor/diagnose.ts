@@ -28,7 +28,13 @@ const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
 const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];
 
 /** The kinds of problems that any client or stranger can cause, in a cluster that is well. */
-const fromOutside: readonly string[] = ['slow-request', 'caller'];
+const fromOutside: readonly string[] = [
+  'slow-request',
+  'caller',
+  'client-tls',
+  'stalled-client',
+  'backup-unread',
+];
 
 const verdictTexts: { readonly [verdict in Verdict]: string } = {
   well: 'The cluster is well.',

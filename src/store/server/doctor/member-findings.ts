@@ -191,7 +191,7 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
 }
 
 /** Changes of the members that have begun and not ended. */
-export function changeFindings({ members, voters }: Picture): Finding[] {
+export function changeFindings({ members, leader, voters }: Picture): Finding[] {
   const isJoint = members.some(({ known }) => known.isOutgoing);
   const findings = members.flatMap((one): Finding[] => {
     const { name, known, report, state } = one;
@@ -208,7 +208,7 @@ export function changeFindings({ members, voters }: Picture): Finding[] {
             : 'it is decided, and is completed when the member answers and has nearly all data',
         remedy: `keep ${name} and the other members running until the change is complete`,
       });
-    } else if (one.role === 'learner' && state === 'up') {
+    } else if (one.role === 'learner' && state === 'up' && leader !== undefined) {
       found.push({
         severity: 'note',
         what: `${name} is a learner`,

@@ -216,9 +216,15 @@ export class Registry {
     return [...this.#entries, ...this.#ownEntries].map(({ family }) => family);
   }
 
-  /** All families with what they hold now, in the order of `families()`. Never throws. */
-  collect(): readonly CollectedFamily[] {
-    return [...this.#entries, ...this.#ownEntries].map(({ collect }) => collect());
+  /**
+   * All families with what they hold now, in the order of `families()`. Never throws.
+   *
+   * @param names only these families are read
+   */
+  collect(names?: ReadonlySet<string>): readonly CollectedFamily[] {
+    return [...this.#entries, ...this.#ownEntries]
+      .filter(({ family }) => names?.has(family.name) ?? true)
+      .map(({ collect }) => collect());
   }
 
   #register(family: Family, collect: () => CollectedFamily): void {

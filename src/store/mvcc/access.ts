@@ -3,6 +3,7 @@
  * do everything.
  */
 
+import { everything, type KeyRange } from './ordered-map.ts';
 import { type Keys, type Refusal, RefusedRequest, rangeOf } from './requests.ts';
 
 /** The kinds of permissions. The numbers are those of etcd's API. */
@@ -232,17 +233,34 @@ export class AccessControl {
     return this.#may(user, keys, permissionTypes.write);
   }
 
-  /** Whether the user's permissions together cover all of a range. */
-  #may(user: string, keys: Keys, type: number): boolean {
-    if (!this.#isEnabled || this.isRoot(user)) return true;
-    const { from, to } = rangeOf(keys);
-    const granted = (this.#users.get(user)?.roles ?? [])
+  /** All keys that a user may read, as sorted ranges that do not overlap. */
+  readable(user: string): readonly KeyRange[] {
+    if (!this.#isEnabled || this.isRoot(user)) return [everything];
+    const ranges: KeyRange[] = [];
+    for (const { from, to } of this.#granted(user, permissionTypes.read)) {
+      const last = ranges.at(-1);
+      if (last?.to === null) break;
+      if (last === undefined || from > last.to) ranges.push({ from, to });
+      else if (to === null || to > last.to) ranges.splice(-1, 1, { from: last.from, to });
+    }
+    return ranges;
+  }
+
+  /** The ranges of a user's permissions, by their first keys. */
+  #granted(user: string, type: number): readonly KeyRange[] {
+    return (this.#users.get(user)?.roles ?? [])
       .flatMap((role) => this.#roles.get(role)?.permissions ?? [])
       .filter(({ permType }) => permType === type || permType === permissionTypes.readWrite)
       .map(rangeOf)
       .sort((a, b) => byText(a.from, b.from));
+  }
+
+  /** Whether the user's permissions together cover all of a range. */
+  #may(user: string, keys: Keys, type: number): boolean {
+    if (!this.#isEnabled || this.isRoot(user)) return true;
+    const { from, to } = rangeOf(keys);
     let covered = from;
-    for (const range of granted) {
+    for (const range of this.#granted(user, type)) {
       if (range.from > covered) return false;
       if (range.to === null) return true;
       if (range.to > covered) covered = range.to;

@@ -2,6 +2,7 @@
 
 import type { AccessControl, Identity } from './access.ts';
 import type { Leases } from './leases.ts';
+import type { KeyRange } from './ordered-map.ts';
 import {
   type DeleteRequest,
   type Keys,
@@ -36,6 +37,11 @@ export class Rights {
 
   read(keys: Keys): void {
     demand(this.#access.mayRead(this.#user, keys));
+  }
+
+  /** All keys that the user may read, as sorted ranges that do not overlap. */
+  readable(): readonly KeyRange[] {
+    return this.#access.readable(this.#user);
   }
 
   put({ key, prevKv, lease }: PutRequest): void {

@@ -30,6 +30,7 @@ import { raftSettings } from './config/raft-settings.ts';
 import { portOf } from './config/urls.ts';
 import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
+import { RecentFigures } from './http/recent-figures.ts';
 import { type OpenFile, openAuditFile } from './log/audit-file.ts';
 import type { Log } from './log/logger.ts';
 import { Problems } from './log/problems.ts';
@@ -126,6 +127,7 @@ class Running implements RunningMember {
   readonly #listeners: Listener[] = [];
   /** The timers that end with this member. */
   readonly #timers = new TimerScope(clock);
+  readonly #recent = new RecentFigures(this.#registry, this.#timers);
   readonly #problems: Problems;
   readonly #syncs = new SyncTimes(clock);
   #isDrained = false;
@@ -201,6 +203,7 @@ class Running implements RunningMember {
       for (const url of listenClientUrls) await this.#listen(url, services.methods, ready);
       for (const url of listenMetricsUrls) await this.#listen(url, new Map(), ready);
       this.#followCertificates();
+      this.#recent.begin();
       publish({ member, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
       if (this.#ending.reason !== null) replica.stop();
@@ -327,6 +330,7 @@ class Running implements RunningMember {
     const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
     const member = this.#member as Member;
     const http = { member, methods, registry: this.#registry, maxRequestBytes, quotaBytes };
+    const figures = { recent: this.#recent, observer: this.#metrics.calls };
     const listener = await listen({
       host: hostname.replace(/^\[|\]$/g, ''),
       port: portOf(url),
@@ -338,7 +342,7 @@ class Running implements RunningMember {
       ready,
       clients: this.#clients,
       onRequest: (exchange, openStreams, account) =>
-        void answerHttp({ ...http, openStreams, account }, exchange),
+        void answerHttp({ ...http, ...figures, openStreams, account }, exchange),
     });
     this.#listeners.push(listener);
     const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);

@@ -10,6 +10,7 @@ import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
 import { withUsers } from './auth/users.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
+import { browseService } from './browsing/browse-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { watchDisk } from './cluster/disk-watch.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
@@ -188,6 +189,7 @@ export class Services {
       ...leaseService(member, times, flags),
       ...concurrencyServices(member, new Locks({ member, hub, times, clock })),
       snapshotService(member, clock),
+      ...browseService(member, clock),
       ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
       ...healthService,
       this.#doctor.method,

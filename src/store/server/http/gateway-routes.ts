@@ -2,6 +2,7 @@
 
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import * as auth from '../../api/auth.ts';
+import * as browsing from '../../api/browsing.ts';
 import * as concurrency from '../../api/concurrency.ts';
 import { diagnosis, doctorMethod } from '../../api/doctor.ts';
 import * as kv from '../../api/kv.ts';
@@ -52,6 +53,17 @@ export const routes: { readonly [path: string]: Route } = {
   'kv/deleterange': route('KV/DeleteRange', kv.deleteRangeRequest, kv.deleteRangeResponse),
   'kv/txn': route('KV/Txn', kv.txnRequest, kv.txnResponse),
   'kv/compaction': route('KV/Compact', kv.compactionRequest, headerResponse),
+  'browse/list': route(browsing.listMethod.slice(1), browsing.listRequest, browsing.listResponse),
+  'browse/history': route(
+    browsing.historyMethod.slice(1),
+    browsing.historyRequest,
+    browsing.historyResponse,
+  ),
+  'browse/space': route(
+    browsing.spaceMethod.slice(1),
+    browsing.spaceRequest,
+    browsing.spaceResponse,
+  ),
   watch: route('Watch/Watch', watch.watchRequest, watch.watchResponse),
   'lease/grant': route('Lease/LeaseGrant', lease.leaseGrantRequest, lease.leaseGrantResponse),
   'lease/keepalive': route(

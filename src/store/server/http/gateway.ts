@@ -4,10 +4,12 @@
  */
 
 import {
+  type CallObserver,
   cancellation,
   type LongReply,
   type MessageReceiver,
   type Method,
+  type OnHandled,
   type OnOver,
   type OpenStreams,
   type StreamCall,
@@ -62,12 +64,14 @@ export interface GatewayOptions {
   readonly maxRequestBytes: number;
   /** Tracks the open calls of stream methods. */
   readonly openStreams?: OpenStreams;
+  /** Counts the calls, like those over gRPC. */
+  readonly observer?: CallObserver;
   /** Default: no limits. */
   readonly account?: Account;
 }
 
 export async function answerJson(
-  { methods, maxRequestBytes, openStreams, account = unlimited }: GatewayOptions,
+  { methods, maxRequestBytes, openStreams, observer, account = unlimited }: GatewayOptions,
   path: string,
   exchange: HttpExchange,
 ): Promise<void> {
@@ -82,6 +86,7 @@ export async function answerJson(
   if (exchange.verb !== 'POST') {
     return call.fail({ code: codes.unimplemented, message: 'Method Not Allowed' });
   }
+  call.onHandled = observer?.onStarted?.(route.method, method);
   let paidBytes = 0;
   try {
     const receiver = method.kind === 'stream' ? method.handle(call) : onlyRequest(method, call);
@@ -156,6 +161,7 @@ class JsonCall implements StreamCall {
   /** Called when nothing more is sent. */
   onClosed: () => void = () => {};
   onOver: OnOver | null = null;
+  onHandled: OnHandled | undefined = undefined;
   readonly #startMs = performance.now();
   #sentBytes = 0;
   #error: Parameters<OnOver>[0] = null;
@@ -188,7 +194,9 @@ class JsonCall implements StreamCall {
     if (this.isOver) return;
     this.isOver = true;
     this.onClosed();
-    this.onOver?.(this.#error, performance.now() - this.#startMs, this.#sentBytes);
+    const durationMs = performance.now() - this.#startMs;
+    this.onHandled?.(this.#error?.code ?? codes.ok, durationMs);
+    this.onOver?.(this.#error, durationMs, this.#sentBytes);
   }
 
   get address(): string | undefined {

@@ -11,10 +11,12 @@ import { alarmsOf } from '../maintenance/alarms.ts';
 import type { Member } from '../member.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
 import type { HttpExchange } from './http-exchange.ts';
+import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
   readonly member: Member;
   readonly registry: Registry;
+  readonly recent: RecentFigures;
   /** How large the state may become, in bytes. */
   readonly quotaBytes: number;
 }
@@ -60,7 +62,7 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
 }
 
 async function answerTo(
-  { member, registry, quotaBytes, methods }: HttpOptions,
+  { member, registry, recent, quotaBytes, methods }: HttpOptions,
   verb: string,
   url: URL,
 ): Promise<Answer> {
@@ -84,6 +86,10 @@ async function answerTo(
         type: 'text/plain; version=0.0.4; charset=utf-8',
         body: textFormat.encode(registry.collect()),
       };
+    case '/recent': {
+      const { searchParams } = url;
+      return json(200, recent.after(searchParams.get('life'), Number(searchParams.get('after'))));
+    }
     case '/':
       if (methods.size === 0) return text(200, 'see /metrics, /health, /livez and /readyz\n');
       page ??= renderStorePage();

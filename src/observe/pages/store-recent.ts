@@ -1,0 +1,37 @@
+/** What a member of the store answers at `/recent`: its figures of the last minutes, for the plots of its page. */
+
+/** Cumulative counts, one for each of the family's bounds, and the count of all. */
+export type Counts = readonly number[];
+
+/** Totals since the member's start, and present values. What the member does not know is left out. */
+export interface Moment {
+  /** By the member's monotonic clock, in milliseconds. */
+  readonly atMs: number;
+  readonly values: { readonly [name in ValueName]?: number };
+  readonly histograms: { readonly [name in HistogramName]?: Counts };
+}
+
+export type ValueName =
+  | 'reads'
+  | 'writes'
+  | 'failures'
+  | 'processorSeconds'
+  | 'residentBytes'
+  | 'keys'
+  | 'revision'
+  | 'stateBytes'
+  | 'quotaBytes'
+  | 'watches'
+  | 'leases';
+
+export type HistogramName = 'readSeconds' | 'writeSeconds' | 'syncSeconds';
+
+export interface Recent {
+  /** Differs after a restart. */
+  readonly life: string;
+  readonly nowMs: number;
+  /** The upper bounds of each histogram's buckets. */
+  readonly bounds: { readonly [name in HistogramName]?: readonly number[] };
+  /** One for each second, the oldest first. */
+  readonly moments: readonly Moment[];
+}

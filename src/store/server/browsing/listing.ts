@@ -1,0 +1,93 @@
+/** Lists keys like files, a page at a time, and the versions of a key. */
+
+import type {
+  Excerpt,
+  HistoryResponse,
+  ListRequest,
+  ListResponse,
+  ListRow,
+} from '../../api/browsing.ts';
+import { afterPrefix } from '../../api/prefix.ts';
+import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import type { RangeState } from '../../mvcc/ranges.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
+import { oldRange } from '../../mvcc/versions.ts';
+import { sharedPauses } from '../state/pauses.ts';
+import { copyOf, PairCursor } from './pair-cursor.ts';
+
+/** A page ends at this number of rows, or when their names or the values that were read have this many bytes. */
+const page = { rows: 100, nameBytes: 256 * 1024, valueBytes: 32 * 1024 * 1024 };
+
+const mostVersions = 50;
+
+/** How much of a value is sent, in bytes. */
+const excerptBytes = { list: 80, history: 2000 };
+
+/** @param readable the keys that count, as sorted ranges that do not overlap */
+export async function listKeys(
+  { live }: RangeState,
+  readable: readonly KeyRange[],
+  { prefix, from }: ListRequest,
+): Promise<Omit<ListResponse, 'header'>> {
+  const pause = sharedPauses();
+  const rows: ListRow[] = [];
+  let [nameBytes, valueBytes] = [0, 0];
+  let rest = within(readable, { from: from > prefix ? from : prefix, to: afterPrefix(prefix) });
+  for (let range = rest.shift(); range !== undefined; range = rest.shift()) {
+    const cursor = new PairCursor(live, range, pause);
+    for (let kv = await cursor.next(); kv !== undefined; kv = await cursor.next()) {
+      const isFull = nameBytes >= page.nameBytes || valueBytes >= page.valueBytes;
+      if (isFull || rows.length === page.rows) return { rows, next: kv.key };
+      valueBytes += kv.value.length;
+      // A slash at the very beginning does not end a folder.
+      const folder = kv.key.slice(0, kv.key.indexOf('/', prefix.length || 1) + 1);
+      nameBytes += (folder || kv.key).length;
+      if (folder === '') {
+        rows.push({ name: kv.key, newest: excerptOf(kv, excerptBytes.list), keys: 0 });
+        continue;
+      }
+      const end = afterPrefix(folder) ?? '';
+      let keys = 0;
+      for (const part of within(readable, { from: folder, to: end }))
+        keys += await live.count(part);
+      rows.push({ name: copyOf(folder), newest: undefined, keys });
+      rest = within([range, ...rest], { from: end, to: null });
+      break;
+    }
+  }
+  return { rows, next: '' };
+}
+
+/** The parts of some ranges that lie in another. */
+function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
+  return ranges
+    .map(({ from, to }) => ({
+      from: from > outer.from ? from : outer.from,
+      to: to === null || (outer.to !== null && outer.to < to) ? outer.to : to,
+    }))
+    .filter(({ from, to }) => to === null || from < to);
+}
+
+export async function listVersions(
+  { live, old, compactRevision }: RangeState,
+  key: string,
+): Promise<Omit<HistoryResponse, 'header'>> {
+  const range = { from: key, to: `${key}\0` };
+  const earlier = new PairCursor(old, oldRange(range), sharedPauses(), true);
+  const versions: Excerpt[] = [];
+  let kv = (await live.read(range, 1))[0]?.[1] ?? (await earlier.next());
+  for (; kv !== undefined; kv = await earlier.next()) {
+    // Compacted versions stay in `old` until they are collected.
+    const isOldest = kv.modRevision <= compactRevision;
+    if (isOldest && kv.version === 0) break;
+    if (versions.length === mostVersions) return { versions, more: true };
+    versions.push(excerptOf(kv, excerptBytes.history));
+    if (isOldest) break;
+  }
+  return { versions, more: false };
+}
+
+function excerptOf({ value, version, modRevision, lease }: KeyValue, bytes: number): Excerpt {
+  const valueStart = copyOf(value.slice(0, bytes));
+  return { valueStart, valueBytes: value.length, version, modRevision, lease };
+}

@@ -1,0 +1,57 @@
+/** Walks through the pairs of a range, and holds only a few of them. */
+
+import {
+  type Entries,
+  type KeyRange,
+  restOf,
+  stepBytes,
+  type View,
+} from '../../mvcc/ordered-map.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
+
+/** The most pairs of one read. The first reads have fewer, because a list often needs only one. */
+const mostPairs = 256;
+
+export class PairCursor {
+  readonly #view: View<KeyValue>;
+  readonly #pause: () => Promise<void> | null;
+  readonly #isReverse: boolean;
+  #rest: KeyRange | null;
+  #entries: Entries<KeyValue> = [];
+  #at = 0;
+  #limit = 1;
+
+  /** @param pause is called before each read */
+  constructor(
+    view: View<KeyValue>,
+    range: KeyRange,
+    pause: () => Promise<void> | null,
+    isReverse = false,
+  ) {
+    this.#view = view;
+    this.#rest = range;
+    this.#pause = pause;
+    this.#isReverse = isReverse;
+  }
+
+  /** The next pair, or undefined at the end. It is a promise only if pairs must be read. */
+  next(): KeyValue | undefined | Promise<KeyValue | undefined> {
+    const entry = this.#entries[this.#at++];
+    return entry === undefined && this.#rest !== null ? this.#read(this.#rest) : entry?.[1];
+  }
+
+  async #read(range: KeyRange): Promise<KeyValue | undefined> {
+    await this.#pause();
+    const entries = await this.#view.read(range, this.#limit, this.#isReverse, stepBytes);
+    const rest = restOf(range, entries, this.#limit);
+    const last = entries.at(-1)?.[0] ?? '';
+    this.#rest = rest !== null && this.#isReverse ? { from: range.from, to: last } : rest;
+    this.#limit = Math.min(mostPairs, 2 * this.#limit);
+    this.#entries = entries;
+    this.#at = 1;
+    return entries[0]?.[1];
+  }
+}
+
+/** A copy of a byte string. A slice would keep the whole key or value in memory. */
+export const copyOf = (slice: string): string => Buffer.from(slice, 'latin1').toString('latin1');

@@ -1,0 +1,150 @@
+/**
+ * Measures which prefixes take the space. That reads every version, which takes a while in a large store. So a member
+ * runs one measurement at a time, at half speed, and calls for the same keys share it.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { StreamCall } from '../../../rpc/grpc/server.ts';
+import { spaceResponse } from '../../api/browsing.ts';
+import { apiError } from '../../api/errors.ts';
+import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import type { RangeState } from '../../mvcc/ranges.ts';
+import { bytesOf, oldRange } from '../../mvcc/versions.ts';
+import { grpcErrorOf } from '../net/unary.ts';
+import { type Pace, pauses } from '../state/pauses.ts';
+import { PairCursor } from './pair-cursor.ts';
+import { SpaceTally } from './space-tally.ts';
+
+const pace: Pace = { workMs: 2, restMs: 2 };
+
+/** How often calls are told of the progress, in milliseconds. */
+const progressMs = 500;
+
+/** A result is used again for this many times as long as its measurement took. */
+const reuseFactor = 10;
+
+/** The most calls that wait, and the most results that are kept. */
+const most = { calls: 100, results: 16 };
+
+export interface SurveyOptions {
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+  readonly view: () => RangeState;
+  /** The header of an answer. */
+  readonly header: (revision: number) => Uint8Array;
+}
+
+type SpaceCall = Pick<StreamCall, 'isOver' | 'waitingBytes' | 'send' | 'end' | 'fail'>;
+
+interface Waiting {
+  readonly call: SpaceCall;
+  readonly ranges: readonly KeyRange[];
+  /** The same for the same ranges. */
+  readonly id: string;
+}
+
+export class SpaceSurvey {
+  readonly #options: SurveyOptions;
+  /** The oldest first. */
+  #waiting: Waiting[] = [];
+  #isRunning = false;
+  readonly #results = new Map<string, readonly Uint8Array[]>();
+
+  constructor(options: SurveyOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Sends the progress and the result to a call, and ends it.
+   *
+   * @param ranges sorted, without overlap
+   * @throws GrpcError when too many calls wait
+   */
+  answer(call: SpaceCall, ranges: readonly KeyRange[], isFresh: boolean): void {
+    const id = JSON.stringify(ranges);
+    const known = isFresh ? undefined : this.#results.get(id);
+    if (known !== undefined) return finish(call, known);
+    if (this.#open().length >= most.calls) throw apiError('tooManyRequests');
+    this.#waiting.push({ call, ranges, id });
+    if (!this.#isRunning) void this.#run();
+  }
+
+  /** Drops the calls that are over, and returns the others. */
+  #open(): readonly Waiting[] {
+    this.#waiting = this.#waiting.filter(({ call }) => !call.isOver);
+    return this.#waiting;
+  }
+
+  #callsFor(wanted: string): SpaceCall[] {
+    return this.#open().flatMap(({ id, call }) => (id === wanted ? [call] : []));
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    for (let [next] = this.#open(); next !== undefined; [next] = this.#open()) {
+      try {
+        await this.#measure(next);
+      } catch (error) {
+        for (const call of this.#callsFor(next.id)) call.fail(grpcErrorOf(error));
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  async #measure({ id, ranges }: Waiting): Promise<void> {
+    const { clock, view, header } = this.#options;
+    const state = view();
+    const tally = new SpaceTally();
+    const startMs = clock.now();
+    let toldMs = startMs;
+    const rest = pauses(() => pace);
+    const pause = (): Promise<void> | null => {
+      if (clock.now() - toldMs < progressMs) return rest();
+      toldMs = clock.now();
+      const calls = this.#callsFor(id);
+      if (calls.length === 0) throw new Error('no call waits for the measurement');
+      const progress = [header(state.revision), spaceResponse.encode({ readBytes: tally.bytes })];
+      for (const call of calls) if (call.waitingBytes === 0) call.send(...progress);
+      return rest();
+    };
+    for (const range of ranges) await tallyRange(state, range, tally, pause);
+    const result = [header(state.revision), spaceResponse.encode(tally.result())];
+    this.#keep(id, result, reuseFactor * (clock.now() - startMs));
+    for (const call of this.#callsFor(id)) finish(call, result);
+  }
+
+  #keep(id: string, result: readonly Uint8Array[], forMs: number): void {
+    // A quick measurement is simply repeated.
+    this.#results.delete(id);
+    if (forMs < reuseFactor * progressMs || this.#results.size >= most.results) return;
+    this.#results.set(id, result);
+    this.#options.clock.after(forMs, () => {
+      if (this.#results.get(id) === result) this.#results.delete(id);
+    });
+  }
+}
+
+function finish(call: SpaceCall, result: readonly Uint8Array[]): void {
+  call.send(...result);
+  call.end();
+}
+
+/** Merges the newest and the earlier versions of a range, in the order of their keys. */
+async function tallyRange(
+  { live, old }: RangeState,
+  range: KeyRange,
+  tally: SpaceTally,
+  pause: () => Promise<void> | null,
+): Promise<void> {
+  const newest = new PairCursor(live, range, pause);
+  const earlier = new PairCursor(old, oldRange(range), pause);
+  let [kv, oldKv] = [await newest.next(), await earlier.next()];
+  for (;;) {
+    if (oldKv !== undefined && (kv === undefined || oldKv.key <= kv.key)) {
+      tally.add(oldKv.key, bytesOf(oldKv), true);
+      oldKv = await earlier.next();
+    } else if (kv !== undefined) {
+      tally.add(kv.key, bytesOf(kv), false);
+      kv = await newest.next();
+    } else return;
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Finds the prefixes that take the most space, in one pass over sorted keys. Keys with a common prefix follow each
+ * other. So only the prefixes of the last key are open, and the sums of all others are final.
+ *
+ *     app/logs/1   app/logs/2   app/users/1      open: '', 'app/', the key      final: 'app/logs/' and its keys
+ */
+
+import type { Usage } from '../../api/browsing.ts';
+import { copyOf } from './pair-cursor.ts';
+
+/** The most prefixes and keys in a result. */
+const mostNames = 25;
+
+/** Keys that are the same in this many bytes count as one prefix. */
+const nameBytes = 512;
+
+/** Only folders are in the result with less than this share of the space. */
+const leastShare = 0.01;
+
+/** The sums of the keys that begin with the first `length` bytes of the last key. */
+interface Group {
+  /** One more than the length of the key, if only that key is meant. */
+  readonly length: number;
+  keys: number;
+  bytes: number;
+  historyBytes: number;
+}
+
+const emptyGroup = (length: number): Group => ({ length, keys: 0, bytes: 0, historyBytes: 0 });
+
+export class SpaceTally {
+  readonly #all = emptyGroup(0);
+  /** The innermost open group, and those that contain it, the outermost first. */
+  #inner = this.#all;
+  readonly #outer: Group[] = [];
+  #last: string | null = null;
+  #largest: Usage[] = [];
+  /** The sum of all versions so far. */
+  bytes = 0;
+
+  /** Counts a version of a key. Keys must come in their order. */
+  add(wholeKey: string, bytes: number, isHistory: boolean): void {
+    const key = wholeKey.slice(0, nameBytes);
+    if (key !== this.#last) {
+      this.#closeTo(commonLength(key, this.#last ?? ''));
+      this.#last = key;
+      this.#outer.push(this.#inner);
+      this.#inner = emptyGroup(key.length + 1);
+    }
+    this.bytes += bytes;
+    this.#inner.bytes += bytes;
+    if (isHistory) this.#inner.historyBytes += bytes;
+    else this.#inner.keys++;
+  }
+
+  /** Ends the tally. */
+  result(): { readonly total: Usage; readonly largest: readonly Usage[] } {
+    this.#closeTo(0);
+    this.#prune();
+    const { keys, bytes, historyBytes } = this.#all;
+    const largest = this.#largest.sort((a, b) =>
+      a.name === b.name ? Number(a.isKey) - Number(b.isKey) : a.name < b.name ? -1 : 1,
+    );
+    return { total: { name: '', isKey: false, keys, bytes, historyBytes }, largest };
+  }
+
+  /** Closes the groups that are longer than `length`, and leaves one of that length open. */
+  #closeTo(length: number): void {
+    while (this.#inner.length > length) {
+      const closed = this.#inner;
+      const isNew = (this.#outer.at(-1)?.length ?? 0) < length;
+      this.#inner = isNew ? emptyGroup(length) : (this.#outer.pop() ?? this.#all);
+      this.#inner.keys += closed.keys;
+      this.#inner.bytes += closed.bytes;
+      this.#inner.historyBytes += closed.historyBytes;
+      this.#consider(closed, this.#inner.length);
+    }
+  }
+
+  #consider({ length, keys, bytes, historyBytes }: Group, outerLength: number): void {
+    const key = this.#last ?? '';
+    const isKey = length > key.length && key.length < nameBytes;
+    const name = isKey ? key : nameOf(key.slice(0, length), outerLength);
+    if (name === null || !this.#isLarge({ name, isKey, bytes })) return;
+    this.#largest.push({ name: copyOf(name), isKey, keys, bytes, historyBytes });
+    if (this.#largest.length >= 2 * mostNames) this.#prune();
+  }
+
+  #isLarge({ name, isKey, bytes }: Pick<Usage, 'name' | 'isKey' | 'bytes'>): boolean {
+    return bytes >= leastShare * this.bytes || (!isKey && name.endsWith('/'));
+  }
+
+  #prune(): void {
+    const large = this.#largest.filter((usage) => this.#isLarge(usage));
+    this.#largest = large.sort((a, b) => b.bytes - a.bytes).slice(0, mostNames);
+  }
+}
+
+function commonLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
+}
+
+/**
+ * Each prefix of `common` that is longer than `outerLength` stands for the same keys. Returns the one that a person
+ * would use: up to a slash, another separator, or a number. Null if the keys only share a digit or a single character.
+ */
+function nameOf(common: string, outerLength: number): string | null {
+  const own = common.slice(outerLength);
+  const end =
+    own.lastIndexOf('/') + 1 ||
+    own.search(/[:._|#-][^:._|#-]*$/) + 1 ||
+    (own.length > 1 ? own.replace(/\d+$/, '').length : 0);
+  const name = common.slice(0, outerLength + end);
+  return end === 0 || name === '/' ? null : name;
+}

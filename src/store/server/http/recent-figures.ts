@@ -1,0 +1,113 @@
+/** Keeps some metrics of the last minutes, so that the page has its plots when it opens. */
+
+import { randomUUID } from 'node:crypto';
+import type { CollectedFamily, Registry } from '../../../observe/metrics/index.ts';
+import type {
+  Counts,
+  HistogramName,
+  Moment,
+  Recent,
+  ValueName,
+} from '../../../observe/pages/store-recent.ts';
+import type { Clock } from '../../../replica/index.ts';
+
+const everyMs = 1000;
+const mostMoments = 300;
+
+/** A family, and which of its samples are added up. */
+type Source = readonly [family: string, isMeant?: (labels: readonly string[]) => boolean];
+
+type CallLabels = readonly string[];
+
+const isRead = ([, method]: CallLabels): boolean => method === 'Range' || method === 'RangeStream';
+const isWrite = ([, method = '']: CallLabels): boolean =>
+  ['Put', 'Txn', 'DeleteRange', 'LeaseGrant', 'LeaseRevoke'].includes(method);
+const isOk = ([, , , code]: CallLabels): boolean => code === 'OK';
+
+const handled = 'grpc_server_handled_total';
+const handling = 'grpc_server_handling_seconds';
+
+const values: { readonly [name in ValueName]: Source } = {
+  reads: [handled, (call) => isRead(call) && isOk(call)],
+  writes: [handled, (call) => isWrite(call) && isOk(call)],
+  failures: [handled, (call) => (isRead(call) || isWrite(call)) && !isOk(call)],
+  processorSeconds: ['process_cpu_seconds_total'],
+  residentBytes: ['process_resident_memory_bytes'],
+  keys: ['raftwright_keys'],
+  revision: ['etcd_debugging_mvcc_current_revision'],
+  stateBytes: ['etcd_mvcc_db_total_size_in_use_in_bytes'],
+  quotaBytes: ['etcd_server_quota_backend_bytes'],
+  watches: ['raftwright_watches'],
+  leases: ['raftwright_leases'],
+};
+
+const histograms: { readonly [name in HistogramName]: Source } = {
+  readSeconds: [handling, isRead],
+  writeSeconds: [handling, isWrite],
+  syncSeconds: ['raft_wal_fsync_duration_seconds'],
+};
+
+const families: ReadonlySet<string> = new Set(
+  [...Object.values(values), ...Object.values(histograms)].map(([family]) => family),
+);
+
+export class RecentFigures {
+  readonly #registry: Registry;
+  readonly #clock: Pick<Clock, 'now' | 'every'>;
+  readonly #life = randomUUID();
+  readonly #bounds: { [name: string]: readonly number[] } = {};
+  readonly #moments: Moment[] = [];
+
+  constructor(registry: Registry, clock: Pick<Clock, 'now' | 'every'>) {
+    this.#registry = registry;
+    this.#clock = clock;
+  }
+
+  /** Notes a moment each second, until the clock's timers end. */
+  begin(): void {
+    this.#clock.every(everyMs, () => this.#note());
+  }
+
+  /** The moments after one of this life. A reader that knows another life gets all. */
+  after(life: string | null, atMs: number): Recent {
+    const moments = this.#moments.filter((moment) => life !== this.#life || moment.atMs > atMs);
+    return { life: this.#life, nowMs: this.#clock.now(), bounds: this.#bounds, moments };
+  }
+
+  #note(): void {
+    const collected = new Map(this.#registry.collect(families).map((one) => [one.name, one]));
+    const sums: { [name: string]: number } = {};
+    for (const [name, [family, isMeant]] of Object.entries(values)) {
+      const sum = sumOf(collected.get(family), isMeant);
+      if (sum !== null) sums[name] = sum;
+    }
+    const counts: { [name: string]: Counts } = {};
+    for (const [name, [family, isMeant = () => true]] of Object.entries(histograms)) {
+      const found = collected.get(family);
+      if (found?.type !== 'histogram') continue;
+      const meant = found.samples.filter(({ labels }) => isMeant(labels));
+      this.#bounds[name] = found.upperBounds;
+      counts[name] = Array.from({ length: found.upperBounds.length + 1 }, (_, at) =>
+        meant.reduce(
+          (sum, { cumulativeCounts, count }) => sum + (cumulativeCounts[at] ?? count),
+          0,
+        ),
+      );
+    }
+    this.#moments.push({ atMs: this.#clock.now(), values: sums, histograms: counts });
+    if (this.#moments.length > mostMoments) this.#moments.shift();
+  }
+}
+
+/** Null for a gauge without a value. A counter without samples has counted nothing yet. */
+function sumOf(
+  family: CollectedFamily | undefined,
+  isMeant: Source[1] = () => true,
+): number | null {
+  if (family === undefined || family.type === 'histogram') return null;
+  if (family.type === 'gauge' && family.samples.length === 0) return null;
+  return family.samples.reduce(
+    (sum, { labels, value }) => (isMeant(labels) ? sum + value : sum),
+    0,
+  );
+}

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import {
+  type SpaceResponse,
+  spaceResponse,
+  type Usage,
+} from '../../../../src/store/api/browsing.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-map.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
+import { SpaceSurvey } from '../../../../src/store/server/browsing/space-survey.ts';
+import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
+import { putOf } from '../../mvcc/requests.ts';
+
+/** A survey whose reads of the newest keys each take `readMs`, and fail while `fault` is set. */
+class Surveyed {
+  readonly keyspace = new Keyspace();
+  readonly clock = new VirtualClock();
+  readMs = 0;
+  reads = 0;
+  fault: Error | null = null;
+  readonly #survey = new SpaceSurvey({
+    clock: this.clock,
+    header: () => new Uint8Array(0),
+    view: () => {
+      const state = this.keyspace.view();
+      const read: typeof state.live.read = async (...asked) => {
+        this.reads++;
+        await this.clock.advance(this.readMs);
+        if (this.fault !== null) throw this.fault;
+        return state.live.read(...asked);
+      };
+      return { ...state, live: { read, count: () => 0 } };
+    },
+  });
+
+  /** @param patience the client leaves after this number of messages */
+  ask(
+    ranges: readonly KeyRange[] = [everything],
+    { isFresh = false, patience = 1000 } = {},
+  ): Promise<SpaceResponse[]> {
+    return new Promise((resolve, fail) => {
+      const messages: SpaceResponse[] = [];
+      const call = {
+        isOver: false,
+        waitingBytes: 0,
+        send(...parts: readonly Uint8Array[]): void {
+          if (messages.push(spaceResponse.decode(Buffer.concat(parts))) === patience) call.end();
+        },
+        end(): void {
+          call.isOver = true;
+          resolve(messages);
+        },
+        fail(error: unknown): void {
+          call.isOver = true;
+          fail(error);
+        },
+      };
+      this.#survey.answer(call, ranges, isFresh);
+    });
+  }
+}
+
+function withSlowReads(): Surveyed {
+  const surveyed = new Surveyed();
+  for (let at = 0; at < 200; at++) surveyed.keyspace.put(putOf(`k${at}`));
+  surveyed.readMs = 200;
+  return surveyed;
+}
+
+test('each sum is that of all versions with its prefix, and the total is the size of the state', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const random = createRandom(seed);
+    const surveyed = new Surveyed();
+    const { keyspace } = surveyed;
+    for (let at = 0; at < 1000; at++) {
+      const letter = (): string => '\0/:1ab\xff'.charAt(nextInteger(random, 0, 7));
+      const key = Array.from({ length: nextInteger(random, 1, 6) }, letter).join('');
+      if (at % 7 === 0) atOnce(keyspace.deleteInSteps({ key, rangeEnd: '', prevKv: false }));
+      else keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500))));
+    }
+    const sumOf = (isMeant: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
+      const [live = [], old = []] = [keyspace.versions.live, keyspace.versions.old].map((map) =>
+        map.read(everything, 9999).flatMap(([, kv]) => (isMeant(kv.key) ? [bytesOf(kv)] : [])),
+      );
+      const sum = (all: number[]): number => all.reduce((a, b) => a + b, 0);
+      return { keys: live.length, bytes: sum(live) + sum(old), historyBytes: sum(old) };
+    };
+
+    const [all] = await surveyed.ask();
+    const [some] = await surveyed.ask([
+      { from: '/', to: '/a' },
+      { from: 'b', to: null },
+    ]);
+
+    assert.equal(all?.total?.bytes, keyspace.bytes);
+    assert.equal(all.largest.length, 25);
+    for (const { name, isKey, ...sums } of all.largest) {
+      assert.deepEqual(
+        sums,
+        sumOf((key) => (isKey ? key === name : key.startsWith(name))),
+      );
+    }
+    assert.equal(
+      some?.total?.bytes,
+      sumOf((key) => (key >= '/' && key < '/a') || key >= 'b').bytes,
+    );
+  }
+});
+
+test('prefixes end where a person would end them, and one large key stands out', () => {
+  const tally = new SpaceTally();
+  const long = 'z'.repeat(600);
+  const keys = Array.from({ length: 1000 }, (_, at) => [
+    ...[`/app/logs/line-${at}`, `/app/users/${at}/name`],
+    ...[`user:${at}`, `key${1_000_000 + at}`, `${long}${at}`],
+  ]);
+  const sizes = new Map([...keys.flat().map((key) => [key, 100] as const), ['/app/blob', 50_000]]);
+  for (const key of [...sizes.keys()].sort()) tally.add(key, sizes.get(key) ?? 0, false);
+
+  assert.deepEqual(
+    tally.result().largest.map(({ name, bytes }) => `${name} ${bytes}`),
+    [
+      ...['/app/ 250000', '/app/blob 50000', '/app/logs/ 100000', '/app/users/ 100000'],
+      ...['key 100000', 'user: 100000', `${long.slice(0, 512)} 100000`],
+    ],
+  );
+});
+
+test('calls share a long measurement, hear its progress, and get its result for a while', async () => {
+  const surveyed = withSlowReads();
+  const [first, second] = await Promise.all([surveyed.ask(), surveyed.ask()]);
+  const { reads } = surveyed;
+  assert.deepEqual(first, second);
+  assert.ok(first.length > 2 && (first.at(-2)?.readBytes ?? 0) > 0);
+
+  assert.deepEqual(await surveyed.ask(), first.slice(-1));
+  assert.equal(surveyed.reads, reads);
+  await surveyed.ask([everything], { isFresh: true });
+  assert.equal(surveyed.reads, 2 * reads);
+  await surveyed.clock.advance(10 * reads * surveyed.readMs);
+  await surveyed.ask();
+  assert.equal(surveyed.reads, 3 * reads);
+  // Another user never gets that result.
+  assert.equal((await surveyed.ask([{ from: 'k0', to: 'k1' }])).at(-1)?.total?.keys, 1);
+});
+
+test('a measurement ends when its client leaves or the disk fails, and the next one begins', async () => {
+  const surveyed = withSlowReads();
+  const left = surveyed.ask([everything], { patience: 1 });
+  await Promise.all([left, surveyed.ask([{ from: 'x', to: null }])]);
+  assert.ok(surveyed.reads < 10, `${surveyed.reads} reads`);
+
+  surveyed.fault = new Error('input/output error');
+  await assert.rejects(surveyed.ask(), { message: /input\/output error/ });
+  surveyed.fault = null;
+  await setImmediate();
+  const calls = Array.from({ length: 100 }, () => surveyed.ask());
+  await assert.rejects(surveyed.ask(), { message: /too many requests/ });
+  assert.equal((await Promise.all(calls))[99]?.at(-1)?.total?.keys, 200);
+});

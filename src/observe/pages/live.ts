@@ -5,6 +5,7 @@
  */
 
 import { renderPage } from './page.ts';
+import { plotStyle } from './plot-style.ts';
 
 const roles = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner', 'down'];
 
@@ -23,7 +24,7 @@ ${roles.map((role) => `.role.${role} { background: var(--${role}); }`).join('\n'
 main.stale > section:not(#answer) { opacity: .5; }
 .columns { display: grid; grid-template-columns: minmax(0, 5fr) minmax(0, 6fr); gap: 0 2rem; }
 @media (max-width: 760px) { .columns { grid-template-columns: minmax(0, 1fr); } }
-section svg, .plot svg { display: block; width: 100%; }
+section svg { display: block; width: 100%; }
 svg text { fill: var(--ink); font: 12px/1 system-ui, sans-serif; }
 svg text.soft { fill: var(--soft); } svg text.on { fill: var(--paper); font-weight: 600; }
 svg text.on.pre-candidate, svg text.on.candidate { fill: var(--on-bright); }
@@ -43,17 +44,7 @@ svg text.on.pre-candidate, svg text.on.candidate { fill: var(--on-bright); }
 .ranges button[aria-pressed=true] { border-color: var(--accent); color: var(--accent); }
 details { margin: .3rem 0; } summary { cursor: pointer; color: var(--soft); font-size: .9rem; }
 table { font-size: .9rem; } #changes :nth-child(n + 4) { text-align: left; }
-.plots { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(16rem, 100%), 1fr));
-  gap: .8rem; margin-top: .6rem; }
-.plot { background: var(--panel); border-radius: .5rem; padding: .55rem .7rem .3rem; min-width: 0;
-  display: flex; flex-direction: column; }
-.plot svg { margin-top: auto; font-size: 11px; } .plot svg text { font-size: 11px; }
-.plot h3 { margin: 0; font-size: .9rem; font-weight: 500; color: var(--soft); }
-.plot p { margin: 0; display: flex; flex-wrap: wrap; gap: 0 .9rem; align-items: baseline;
-  font-size: .85rem; color: var(--soft); min-height: 1.7rem; }
-.plot strong { color: var(--ink); font-size: 1.05rem; font-weight: 600;
-  font-variant-numeric: tabular-nums; }
-.plot i { display: inline-block; width: .7em; height: .7em; border-radius: 2px; margin-right: .35em; }
+${plotStyle}
 footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 

@@ -4,6 +4,7 @@ import type { LiveMember, LiveStatus } from '../live-status.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
 import { figuresShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
 import { Memory } from './live/memory.ts';
+import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
 import { timelineHeight, timelineShapes } from './live/timeline.ts';
@@ -26,7 +27,7 @@ const ranges = [
 ] as const;
 
 const memory = new Memory();
-const plots = new Plots();
+const plots = new Plots(nodePlots);
 let range: number | null = 5;
 let life = 0;
 

@@ -2,61 +2,179 @@
 
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { Chromium, withoutChromium } from '../../../browser/chromium.ts';
+import { Chromium, type Page, withoutChromium } from '../../../browser/chromium.ts';
 import { Members, post } from '../members.ts';
 
-const view = { width: 1100, height: 900, scheme: 'light' } as const;
+const options = { skip: withoutChromium };
 const text = (selector: string): string => `document.querySelector('${selector}').innerText`;
-const base64 = (bytes: string): string => Buffer.from(bytes).toString('base64');
+const base64 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('base64');
+const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
 
-test('the page shows keys as texts, their history, and asks for a user', {
-  skip: withoutChromium,
-}, async () => {
-  const { ports } = await Members.start(1);
-  const [port] = ports;
-  for (const value of ['first', '<img src=x onerror=alert(1)>']) {
-    await post(port, 'kv/put', { key: base64('a/größe'), value: base64(value) });
-  }
-  await post(port, 'kv/put', { key: base64('b'), value: 'AAH/' });
-  const browser = Chromium.launch();
-  after(() => browser.close());
-  const page = await browser.open(`http://127.0.0.1:${port}/`, view);
-  await page.until(`${text('#keys')}.includes('a/') && ${text('#keys')}.includes('00 01 ff')`);
-  await page.until(`${text('#members')}.includes('n0 (this one)')`);
-  await page.click('#keys a');
-  await page.until(`${text('#keys')}.includes('größe')`);
-  await page.click('#keys a');
-  await page.until(`${text('#versions')}.includes('first')`);
-  assert.match(await page.evaluate(text('#versions')), /<img src=x onerror=alert\(1\)>/);
+let browser: Chromium | undefined;
+after(() => browser?.close());
 
-  // The keys of a folder come only after the reader has gone on. Counters fall, as after a restart.
-  await page.evaluate(`{
+/** Opens the page on a telephone. */
+function open(port: number | undefined): Promise<Page> {
+  browser ??= Chromium.launch();
+  return browser.open(`http://127.0.0.1:${port}/`, { width: 390, height: 800, scheme: 'dark' });
+}
+
+const shows = (page: Page, selector: string, pattern: RegExp): Promise<void> =>
+  page.until(`${pattern}.test(${text(selector)})`);
+
+async function put(
+  port: number | undefined,
+  keys: readonly string[],
+  value: string,
+): Promise<void> {
+  const success = keys.map((key) => ({ request_put: { key: base64(key), value: base64(value) } }));
+  assert.equal((await post(port, 'kv/txn', { success })).status, 200);
+}
+
+test(
+  'the page plots earlier calls, shows the space, and pages through keys as texts',
+  options,
+  async () => {
+    // The keys are on disk.
+    const { ports } = await Members.start(1, [
+      '--keys-in-memory-bytes',
+      '0',
+      '--max-txn-ops',
+      '999',
+    ]);
+    const [port] = ports;
+    const markup = '<img src=x onerror=alert(1)>';
+    for (const value of ['first', markup]) await put(port, [utf8('a/größe')], value);
+    await put(port, ['b\0\xff', markup, 'w'.repeat(5000)], '\0\x01\xff');
+    await put(
+      port,
+      Array.from({ length: 250 }, (_, at) => `many/${1000 + at}`),
+      'v'.repeat(1000),
+    );
+    await post(port, 'lease/grant', { ID: 0xabc, TTL: 9999 });
+    const page = await open(port);
+    const lists = (): number =>
+      page.requests.filter((url) => /browse\/list|kv\/range/.test(url)).length;
+
+    await shows(page, '#space', /many\/\s+305 kB\s+250/);
+    await shows(page, '#keys', /b\\x00\\xff\s+\\x00\\x01\\xff\s+3 B/);
+    assert.ok((await page.evaluate<string>(text('#keys'))).includes(markup));
+    await page.click('#keys a[href*=many]');
+    await shows(page, '#keys', /1000[\s\S]*1099/);
+    await page.click('a[rel=next]');
+    await shows(page, '#keys', /1100[\s\S]*1199/);
+    await page.click('a[rel=next]');
+    await shows(page, '#keys', /1200[\s\S]*1249/);
+    assert.equal(await page.evaluate(`document.querySelector('a[rel=next]')`), null);
+    await page.click('a[rel=previous]');
+    await shows(page, '#keys', /1100[\s\S]*1199/);
+    assert.equal(lists(), 5);
+
+    await page.evaluate(`prefix.value = 'a/gr\\\\xc3'`);
+    await page.click('#search button');
+    await shows(page, '#keys', /größe/);
+    await page.click('#keys a');
+    await shows(page, '#versions', /<img src=x onerror=alert\(1\)>[\s\S]*first/);
+
+    // The keys of a folder come only after the reader has gone on.
+    await page.evaluate(`{
     const ask = fetch;
-    globalThis.held = [];
     fetch = async (path, request) => {
-      const isOfFolder = location.hash === '#prefix=a%2F' && /"limit"/.test(request?.body);
-      if (isOfFolder) await new Promise((go) => held.push(go));
-      if (path !== 'metrics') return ask(path, request);
-      return new Response('grpc_server_handled_total{grpc_method="Range"} ' + -performance.now());
+      const response = await ask(path, request);
+      if (!request.body?.includes('${base64('many/')}')) return response;
+      const json = await response.json();
+      await new Promise((go) => { globalThis.release = go; });
+      return { ok: true, json: () => json };
     };
-    location.hash = '#prefix=a%2F';
+    location.hash = '#prefix=many%2F';
   }`);
-  await page.until('held.length > 0');
-  await page.evaluate(`location.hash = ''`);
-  await page.until(`${text('#keys')}.includes('00 01 ff')`);
-  await page.evaluate('held.forEach((go) => go())');
-  await page.until(`${text('#tiles')}.includes('–\\nreads')`);
+    await page.until('globalThis.release');
+    await page.evaluate(`location.hash = ''`);
+    await shows(page, '#keys', /250 keys/);
+    await page.evaluate('release()');
+    assert.match(await page.evaluate(text('#keys')), /250 keys/);
+    assert.equal(await page.overflow(), 0);
+    await shows(page, '#leases', /abc\s+\d+ s of 9999/);
 
-  await post(port, 'auth/user/add', { name: 'root', password: 'secret' });
-  await post(port, 'auth/user/grant', { user: 'root', role: 'root' });
-  await post(port, 'auth/enable', {});
-  await page.until(`!document.querySelector('#login').hidden`);
-  assert.match(await page.evaluate(text('#keys')), /00 01 ff/);
-  await page.evaluate(`user.value = 'root'; password.value = 'secret'`);
-  await page.click('#login button');
-  await page.until(`document.querySelector('#login').hidden`);
-  assert.deepEqual(
-    page.errors.filter((error) => !/status of 400/.test(error)),
-    [],
-  );
-});
+    const hasLatency = `/write is answered\\s+median [\\d.]+ m?s/.test(${text('#plots')})`;
+    while (!(await page.evaluate(hasLatency))) await put(port, ['c'], '');
+    assert.deepEqual(page.errors, []);
+    await page.close();
+    // Nothing is written while this page is open.
+    const later = await open(port);
+    const line = `document.querySelector('[data-plot*=write] path')?.getAttribute('d')`;
+    await later.until(line);
+    await later.close();
+  },
+);
+
+test(
+  'a user sees the verdict, and only the keys and the space that the user may read',
+  options,
+  async () => {
+    const [port] = (await Members.start(1)).ports;
+    await put(port, ['app/ann/a', 'app/ann/b', 'app/secret/a', 'app/secret/b', 'secret'], 'v');
+    const perm = { key: base64('app/ann/'), range_end: base64('app/ann0') };
+    await post(port, 'auth/user/add', { name: 'root', options: { no_password: true } });
+    await post(port, 'auth/user/grant', { user: 'root', role: 'root' });
+    await post(port, 'auth/user/add', { name: 'ann', password: 'word' });
+    await post(port, 'auth/role/add', { name: 'own' });
+    await post(port, 'auth/role/grant', { name: 'own', perm });
+    await post(port, 'auth/user/grant', { user: 'ann', role: 'own' });
+    await post(port, 'auth/enable', {});
+    const page = await open(port);
+    await shows(page, '#verdict', /No verdict\s+Log in/);
+    await shows(page, '#refusal', /Log in/);
+    await shows(page, '#space-refusal', /Log in/);
+
+    await page.evaluate(`user.value = 'ann'; password.value = 'word'`);
+    await page.click('#login button');
+
+    await shows(page, '#members', /n0 \(this one\)\s+up\s+leader/);
+    await shows(page, '#keys', /app\/\s+2 keys/);
+    await shows(page, '#space', /all keys\s+438 B[\s\S]*app\/ann\//);
+    assert.doesNotMatch(await page.evaluate(text('body')), /secret|Log in/);
+    await page.evaluate(`location.hash = '#key=secret'`);
+    await shows(page, '#refusal', /permission denied/);
+    assert.deepEqual(
+      page.errors.filter((error) => !/status of 40[03]/.test(error)),
+      [],
+    );
+    await page.close();
+  },
+);
+
+test(
+  'dead members are dead, two of three are an outage, and so is the death of its own member',
+  options,
+  async () => {
+    const members = await Members.start(3);
+    await put(members.ports[0], ['kept'], 'v');
+    const page = await open(members.ports[0]);
+    await shows(
+      page,
+      '#members',
+      /(\sup\s+(leader|follower)\s+0 entries\s+\d+\.\d+\.\d+[\s\S]*){3}/,
+    );
+
+    await members.kill(2);
+    await shows(page, '#members', /n2\s+unreachable\s+voter/);
+    await shows(page, '#verdict', /Needs attention[\s\S]*n2[\s\S]*Remedy/);
+
+    await members.kill(1);
+    await shows(page, '#members', /n1\s+unreachable[\s\S]*n2\s+unreachable/);
+    await page.until(`document.title.includes('Outage')`);
+    await page.evaluate(`location.hash = '#key=kept'`);
+    await shows(page, '#versions', /1 B/);
+    assert.equal(await page.overflow(), 0);
+    assert.deepEqual(page.errors, []);
+
+    await members.kill(0);
+    await shows(page, '#verdict', /This member does not answer[\s\S]*another member:\s*n1\s*n2/);
+    assert.doesNotMatch(await page.evaluate(text('#members')), /\sup\s|leader|follower/);
+
+    await Promise.all([members.restart(0), members.restart(1)]);
+    await shows(page, '#verdict', /Needs attention/);
+    await page.close();
+  },
+);

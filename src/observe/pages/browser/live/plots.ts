@@ -13,33 +13,32 @@ interface LineOf {
   readonly colour: string;
 }
 
-interface PlotOf {
+export interface PlotOf {
   readonly title: string;
   readonly unit: Unit;
   readonly lines: readonly LineOf[];
+  /** Whether it is shown while it has no value. */
+  readonly isAlwaysShown?: boolean;
 }
 
-const first = 'var(--accent)';
-const second = 'var(--candidate)';
+/** The colours of lines. */
+export const first = 'var(--accent)';
+export const second = 'var(--candidate)';
 
-/** A request that was carried out, or definitely answered: compare-and-sets mostly find another value. */
-const isAnswered = ({ code }: Sample['labels']): boolean =>
-  code === 'ok' || code === '20' || code === '22';
-
-const rate = (
+export const rate = (
   name: string,
   family: string,
   colour: string = first,
-  where = (_: Sample['labels']): boolean => true,
+  where: (labels: Sample['labels']) => boolean = () => true,
 ): LineOf => ({ name, source: { kind: 'rate', family, where }, colour });
 
-const value = (name: string, family: string, colour: string = first): LineOf => ({
+export const value = (name: string, family: string, colour: string = first): LineOf => ({
   name,
   source: { kind: 'value', family },
   colour,
 });
 
-const latency = (title: string, family: string): PlotOf => ({
+export const latency = (title: string, family: string): PlotOf => ({
   title,
   unit: 'seconds',
   lines: [
@@ -48,86 +47,23 @@ const latency = (title: string, family: string): PlotOf => ({
   ],
 });
 
-const requests = 'kv_requests_total';
-
-const plots: readonly PlotOf[] = [
-  {
-    title: 'Requests of clients',
-    unit: 'perSecond',
-    lines: [
-      rate('answered', requests, first, isAnswered),
-      rate('failed', requests, 'var(--down)', (labels) => !isAnswered(labels)),
-    ],
-  },
-  latency('Until a request is answered', 'kv_request_duration_seconds'),
-  {
-    title: 'Proposals',
-    unit: 'perSecond',
-    lines: [
-      rate('made', 'raft_proposals_total'),
-      rate('failed', 'raft_proposals_failed_total', 'var(--down)'),
-    ],
-  },
-  latency('Until an entry is committed', 'raft_commit_duration_seconds'),
-  latency('Until it is applied', 'raft_apply_duration_seconds'),
-  latency('Sync of the log', 'raft_wal_fsync_duration_seconds'),
-  {
-    title: 'Messages between nodes',
-    unit: 'perSecond',
-    lines: [
-      rate('sent', 'raft_messages_sent_total'),
-      rate('received', 'raft_messages_received_total', second),
-    ],
-  },
-  {
-    title: 'Bytes between nodes',
-    unit: 'bytesPerSecond',
-    lines: [
-      rate('sent', 'raft_peer_sent_bytes_total'),
-      rate('received', 'raft_peer_received_bytes_total', second),
-    ],
-  },
-  {
-    title: 'Written to the log',
-    unit: 'bytesPerSecond',
-    lines: [rate('bytes', 'raft_wal_written_bytes_total')],
-  },
-  {
-    title: 'Open',
-    unit: 'count',
-    lines: [
-      value('requests', 'kv_requests_inflight'),
-      value('proposals', 'raft_proposals_pending', second),
-    ],
-  },
-  {
-    title: 'Processor time, of one processor',
-    unit: 'percent',
-    lines: [rate('used', 'process_cpu_seconds_total')],
-  },
-  {
-    title: 'Memory',
-    unit: 'bytes',
-    lines: [
-      value('resident', 'process_resident_memory_bytes'),
-      value('heap', 'nodejs_heap_size_used_bytes', second),
-    ],
-  },
-];
-
 const plotHeight = 72;
 const foot = 14;
 /** How much time a plot shows: what there is, within these. */
 const shownMs = { least: 60_000, most: 300_000 };
 
 export class Plots {
-  readonly #plots = plots.map((plot) => ({
-    plot,
-    lines: plot.lines.map((line) => ({ ...line, line: new Line(line.source) })),
-  }));
+  readonly #plots: readonly {
+    readonly plot: PlotOf;
+    readonly lines: readonly (LineOf & { readonly line: Line })[];
+  }[];
   #pointer: { readonly title: string; readonly share: number } | null = null;
 
-  constructor() {
+  constructor(plots: readonly PlotOf[]) {
+    this.#plots = plots.map((plot) => ({
+      plot,
+      lines: plot.lines.map((line) => ({ ...line, line: new Line(line.source) })),
+    }));
     const box = element('#plots');
     box.addEventListener('pointermove', ({ target, clientX }) => {
       const svg = target instanceof Element ? target.closest<SVGElement>('svg') : null;
@@ -155,8 +91,10 @@ export class Plots {
     this.#shownMs = Math.min(shownMs.most, Math.max(shownMs.least, nowMs - firstMs));
     const card = document.querySelector('#plots svg');
     if (card !== null) this.#width = Math.round(card.getBoundingClientRect().width);
-    const seen = this.#plots.filter(({ lines }) =>
-      lines.some(({ line }) => line.points.some((point) => point.value !== null)),
+    const seen = this.#plots.filter(
+      ({ plot, lines }) =>
+        plot.isAlwaysShown === true ||
+        lines.some(({ line }) => line.points.some((point) => point.value !== null)),
     );
     draw(
       element('#plots'),
@@ -217,7 +155,8 @@ export class Plots {
         shape('line', { x1: 0, x2: width, y1: ground, y2: ground, stroke: 'var(--line)' }),
         shape('line', { x1: 0, x2: width, y1: 12, y2: 12, stroke: 'var(--line)' }),
         shape('text', { class: 'soft', x: 0, y: 9 }, amount(top, unit)),
-        ...lines.map(({ colour, line }) =>
+        // The first line lies on top.
+        ...lines.toReversed().map(({ colour, line }) =>
           shape('path', {
             d: pathOf(
               line.points.filter(({ atMs }) => atMs >= fromMs),

@@ -1,50 +1,133 @@
-/** Lists keys like files: those that share what stands before the next slash are one folder. */
+/** Shows keys like files, a page at a time, and the history of one. Each takes one request. */
 
-import { endOf, type Gateway, type KeyValue } from './gateway.ts';
+import { amount, count } from '../live/words.ts';
+import { element } from '../parts/data.ts';
+import { draw, row, type Shape, shape } from '../parts/shapes.ts';
+import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './answers.ts';
+import { type Gateway, reasonOf } from './gateway.ts';
+import { addressOf, type Place, placeOf } from './place.ts';
+import { drawTable } from './table.ts';
+import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
 
-export type Row =
-  | { readonly kind: 'folder'; readonly prefix: string; readonly count: number }
-  | { readonly kind: 'key'; readonly kv: KeyValue };
+export class Keys {
+  readonly #gateway: Gateway;
+  /** By the address of a page, that of the page before it. */
+  readonly #before = new Map<string, string>();
+  #showings = 0;
 
-/** The most rows of a listing. */
-export const maxRows = 100;
-
-/** Each row takes a request or two, whatever the folders hold. */
-export async function list(gateway: Gateway, prefix: string): Promise<readonly Row[]> {
-  const rows: Row[] = [];
-  const end = endOf(prefix);
-  let from = prefix === '' ? '\0' : prefix;
-  while (rows.length < maxRows) {
-    const { kvs } = await gateway.range(from, end, { limit: 1 });
-    const [kv] = kvs;
-    if (kv === undefined) break;
-    // A slash at the very beginning does not end a folder.
-    const slash = kv.key.indexOf('/', prefix.length + (prefix === '' ? 1 : 0));
-    if (slash < 0 || slash === kv.key.length - 1) {
-      rows.push({ kind: 'key', kv });
-      from = `${kv.key}\0`;
-      continue;
-    }
-    const folder = kv.key.slice(0, slash + 1);
-    const { count } = await gateway.range(folder, endOf(folder), { count_only: true });
-    rows.push({ kind: 'folder', prefix: folder, count });
-    from = endOf(folder);
-    if (from === '\0') break;
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway;
+    element('#search').addEventListener('submit', (event) => {
+      event.preventDefault();
+      const address = addressOf({ prefix: keyOf(element<HTMLInputElement>('#prefix').value) });
+      if (location.hash === address) void this.show();
+      else location.hash = address;
+    });
+    addEventListener('hashchange', async () => {
+      await this.show();
+      element('#browser').scrollIntoView();
+    });
   }
-  return rows;
+
+  /** Shows the place that the address names. */
+  async show(): Promise<void> {
+    const showing = ++this.#showings;
+    const place = placeOf(location.hash);
+    const { prefix, from, key } = place;
+    element('#browser').ariaBusy = 'true';
+    const [list, history] = await Promise.allSettled([
+      this.#gateway.call<ListResponse>('browse/list', {
+        prefix: btoa(prefix),
+        from: btoa(from),
+      }),
+      key === '' ? null : this.#gateway.call<HistoryResponse>('browse/history', { key: btoa(key) }),
+    ]);
+    if (showing !== this.#showings) return; // The reader has gone on.
+    element('#browser').ariaBusy = 'false';
+    const failed = [list, history].find((result) => result.status === 'rejected');
+    element('#refusal').textContent = failed === undefined ? '' : reasonOf(failed.reason);
+    drawPath(prefix);
+    drawHistory(key, history.status === 'fulfilled' ? history.value : null);
+    const { rows = [], next = '' } = list.status === 'fulfilled' ? list.value : {};
+    const head = ['key', 'value', 'size', 'version', 'revision'];
+    drawTable(
+      '#keys',
+      head,
+      rows.map((found) => keyRow(found, place)),
+    );
+    const none =
+      rows.length === 0 && failed === undefined
+        ? [shape('span', { class: 'soft' }, 'No keys.')]
+        : [];
+    const links = this.#pageLinks(place, atob(next));
+    draw(element('#pages'), [...links, ...none]);
+    draw(element('#pages-below'), links);
+  }
+
+  #pageLinks({ prefix, from }: Place, next: string): Shape[] {
+    const here = addressOf({ prefix, from });
+    const after = addressOf({ prefix, from: next });
+    if (next !== '') this.#before.set(after, here);
+    if (from === '' && next === '') return [];
+    const links = [
+      ['first', from === '' ? undefined : addressOf({ prefix })],
+      ['previous', this.#before.get(here)],
+      ['next', next === '' ? undefined : after],
+    ] as const;
+    return links.map(([rel, href]) =>
+      shape('a', href === undefined ? { class: 'soft' } : { rel, href }, `${rel} page`),
+    );
+  }
 }
 
-/** The versions of a key, the newest first, as far as they are not compacted. */
-export async function history(gateway: Gateway, key: string): Promise<readonly KeyValue[]> {
-  const versions: KeyValue[] = [];
-  let revision = 0;
-  while (versions.length < 50) {
-    const { kvs } = await gateway.range(key, '', { revision }).catch(() => ({ kvs: [] }));
-    const [kv] = kvs;
-    if (kv === undefined) break;
-    versions.push(kv);
-    if (kv.modRevision <= 1) break;
-    revision = kv.modRevision - 1;
-  }
-  return versions;
+function drawPath(prefix: string): void {
+  const folders = [...prefix.matchAll(/\/*[^/]*\//g)].map(({ index, 0: folder }) =>
+    shape(
+      'a',
+      { href: addressOf({ prefix: prefix.slice(0, index) + folder }) },
+      shortKeyText(folder),
+    ),
+  );
+  draw(element('#path'), [shape('a', { href: addressOf({ prefix: '' }) }, 'all keys'), ...folders]);
+  element<HTMLInputElement>('#prefix').value = keyText(prefix);
 }
+
+function keyRow({ name: encoded = '', newest, keys }: ListRow, place: Place): Shape {
+  const name = atob(encoded);
+  const text = shortKeyText(name.slice(place.prefix.lastIndexOf('/') + 1)) || '(the folder itself)';
+  const href = addressOf(newest === undefined ? { prefix: name } : { ...place, key: name });
+  const link = shape('a', { class: 'name', href }, text);
+  if (newest === undefined) {
+    return row('td', [link, keys === '1' ? '1 key' : `${count(Number(keys))} keys`, '', '', '']);
+  }
+  const { version = '', mod_revision = '' } = newest;
+  return row('td', [link, startOf(newest), sizeOf(newest), version, mod_revision]);
+}
+
+function drawHistory(key: string, history: HistoryResponse | null): void {
+  element('#history').hidden = history === null;
+  const { versions = [], more } = history ?? {};
+  element('#name').textContent = shortKeyText(key);
+  const rows = versions.map((found) => {
+    const { mod_revision = '', version, lease } = found;
+    if (version === undefined) return row('td', [mod_revision, 'deleted', '', '', '']);
+    const value = shape('pre', {}, startOf(found));
+    return row('td', [
+      mod_revision,
+      version,
+      value,
+      sizeOf(found),
+      lease === undefined ? '' : idText(lease),
+    ]);
+  });
+  drawTable('#versions', ['revision', 'version', 'value', 'size', 'lease'], rows);
+  element('#more-versions').textContent =
+    more === true
+      ? `These are the last ${versions.length} versions.`
+      : 'Compacted versions are not shown.';
+}
+
+const startOf = ({ value_start = '', value_bytes = '0' }: Excerpt): string =>
+  valueText(atob(value_start), Number(value_bytes));
+
+const sizeOf = ({ value_bytes = '0' }: Excerpt): string => amount(Number(value_bytes), 'bytes');

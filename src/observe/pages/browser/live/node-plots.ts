@@ -1,0 +1,75 @@
+/** The plots of the live page. */
+
+import { first, latency, type PlotOf, rate, second, value } from './plots.ts';
+import type { Sample } from './prometheus-text.ts';
+
+/** A request that was carried out, or definitely answered: compare-and-sets mostly find another value. */
+const isAnswered = ({ code }: Sample['labels']): boolean =>
+  code === 'ok' || code === '20' || code === '22';
+
+const requests = 'kv_requests_total';
+
+export const nodePlots: readonly PlotOf[] = [
+  {
+    title: 'Requests of clients',
+    unit: 'perSecond',
+    lines: [
+      rate('answered', requests, first, isAnswered),
+      rate('failed', requests, 'var(--down)', (labels) => !isAnswered(labels)),
+    ],
+  },
+  latency('Until a request is answered', 'kv_request_duration_seconds'),
+  {
+    title: 'Proposals',
+    unit: 'perSecond',
+    lines: [
+      rate('made', 'raft_proposals_total'),
+      rate('failed', 'raft_proposals_failed_total', 'var(--down)'),
+    ],
+  },
+  latency('Until an entry is committed', 'raft_commit_duration_seconds'),
+  latency('Until it is applied', 'raft_apply_duration_seconds'),
+  latency('Sync of the log', 'raft_wal_fsync_duration_seconds'),
+  {
+    title: 'Messages between nodes',
+    unit: 'perSecond',
+    lines: [
+      rate('sent', 'raft_messages_sent_total'),
+      rate('received', 'raft_messages_received_total', second),
+    ],
+  },
+  {
+    title: 'Bytes between nodes',
+    unit: 'bytesPerSecond',
+    lines: [
+      rate('sent', 'raft_peer_sent_bytes_total'),
+      rate('received', 'raft_peer_received_bytes_total', second),
+    ],
+  },
+  {
+    title: 'Written to the log',
+    unit: 'bytesPerSecond',
+    lines: [rate('bytes', 'raft_wal_written_bytes_total')],
+  },
+  {
+    title: 'Open',
+    unit: 'count',
+    lines: [
+      value('requests', 'kv_requests_inflight'),
+      value('proposals', 'raft_proposals_pending', second),
+    ],
+  },
+  {
+    title: 'Processor time, of one processor',
+    unit: 'percent',
+    lines: [rate('used', 'process_cpu_seconds_total')],
+  },
+  {
+    title: 'Memory',
+    unit: 'bytes',
+    lines: [
+      value('resident', 'process_resident_memory_bytes'),
+      value('heap', 'nodejs_heap_size_used_bytes', second),
+    ],
+  },
+];

@@ -1,0 +1,224 @@
+/** Shows the doctor's verdict and the members. Without a present answer, nothing looks well. */
+
+import { amount, clock, count } from '../live/words.ts';
+import { element } from '../parts/data.ts';
+import { draw, row, type Shape, shape } from '../parts/shapes.ts';
+import type { Diagnosis, Finding, Member, Roster, Verdict } from './answers.ts';
+import { type Gateway, GatewayFault } from './gateway.ts';
+import { drawTable } from './table.ts';
+import { idText, visible } from './text.ts';
+
+/** What stands at the top of the page. */
+interface Banner {
+  readonly tone: Verdict | 'unknown';
+  readonly title: string;
+  readonly text: string;
+  readonly more?: readonly Shape[];
+}
+
+const titles: { readonly [verdict in Verdict]: string } = {
+  well: '✓ Well',
+  attention: '! Needs attention',
+  broken: '✗ Outage',
+};
+
+const unhealthy = '✗ This member is not healthy';
+
+/** How long an answer may take, in milliseconds. `/health` waits 5 s for a quorum. */
+const patienceMs = 10_000;
+
+export class Health {
+  readonly #gateway: Gateway;
+  #roster: Roster = {};
+  /** Null while the doctor's answer is awaited. */
+  #banner: Banner | null = null;
+  /** Since when the member has not answered, as a time of day; null while it does. */
+  #silentMs: number | null = null;
+  #askings = 0;
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway;
+  }
+
+  get isSilent(): boolean {
+    return this.#silentMs !== null;
+  }
+
+  /** Notes whether the member answers at all. */
+  noteAnswer(hasAnswered: boolean): void {
+    if (hasAnswered !== this.isSilent) return;
+    this.#silentMs = hasAnswered ? null : Date.now();
+    this.#askings++;
+    this.#forget();
+    this.#draw();
+  }
+
+  /** Asks the doctor. */
+  async refresh(): Promise<void> {
+    const asking = ++this.#askings;
+    const answer = await this.#gateway
+      .call<Diagnosis>('maintenance/doctor', {}, AbortSignal.timeout(patienceMs))
+      .catch((error: Error) => error);
+    if (asking !== this.#askings) return;
+    if (answer instanceof GatewayFault && answer.needsUser) {
+      element('#login').hidden = false;
+      return this.#refreshWithoutUser(asking);
+    }
+    if (answer instanceof Error) {
+      this.#forget();
+      this.#banner = {
+        tone: 'attention',
+        title: 'No verdict',
+        text: `The doctor does not answer: ${answer.message}`,
+      };
+    } else {
+      const { verdict = 'attention', summary = '', findings = [], facts = [] } = answer;
+      const more = [
+        shape('p', { class: 'soft' }, visible(facts.join(' '))),
+        shape('ul', {}, findings.map(findingShape)),
+      ];
+      element('#login').hidden = true;
+      this.#roster = answer;
+      this.#banner = { tone: verdict, title: titles[verdict], text: summary, more };
+    }
+    this.#draw();
+  }
+
+  /** Only users may ask the doctor. Everyone may ask whether this member is healthy. */
+  async #refreshWithoutUser(asking: number): Promise<void> {
+    const advice = 'Log in to see the doctor’s verdict.';
+    const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
+    this.#forget(this.#banner?.title === unhealthy ? this.#banner : unknown);
+    this.#draw();
+    const signal = AbortSignal.timeout(patienceMs);
+    const fault = await fetch('health', { signal, cache: 'no-store' })
+      .then(async (response) => ((await response.json()) as { reason: string }).reason)
+      .catch(() => 'no answer');
+    if (asking !== this.#askings) return;
+    const text = `Its health check says: ${fault}. ${advice}`;
+    this.#banner = fault === '' ? unknown : { tone: 'broken', title: unhealthy, text };
+    this.#draw();
+  }
+
+  /** Keeps who the members are, and drops how they were. */
+  #forget(banner: Banner | null = null): void {
+    const members = this.#roster.members?.map(({ ID = '0', name = '', clientURLs = [] }) => ({
+      ID,
+      name,
+      clientURLs,
+    }));
+    this.#roster = { ...this.#roster, members: members ?? [] };
+    this.#banner = banner;
+  }
+
+  #draw(): void {
+    const { header, members = [] } = this.#roster;
+    const isSelf = ({ ID }: Member): boolean => ID === header?.member_id;
+    const others = members.filter((member) => !isSelf(member));
+    const waiting: Banner = {
+      tone: 'unknown',
+      title: 'No verdict yet',
+      text: 'Waiting for the doctor.',
+    };
+    drawBanner(
+      this.#silentMs === null ? (this.#banner ?? waiting) : silence(this.#silentMs, others),
+    );
+    document.body.classList.toggle('stale', this.isSilent);
+    const head = [
+      'member',
+      'state',
+      'role',
+      'lag',
+      'version',
+      'sync, p99',
+      'size',
+      'clients',
+      'ID',
+    ];
+    const rows = members.map((member) =>
+      memberRow(
+        this.isSilent && isSelf(member) ? { ...member, state: 'unreachable' } : member,
+        isSelf(member),
+      ),
+    );
+    drawTable('#members', head, rows);
+  }
+}
+
+function silence(sinceMs: number, others: readonly Member[]): Banner {
+  const links = others
+    .filter(({ clientURLs = [] }) => clientURLs.length > 0)
+    .map((other) => linkTo(other, nameOf(other)));
+  return {
+    tone: 'broken',
+    title: '✗ This member does not answer',
+    text:
+      `Since ${clock(sinceMs)}, it is stopped or paused, or this browser cannot reach it. ` +
+      'The state of the cluster is unknown, and the figures below are old. The page keeps asking.',
+    more:
+      links.length === 0
+        ? []
+        : [shape('p', {}, [shape('span', {}, 'Try the page of another member:'), ...links])],
+  };
+}
+
+function drawBanner({ tone, title, text, more = [] }: Banner): void {
+  document.title = `${title} · raftwright store`;
+  element('#verdict').className = tone;
+  draw(element('#verdict'), [shape('h2', {}, title), shape('p', {}, visible(text)), ...more]);
+}
+
+function findingShape({ severity = 'note', what = '', cause, remedy }: Finding): Shape {
+  const line = (label: string, text?: string): Shape[] =>
+    text === undefined
+      ? []
+      : [
+          shape('p', {}, [
+            shape('span', { class: 'soft' }, label),
+            shape('span', {}, visible(text)),
+          ]),
+        ];
+  return shape('li', { class: severity }, [
+    shape('strong', {}, visible(what)),
+    ...line('Cause: ', cause),
+    ...line('Remedy: ', remedy),
+  ]);
+}
+
+const nameOf = ({ name, ID }: Member): string => visible(name || idText(ID));
+
+/** Members choose their addresses, so only those of the web become links. */
+function linkTo({ clientURLs: [url = ''] = [] }: Member, text: string = visible(url)): Shape {
+  return /^https?:\/\//.test(url) ? shape('a', { href: url }, text) : shape('span', {}, text);
+}
+
+const stateTones = {
+  up: 'well',
+  unreachable: 'broken',
+  'not started': 'attention',
+  unknown: 'unknown',
+};
+
+function memberRow(member: Member, isSelf: boolean): Shape {
+  const {
+    state = 'unknown',
+    role = '–',
+    lag = '0',
+    version = '–',
+    syncMicros,
+    stateBytes,
+  } = member;
+  const isUp = state === 'up';
+  const entries = lag === '1' ? '1 entry' : `${count(Number(lag))} entries`;
+  return row('td', [
+    shape('strong', { class: 'name' }, `${nameOf(member)}${isSelf ? ' (this one)' : ''}`),
+    shape('span', { class: `state ${stateTones[state]}` }, state),
+    shape('span', role === 'leader' ? { class: role } : {}, role),
+    lag === '-1' || (!isUp && lag === '0') ? '–' : entries,
+    visible(version),
+    syncMicros === undefined ? '–' : amount(Number(syncMicros) / 1e6, 'seconds'),
+    stateBytes === undefined ? '–' : amount(Number(stateBytes), 'bytes'),
+    linkTo(member),
+    idText(member.ID),
+  ]);
+}

@@ -1,0 +1,50 @@
+/** Shows the first leases, with their time and keys. */
+
+import { count } from '../live/words.ts';
+import { element } from '../parts/data.ts';
+import { row, shape } from '../parts/shapes.ts';
+import { type Gateway, reasonOf } from './gateway.ts';
+import { drawTable } from './table.ts';
+import { idText, shortKeyText } from './text.ts';
+
+const shownLeases = 20;
+const shownKeys = 3;
+
+/** The member can only list all leases at once. The page does not ask for more than these. */
+const mostLeases = 10_000;
+
+interface Lease {
+  readonly ID: string;
+  readonly TTL?: string;
+  readonly grantedTTL?: string;
+  readonly keys?: readonly string[];
+}
+
+/** @param all how many leases the member has */
+export async function showLeases(gateway: Gateway, all: number): Promise<void> {
+  if (all === 0) return drawLeases([], 'No leases.');
+  if (all > mostLeases) return drawLeases([], `${count(all)} leases are too many to list.`);
+  try {
+    const { leases = [] } = await gateway.call<{ leases?: readonly Lease[] }>('lease/leases');
+    const first = await Promise.all(
+      leases
+        .slice(0, shownLeases)
+        .map(({ ID }) => gateway.call<Lease>('lease/timetolive', { ID, keys: true })),
+    );
+    const rest = leases.length - first.length;
+    drawLeases(first, rest > 0 ? `and ${count(rest)} more` : '');
+  } catch (error) {
+    drawLeases([], reasonOf(error));
+  }
+}
+
+function drawLeases(leases: readonly Lease[], remark: string): void {
+  const rows = leases.map(({ ID, TTL = '0', grantedTTL, keys = [] }) => {
+    const names = keys.slice(0, shownKeys).map((key) => shortKeyText(atob(key)));
+    if (keys.length > shownKeys) names.push(`and ${count(keys.length - shownKeys)} more`);
+    const time = grantedTTL === undefined ? 'ended' : `${TTL} s of ${grantedTTL}`;
+    return row('td', [idText(ID), time, shape('span', { class: 'name' }, names.join('\n'))]);
+  });
+  drawTable('#leases', ['lease', 'time left', 'keys'], rows);
+  element('#more-leases').textContent = remark;
+}

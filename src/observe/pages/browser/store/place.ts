@@ -1,0 +1,27 @@
+/** Which keys the page shows. It stands in the address, so that it can be passed on. */
+
+import { utf8Of } from './text.ts';
+
+/** All are byte strings. */
+export interface Place {
+  readonly prefix: string;
+  /** The first key of the page; empty for the first page. */
+  readonly from: string;
+  /** The key whose history is shown; empty for none. */
+  readonly key: string;
+}
+
+export function addressOf(place: Partial<Place>): string {
+  const given = Object.entries(place).filter(([name, bytes]) => bytes !== '' || name === 'prefix');
+  return `#${new URLSearchParams(given)}`;
+}
+
+export function placeOf(address: string): Place {
+  const parameters = new URLSearchParams(address.slice(1));
+  // Somebody may have typed characters that are no bytes.
+  const read = (name: string): string | undefined =>
+    parameters.get(name)?.replace(/[\u0100-\u{10ffff}]/gu, utf8Of);
+  const key = read('key') ?? '';
+  const prefix = read('prefix') ?? key.slice(0, key.lastIndexOf('/') + 1);
+  return { prefix, from: read('from') ?? '', key };
+}

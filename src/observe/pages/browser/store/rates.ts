@@ -1,0 +1,126 @@
+/** Shows the member's present figures, and plots those of the last minutes, which the member keeps. */
+
+import type { HistogramName, Moment, Recent, ValueName } from '../../store-recent.ts';
+import { latency, type PlotOf, Plots, rate, second, value } from '../live/plots.ts';
+import type { Sample, Scrape } from '../live/prometheus-text.ts';
+import { amount, count } from '../live/words.ts';
+import { element } from '../parts/data.ts';
+import { draw, shape } from '../parts/shapes.ts';
+
+const plots: readonly PlotOf[] = [
+  {
+    title: 'Requests',
+    unit: 'perSecond',
+    lines: [
+      rate('reads', 'reads'),
+      rate('writes', 'writes', second),
+      rate('failed', 'failures', 'var(--down)'),
+    ],
+  },
+  latency('Until a read is answered', 'readSeconds'),
+  latency('Until a write is answered', 'writeSeconds'),
+  latency('Sync of the log', 'syncSeconds'),
+  {
+    title: 'Processor time, of one processor',
+    unit: 'percent',
+    lines: [rate('used', 'processorSeconds')],
+  },
+  { title: 'Memory', unit: 'bytes', lines: [value('resident', 'residentBytes')] },
+];
+
+/** A member that is paused takes a request, and does not answer. In milliseconds. */
+const patienceMs = 4000;
+
+/** Lines break between moments that are further apart, in milliseconds. */
+const gapMs = 5000;
+
+export class Rates {
+  readonly #plots = new Plots(plots.map((plot) => ({ isAlwaysShown: true, ...plot })));
+  #life = '';
+  #latest: Moment | null = null;
+  /** What to add to the member's clock for the page's. */
+  #aheadMs = 0;
+  /** The time of the last point of the lines, by the page's clock; null if they are broken there. */
+  #drawnMs: number | null = null;
+
+  /** The member's latest figures. */
+  get values(): Moment['values'] {
+    return this.#latest?.values ?? {};
+  }
+
+  /** Resolves to whether the member has answered. */
+  async refresh(): Promise<boolean> {
+    const recent = await this.#ask().catch(() => null);
+    if (recent === null) this.#breakLines();
+    else this.#add(recent);
+    drawTiles(this.values);
+    // The first drawing measures the width of a plot.
+    if (element('#plots').childElementCount === 0) this.#plots.draw(Date.now());
+    this.#plots.draw(Date.now());
+    return recent !== null;
+  }
+
+  async #ask(): Promise<Recent | null> {
+    const path = `recent?life=${this.#life}&after=${this.#latest?.atMs ?? 0}`;
+    const response = await fetch(path, {
+      signal: AbortSignal.timeout(patienceMs),
+      cache: 'no-store',
+    });
+    return response.ok ? ((await response.json()) as Recent) : null;
+  }
+
+  #add({ life, nowMs, bounds, moments }: Recent): void {
+    const aheadMs = Date.now() - nowMs;
+    // One of the two machines may have slept, or its clock was set.
+    if (life !== this.#life || Math.abs(aheadMs - this.#aheadMs) > gapMs) {
+      this.#breakLines();
+      this.#aheadMs = aheadMs;
+    }
+    if (life !== this.#life) this.#latest = null;
+    this.#life = life;
+    for (const moment of moments) {
+      const atMs = moment.atMs + this.#aheadMs;
+      if (atMs - (this.#drawnMs ?? atMs) > gapMs) this.#breakLines();
+      this.#plots.add(scrapeOf(moment, bounds), atMs);
+      this.#drawnMs = atMs;
+      this.#latest = moment;
+    }
+  }
+
+  #breakLines(): void {
+    if (this.#drawnMs !== null) this.#plots.add(new Map(), this.#drawnMs + 1);
+    this.#drawnMs = null;
+  }
+}
+
+function scrapeOf({ values, histograms }: Moment, bounds: Recent['bounds']): Scrape {
+  const scrape = new Map<string, readonly Sample[]>();
+  for (const [name, value] of Object.entries(values)) scrape.set(name, [{ labels: {}, value }]);
+  for (const [name, counts] of Object.entries(histograms)) {
+    const le = (at: number): string => String(bounds[name as HistogramName]?.[at] ?? '+Inf');
+    scrape.set(
+      `${name}_bucket`,
+      counts.map((value, at) => ({ labels: { le: le(at) }, value })),
+    );
+  }
+  return scrape;
+}
+
+function drawTiles(values: Moment['values']): void {
+  const size = (bytes: number): string => amount(bytes, 'bytes');
+  const quota = values.quotaBytes ? ` (quota ${size(values.quotaBytes)})` : '';
+  const tiles: readonly (readonly [ValueName, (value: number) => string, what: string])[] = [
+    ['keys', count, 'keys'],
+    ['revision', count, 'revision'],
+    ['stateBytes', size, `state${quota}`],
+    ['watches', count, 'watches'],
+    ['leases', count, 'leases'],
+  ];
+  const shapes = tiles.flatMap(([name, text, what]) => {
+    const known = values[name];
+    return known === undefined
+      ? []
+      : [shape('div', {}, [shape('strong', {}, text(known)), shape('span', {}, what)])];
+  });
+  draw(element('#tiles'), shapes);
+}

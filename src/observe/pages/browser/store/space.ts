@@ -1,0 +1,98 @@
+/** Shows which prefixes take the space. The member measures that, and tells its progress. */
+
+import { amount, count } from '../live/words.ts';
+import { element } from '../parts/data.ts';
+import { row, type Shape, shape } from '../parts/shapes.ts';
+import type { SpaceResponse, Usage } from './answers.ts';
+import { type Gateway, reasonOf } from './gateway.ts';
+import { addressOf } from './place.ts';
+import { drawTable } from './table.ts';
+import { shortKeyText } from './text.ts';
+
+const size = (bytes = '0'): string => amount(Number(bytes), 'bytes');
+
+export class Space {
+  readonly #gateway: Gateway;
+  #call = new AbortController();
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway;
+    element('#measure').addEventListener('click', () => void this.show(true));
+  }
+
+  /** @param fresh whether the member measures again although it has a recent result */
+  async show(fresh = false): Promise<void> {
+    this.#call.abort();
+    this.#call = new AbortController();
+    const { signal } = this.#call;
+    const measured = element('#measured');
+    measured.textContent = 'Measuring …';
+    element('#space-refusal').textContent = '';
+    try {
+      const answers = this.#gateway.stream<SpaceResponse>('browse/space', { fresh }, signal);
+      for await (const { header, read_bytes, total, largest = [] } of answers) {
+        if (total === undefined) {
+          measured.textContent = `Measuring: ${size(read_bytes)} so far …`;
+          continue;
+        }
+        measured.textContent =
+          `At revision ${count(Number(header?.revision))}, the keys that you may read take ` +
+          `${size(total.bytes)} of the quota, ${size(total.history_bytes)} of it as history.`;
+        drawUsages(total, largest);
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      measured.textContent = '';
+      element('#space-refusal').textContent = reasonOf(error);
+      drawUsages({}, []);
+    }
+  }
+}
+
+/** A prefix or key, and the largest ones within it. */
+interface Branch {
+  readonly name: string;
+  readonly usage: Usage;
+  readonly within: Branch[];
+}
+
+/** @param largest in the order of their names */
+function treeOf(total: Usage, largest: readonly Usage[]): Branch {
+  const root: Branch = { name: '', usage: total, within: [] };
+  const branches = [root];
+  for (const usage of largest) {
+    const branch = { name: atob(usage.name ?? ''), usage, within: [] };
+    const outer = branches.findLast(
+      (one) => one.usage.is_key !== true && branch.name.startsWith(one.name),
+    );
+    outer?.within.push(branch);
+    branches.push(branch);
+  }
+  return root;
+}
+
+function drawUsages(total: Usage, largest: readonly Usage[]): void {
+  const percent = (bytes: number): number => (100 * bytes) / Number(total.bytes);
+  const rowsOf = ({ name, usage, within }: Branch, depth: number): Shape[] => {
+    const [bytes, history] = [Number(usage.bytes), Number(usage.history_bytes ?? 0)];
+    const href = addressOf(usage.is_key === true ? { key: name } : { prefix: name });
+    const style = `margin-left:${Math.min(depth, 6) * 0.7}em`;
+    const text = shortKeyText(name) + (usage.is_key === true || name.endsWith('/') ? '' : '…');
+    const own = row('td', [
+      shape('a', { class: 'name', href, style }, name === '' ? 'all keys' : text),
+      shape('div', { class: 'bar' }, [
+        shape('i', { class: 'present', style: `width:${percent(bytes - history)}%` }),
+        shape('i', { class: 'earlier', style: `width:${percent(history)}%` }),
+      ]),
+      size(usage.bytes),
+      `${percent(bytes).toFixed(1)} %`,
+      size(usage.history_bytes),
+      count(Number(usage.keys ?? 0)),
+    ]);
+    const bySize = within.toSorted((a, b) => Number(b.usage.bytes) - Number(a.usage.bytes));
+    return [own, ...bySize.flatMap((branch) => rowsOf(branch, depth + 1))];
+  };
+  const rows = total.bytes === undefined ? [] : rowsOf(treeOf(total, largest), 0);
+  drawTable('#space', ['prefix', '', 'size', 'share', 'history', 'keys'], rows);
+  element('#space-legend').hidden = rows.length === 0;
+}

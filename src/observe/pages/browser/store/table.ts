@@ -1,0 +1,7 @@
+import { element } from '../parts/data.ts';
+import { draw, row, type Shape } from '../parts/shapes.ts';
+
+/** Draws a table of the page. One without rows has no head. */
+export function drawTable(selector: string, head: readonly string[], rows: readonly Shape[]): void {
+  draw(element(selector), rows.length === 0 ? [] : [row('th', head), ...rows]);
+}

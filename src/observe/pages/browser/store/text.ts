@@ -1,0 +1,46 @@
+/** Shows the bytes and names of users as text. Byte strings are texts with a character for each byte. */
+
+/** The well-formed characters of UTF-8 (RFC 3629, section 4), or one other byte. */
+const character =
+  /([\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|[\xe1-\xec\xee\xef][\x80-\xbf])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|\xf4[\x80-\x8f]|[\xf1-\xf3][\x80-\xbf])[\x80-\xbf]{2})|[\x80-\xff]/g;
+
+/** Characters that cannot be seen, or that change the direction of the text around them. */
+const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+const escaped = (bytes: string): string =>
+  Array.from(bytes, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`).join('');
+
+export const utf8Of = (text: string): string =>
+  Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
+
+const decoded = (bytes: string): string =>
+  bytes.replace(character, (all, valid?: string) =>
+    valid === undefined ? escaped(all) : decodeURIComponent(escaped(all).replaceAll('\\x', '%')),
+  );
+
+/** A text in which hidden characters stand as their bytes: `\x1b`. */
+export const visible = (text: string): string =>
+  text.replace(hidden, (one) => escaped(utf8Of(one)));
+
+/** A key as text, from which `keyOf` makes the same key. */
+export const keyText = (key: string): string => visible(decoded(key.replaceAll('\\', '\\\\')));
+
+/** The key that somebody has typed. */
+export const keyOf = (text: string): string =>
+  utf8Of(text).replace(/\\(?:\\|x([\da-f]{2}))/gi, (_, digits?: string) =>
+    digits === undefined ? '\\' : String.fromCharCode(Number.parseInt(digits, 16)),
+  );
+
+/** A key as text, with both its ends if it is long. */
+export const shortKeyText = (key: string): string =>
+  key.length <= 300 ? keyText(key) : `${keyText(key.slice(0, 200))}…${keyText(key.slice(-60))}`;
+
+/** The first bytes of a value as text, with its lines and tabs. */
+export function valueText(start: string, wholeBytes: number): string {
+  const isCut = start.length < wholeBytes;
+  const whole = isCut ? start.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : start;
+  return decoded(whole).replace(/[^\n\t]+/g, visible) + (isCut ? '…' : '');
+}
+
+/** The id of a member or a lease, as etcdctl prints it. */
+export const idText = (id = '0'): string => BigInt(id).toString(16);

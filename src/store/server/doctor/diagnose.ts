@@ -33,6 +33,7 @@ const fromOutside: readonly string[] = [
   'caller',
   'client-tls',
   'stalled-client',
+  'large-revision',
   'backup-unread',
 ];
 

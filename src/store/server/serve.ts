@@ -22,6 +22,8 @@ import { type Connection, connect } from '../../transport/index.ts';
 import { type Bootstrap, findBootstrap } from './cluster/bootstrap.ts';
 import { caughtUp } from './cluster/caught-up.ts';
 import { discardStore } from './cluster/discard.ts';
+import { DiskWatch } from './cluster/disk-watch.ts';
+import { Leadership } from './cluster/leadership.ts';
 import { Peers } from './cluster/peers.ts';
 import { publish } from './cluster/publish.ts';
 import { type Credentials, readCredentials } from './config/credentials.ts';
@@ -47,7 +49,7 @@ import { Services } from './services.ts';
 import { MemberState } from './state/member-state.ts';
 import { stateDirectory } from './state/state-directory.ts';
 import { withoutSync } from './state/without-sync.ts';
-import { type Certificates, followCertificates } from './tls/certificates.ts';
+import { watchCertificates } from './tls/certificate-watch.ts';
 
 /** A gRPC message may exceed the longest request by this many bytes. */
 const grpcOverheadBytes = 512 * 1024;
@@ -129,6 +131,8 @@ class Running implements RunningMember {
   readonly #timers = new TimerScope(clock);
   readonly #recent = new RecentFigures(this.#registry, this.#timers);
   readonly #problems: Problems;
+  readonly #leadership: Leadership;
+  readonly #diskWatch: DiskWatch;
   readonly #syncs = new SyncTimes(clock);
   #isDrained = false;
   #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
@@ -143,6 +147,7 @@ class Running implements RunningMember {
     const { flags, log, version, bootstrap } = setup;
     const { dataDir } = flags;
     this.#problems = new Problems(this.#timers, log);
+    this.#diskWatch = new DiskWatch({ clock: this.#timers, log, problems: this.#problems });
     this.#metrics = registerStoreMetrics(this.#registry, version, clock);
     const diskOf = (path: string, observer?: DiskObserver): Disk => {
       const disk = nodeDisk(path, observer, { neverWaits: true });
@@ -163,7 +168,7 @@ class Running implements RunningMember {
     });
     this.#machine = this.#state.createMachine();
     this.#logStore = new FileStore({
-      disk: diskOf(dataDir, this.#syncs.beside(this.#metrics.wal)),
+      disk: diskOf(dataDir, this.#diskWatch.observing(this.#syncs.beside(this.#metrics.wal))),
       node: bootstrap.node,
       cluster: bootstrap.cluster,
       format: storedFormat.command,
@@ -183,6 +188,10 @@ class Running implements RunningMember {
         this.#replica?.stop();
       },
     });
+    this.#leadership = new Leadership({
+      ...{ clock: this.#timers, log, problems: this.#problems, guard: this.#peers.guard },
+      nameOf: (node) => this.#machine.roster.nameOf(node),
+    });
   }
 
   get ended(): Promise<string | null> {
@@ -196,13 +205,15 @@ class Running implements RunningMember {
       const services = this.#startServices(replica);
       const member = this.#member as Member;
       this.#peers.begin(member);
+      this.#leadership.begin(replica);
+      this.#diskWatch.begin(replica);
       const hasEnded = (): boolean => this.#ending.hasBegun;
       const ready = caughtUp(member, clock, hasEnded);
       const { flags, log } = this.#setup;
       const { listenClientUrls, listenMetricsUrls } = flags;
       for (const url of listenClientUrls) await this.#listen(url, services.methods, ready);
       for (const url of listenMetricsUrls) await this.#listen(url, new Map(), ready);
-      this.#followCertificates();
+      this.#watchCertificates();
       this.#recent.begin();
       publish({ member, flags, clock, log, hasEnded });
       // The member may have failed meanwhile.
@@ -259,7 +270,7 @@ class Running implements RunningMember {
   }
 
   #connect(): Promise<Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>>> {
-    const { log, bootstrap } = this.#setup;
+    const { bootstrap } = this.#setup;
     return connect({
       id: bootstrap.node,
       cluster: bootstrap.cluster,
@@ -274,12 +285,12 @@ class Running implements RunningMember {
       checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
       lost: (peer) => this.#replica?.notePeerLost(peer),
       onTold: (from, bytes) => this.#services?.receive(from, bytes),
-      onMalformed: (from, fault) => log('warn', 'a malformed message was dropped', { from, fault }),
+      onMalformed: (from, fault) => this.#peers.noteMalformed(from, fault),
     });
   }
 
   #noteRole({ role, term, leader }: Pick<RoleChange, 'role' | 'term' | 'leader'>): void {
-    this.#setup.log('info', 'raft role changed', { role, term, leader });
+    this.#leadership.follow(leader, term);
     this.#member?.follow(leader, term);
     this.#services?.leaseClock.lead(role === 'leader' ? term : null);
   }
@@ -352,19 +363,14 @@ class Running implements RunningMember {
     log(level, `serving ${what} ${how}`, { address: `${hostname}:${listener.port}` });
   }
 
-  #followCertificates(): void {
-    const { flags, log } = this.#setup;
-    const { peerTls, clientTls } = flags;
-    if (peerTls !== null) {
-      const use = (renewed: Certificates): void => this.#peers.network.renewTls(renewed);
-      followCertificates(peerTls, { clock: this.#timers, log, use });
-    }
-    if (clientTls !== null) {
-      const use = (renewed: Certificates): void => {
+  #watchCertificates(): void {
+    watchCertificates({
+      ...{ ...this.#setup, clock: this.#timers, problems: this.#problems },
+      renewPeerTls: (renewed) => this.#peers.network.renewTls(renewed),
+      renewClientTls: (renewed) => {
         for (const listener of this.#listeners) listener.renewTls(renewed);
-      };
-      followCertificates(clientTls, { clock: this.#timers, log, use });
-    }
+      },
+    });
   }
 
   async #endServing(): Promise<void> {

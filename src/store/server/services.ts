@@ -12,7 +12,6 @@ import { withUsers } from './auth/users.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
 import { browseService } from './browsing/browse-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
-import { watchDisk } from './cluster/disk-watch.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
 import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
@@ -37,6 +36,7 @@ import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
+import { watchSpace } from './maintenance/space-watch.ts';
 import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
 import { collectGarbage } from './state/garbage-collection.ts';
@@ -158,7 +158,7 @@ export class Services {
       tell: tellOn(channels.hashes),
       log,
     });
-    watchDisk({ replica: member.replica, clock, log });
+    watchSpace({ member, flags, clock, problems });
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
     this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
     // The last lines are written when all other timers have ended.

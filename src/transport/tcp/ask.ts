@@ -1,8 +1,9 @@
 /** Asks a node of a cluster who its members are, before this node is one of them. */
 
 import type { Clock } from '../../replica/index.ts';
+import { callFault, timeoutOf } from './faults.ts';
 import { FrameReader, frame } from './frames.ts';
-import { type Address, connectTo, helloBody, maxHelloBytes } from './hello.ts';
+import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 export interface AskOptions {
@@ -13,29 +14,38 @@ export interface AskOptions {
   readonly timeoutMs: number;
 }
 
-/** Resolves to the node's `introduction`, or null if there is no answer. */
-export function askNode(options: AskOptions): Promise<string | null> {
+/** The node's `introduction`, or why there is none. */
+export type Reply =
+  | { readonly kind: 'answer'; readonly text: string }
+  | { readonly kind: 'refused' | 'unreachable'; readonly reason: string };
+
+export function askNode(options: AskOptions): Promise<Reply> {
   const { address, cluster, tls, clock, timeoutMs } = options;
   return new Promise((resolve) => {
     const names = { cluster, from: '', to: '', life: '', isDurable: true };
     const socket = connectTo(address, tls, () => socket.write(frame('question', helloBody(names))));
     const reader = new FrameReader(maxHelloBytes);
-    let answer: string | null = null;
-    const cancel = clock.after(timeoutMs, () => socket.destroy());
+    let reply: Reply | null = null;
+    let failure: Error | null = null;
+    const cancel = clock.after(timeoutMs, () => socket.destroy(timeoutOf(socket, timeoutMs)));
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, ({ kind, body }) => {
-          if (kind === 'answer') answer = Buffer.from(body).toString();
+          const text = Buffer.from(body).toString();
+          if (kind === 'answer') reply = { kind, text };
+          if (kind === 'refused') reply = { kind, reason: shown(text) };
           socket.destroy();
         });
-      } catch {
-        socket.destroy();
+      } catch (error) {
+        socket.destroy(error as Error);
       }
     });
-    socket.on('error', () => {});
+    socket.on('error', (error) => {
+      failure = error;
+    });
     socket.on('close', () => {
       cancel();
-      resolve(answer);
+      resolve(reply ?? { kind: 'unreachable', reason: callFault(socket, failure) });
     });
   });
 }

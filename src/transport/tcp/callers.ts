@@ -1,12 +1,13 @@
 /** Incoming connections. A node accepts messages from its peers only. */
 
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
+import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
 import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { type Frame, FrameFault, FrameReader, frame } from './frames.ts';
+import { certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
+import { type Frame, FrameFault, FrameReader, frame, headerBytes } from './frames.ts';
 import { type Address, type Hello, maxHelloBytes, parseHello, shown } from './hello.ts';
 import {
   closingMs,
@@ -103,25 +104,56 @@ export class Callers {
   }
 
   #createServer(tls: TcpNetworkOptions['tls']): Server {
-    const onCall = (socket: Socket): void => this.#called(socket);
     const server =
       tls === undefined
-        ? createTcpServer({ noDelay: true }, onCall)
-        : createTlsServer(
-            {
-              rejectUnauthorized: true,
-              ...tls,
-              requestCert: true,
-              handshakeTimeout: helloTimeoutMs,
-            },
-            onCall,
-          );
+        ? createTcpServer({ noDelay: true }, (socket) => this.#called(socket))
+        : this.#createTlsServer(tls);
     server.maxConnections = maxConnections;
     server.on('connection', (socket: Socket) => {
       this.#sockets.add(socket);
       socket.on('close', () => this.#sockets.delete(socket));
     });
     return server;
+  }
+
+  /** Node.js would hang up on a caller with a bad certificate, and neither side would learn why. */
+  #createTlsServer(tls: NonNullable<TcpNetworkOptions['tls']>): Server {
+    const server = createTlsServer(
+      { ...tls, requestCert: true, rejectUnauthorized: false, handshakeTimeout: helloTimeoutMs },
+      (socket) => {
+        const fault = tls.rejectUnauthorized === false ? null : distrustOf(socket);
+        if (fault === null) this.#called(socket);
+        else this.#refuseUntrusted(socket, fault);
+      },
+    );
+    server.on('tlsClientError', (error, socket) => {
+      const fault = handshakeFault(socket, error);
+      if (fault !== null) this.#noteTurnedAway(socket, fault, null);
+      // Node.js leaves it open after the time limit of the handshake.
+      socket.destroy();
+    });
+    return server;
+  }
+
+  /** Only reads the name from the first bytes. Such a caller does not take the place of a stranger. */
+  #refuseUntrusted(socket: Socket, reason: string): void {
+    const cancel = this.#options.clock.after(helloTimeoutMs, () => socket.destroy());
+    socket.on('error', () => {});
+    socket.on('close', cancel);
+    socket.once('data', (chunk: Buffer) => {
+      this.#noteTurnedAway(socket, reason, claimedName(chunk));
+      socket.end(frame('refused', Buffer.from(reason)));
+    });
+  }
+
+  #noteTurnedAway(
+    { remoteAddress: host = 'an unknown host', remotePort }: Socket,
+    reason: string,
+    name: string | null,
+    { peer = null, about }: { peer?: string | null; about?: string | undefined } = {},
+  ): void {
+    const told = `${shown(reason)} (a caller from ${host} port ${remotePort})`;
+    this.#options.observer.onTurnedAway?.(peer, told, about, { host, name });
   }
 
   /** Closes the connection of a node that is no peer any more. */
@@ -143,20 +175,19 @@ export class Callers {
     // An error of the other side. 'close' follows.
     socket.on('error', () => {});
     if (this.#strangers >= maxStrangers) {
-      observer.onTurnedAway?.(null, `${maxStrangers} callers have not said who they are`);
+      this.#noteTurnedAway(socket, `${maxStrangers} callers have not said who they are`, null);
       socket.destroy();
       return;
     }
     this.#strangers++;
     let caller: Caller | null = null;
-    let about: string | undefined;
+    let hello: Hello | undefined;
     let checkpoint: Checkpoint | undefined;
     let cancel: Cancel = () => {};
-    const { remoteAddress, remotePort } = socket;
     const turnAway = (reason: string): void => {
-      const from = `${shown(reason)} (a caller from ${remoteAddress} port ${remotePort})`;
       checkpoint?.close();
-      observer.onTurnedAway?.(caller?.name ?? null, from, about);
+      const known = { peer: caller?.name ?? null, about: hello?.about };
+      this.#noteTurnedAway(socket, reason, hello?.from ?? null, known);
       socket.end(frame('refused', new TextEncoder().encode(reason)));
       // Not at once, because unread data would make TCP drop the reason that was just sent.
       cancel();
@@ -171,8 +202,7 @@ export class Callers {
         return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
       }
       if (received.kind !== 'hello') throw new FrameFault(`a ${received.kind} before a hello`);
-      const hello = parseHello(received.body);
-      about = hello.about;
+      hello = parseHello(received.body);
       this.#checkNames(hello);
       // The gate also hears a node that is no peer, because this node may have forgotten it.
       checkpoint = gate?.watch(hello.from, {
@@ -193,13 +223,14 @@ export class Callers {
         reader.push(chunk, take);
         if (caller !== null) this.#heard(caller);
       } catch (error) {
-        turnAway(messageOf(error));
+        turnAway((caller === null ? foreignProtocol(chunk) : null) ?? messageOf(error));
       }
     });
     socket.on('close', () => {
       cancel();
       checkpoint?.close();
       if (caller === null) this.#strangers--;
+      else if (this.#callers.get(caller.name) === caller) observer.onCallEnded?.(caller.name);
     });
   }
 
@@ -286,5 +317,21 @@ export class Callers {
     for (const caller of this.#callers.values()) {
       if (caller.silentLooks++ * pingIntervalMs >= 2 * silenceMs) caller.socket.destroy();
     }
+  }
+}
+
+/** Why a caller's certificate is not accepted, or null. */
+function distrustOf(socket: TLSSocket): string | null {
+  // A caller that resumes a session which had no certificate counts as authorized.
+  if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';
+  if (socket.authorized) return null;
+  return `the certificate of the caller ${certificateFault(socket, 'clientAuth')}`;
+}
+
+function claimedName(chunk: Buffer): string | null {
+  try {
+    return parseHello(chunk.subarray(headerBytes)).from;
+  } catch {
+    return null;
   }
 }

@@ -51,11 +51,19 @@ export interface TcpObserver {
   /**
    * A caller was refused, because it is not a peer or has broken the protocol. `peer` is null when
    * it is unknown. The reason includes its address. Also called when a stranger has answered at a
-   * peer's address. `about` is what a caller has told about itself.
+   * peer's address. `about` is what a caller has told about itself. `caller` has its host, and the
+   * name that it has claimed, which nothing proves.
    */
-  onTurnedAway?(peer: string | null, reason: string, about?: string): void;
+  onTurnedAway?(
+    peer: string | null,
+    reason: string,
+    about?: string,
+    caller?: { readonly host: string; readonly name: string | null },
+  ): void;
   /** A peer has called this node, and was accepted. */
   onWelcomed?(peer: string, about?: string): void;
+  /** The connection from a peer that was accepted has ended, and no newer one replaces it. */
+  onCallEnded?(peer: string): void;
   /** A message to a peer was dropped, because too much is waiting or the message is too long. */
   onMessageLost?(peer: string, reason: 'waiting' | 'tooLong'): void;
 }
@@ -87,6 +95,7 @@ export const tcpObserverKinds: OptionKinds<TcpObserver> = {
   onRefused: 'function',
   onTurnedAway: 'function',
   onWelcomed: 'function',
+  onCallEnded: 'function',
   onMessageLost: 'function',
 };
 

@@ -12,6 +12,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
+import { callFault, timeoutOf } from './faults.ts';
 import { type Frame, FrameReader, frame, frameHeader, frames, headerBytes } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
 import {
@@ -176,7 +177,7 @@ export class OutgoingLink {
     this.#hasCredentials = false;
     this.#isWelcome = false;
     const reader = new FrameReader(maxHelloBytes);
-    let reason = 'the connection was closed';
+    let failure: Error | null = null;
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, (received) => this.#take(socket, received));
@@ -186,16 +187,18 @@ export class OutgoingLink {
     });
     socket.on('drain', () => this.#caughtUp());
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      reason = messageOf(error);
+      failure = error;
       if (gate && error.code === 'ECONNREFUSED') {
         this.#retryMs = Math.min(this.#retryMs, maxClosedPortRetryMs);
       }
     });
     socket.on('close', () => {
-      if (this.#socket === socket) this.#ended(reason);
+      if (this.#socket !== socket) return;
+      if (!this.#isWelcome) this.#ended(callFault(socket, failure));
+      else this.#ended(failure === null ? 'the connection was closed' : messageOf(failure));
     });
     this.#cancelTimer = clock.after(helloTimeoutMs, () => {
-      socket.destroy(new Error(`no welcome in ${helloTimeoutMs} ms`));
+      socket.destroy(timeoutOf(socket, helloTimeoutMs));
     });
   }
 

@@ -165,11 +165,6 @@ export class AddressBook {
     const url = effectiveUrl(stated, flags, this.#level);
     if (this.#addresses.get(node) === url) return false;
     log('info', 'a member has a new address', { node, url });
-    if (isSecure(url) && flags.peerTls === null) {
-      log('warn', 'a member is at an https address: start this one with --peer-cert-file', {
-        node,
-      });
-    }
     if (this.#addresses.has(node)) network.moveNode(node, dialled(url));
     else network.addNode(node, dialled(url));
     this.#addresses.set(node, url);

@@ -14,16 +14,27 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 import type { Log } from '../log/logger.ts';
+import { Problems } from '../log/problems.ts';
 import { wait } from '../state/pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
-import { addAgain, lostData, noAnswer, noMajority, notAdded, replacement } from './remedies.ts';
+import {
+  addAgain,
+  adviceOf,
+  lostData,
+  noAnswer,
+  noMajority,
+  notAdded,
+  replacement,
+} from './remedies.ts';
+import { Search } from './search.ts';
 
 export interface Bootstrap {
   /** The cluster name that members exchange when they connect. */
@@ -84,11 +95,31 @@ export async function findBootstrap(
 ): Promise<Bootstrap> {
   const stored = await storedBootstrap(flags);
   if (stored !== null) return stored;
+  const timers = new TimerScope(clock);
+  const search = new Search(flags, timers, new Problems(timers, log));
+  try {
+    const found = await searchCluster(flags, tls, clock, log, callers, search);
+    search.end();
+    return found;
+  } finally {
+    timers.end();
+  }
+}
+
+async function searchCluster(
+  flags: MemberFlags,
+  tls: Certificates | null,
+  clock: Clock,
+  log: Log,
+  callers: readonly string[],
+  search: Search,
+): Promise<Bootstrap> {
   const { name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   const untilMs = clock.now() + searchMs;
   for (let asked = 1; ; asked++) {
-    const found = ownAmong(await ask([...others, ...callers], flags, tls, clock), flags);
+    const answers = await ask([...others, ...callers], flags, tls, clock, search.noteAsked);
+    const found = ownAmong(answers, flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : selfIn(found, flags);
     // An answer without a quorum is enough, unless this member is joining.
@@ -111,9 +142,12 @@ export async function findBootstrap(
       saveBootstrap(dataDir, bootstrap);
       return bootstrap;
     }
-    const reason = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
-    if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) throw new Error(reason);
-    if (asked === 1) log('info', 'waiting to join the cluster', { reason });
+    const obstacle = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
+    if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) {
+      throw new Error([adviceOf(obstacle), ...search.causes].join('. '));
+    }
+    if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });
+    search.noteObstacle(obstacle);
     await wait(clock, pauseMs);
   }
 }
@@ -199,8 +233,9 @@ function readBootstrap(flags: MemberFlags): Bootstrap | null {
     return JSON.parse(readFileSync(path, 'utf8')) as Bootstrap;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    if (!(error instanceof SyntaxError)) throw error;
     throw new Error(
-      `cannot read ${path}: ${String(error)}. If it is damaged, ${replacement(flags)}`,
+      `${path} is damaged: it is not JSON. To replace the member, ${replacement(flags)}`,
     );
   }
 }

@@ -1,7 +1,7 @@
 /** A member's description of its cluster, and the function that requests it. */
 
 import type { Clock } from '../../../replica/index.ts';
-import { askNode, parseAddress } from '../../../transport/index.ts';
+import { askNode, parseAddress, type Reply } from '../../../transport/index.ts';
 import { hasToken } from '../backup/cluster-name.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf } from '../config/urls.ts';
@@ -35,19 +35,28 @@ export type Answer = Introduction & { readonly url: string };
 /** How long to wait for one answer, in milliseconds. */
 const answerMs = { joining: 10_000, new: 5000 } as const;
 
-/** Asks at all these addresses at once. Answers that a majority has confirmed come first. */
+/** Why the member at an address has not answered. */
+export type NoAnswer = Exclude<Reply, { readonly kind: 'answer' }>;
+
+/**
+ * Asks at all these addresses at once. Answers that a majority has confirmed come first.
+ *
+ * @param onAsked called for each address, with null if it has answered
+ */
 export async function ask(
   urls: readonly string[],
   { clusterToken: cluster, isJoining }: MemberFlags,
   certificates: Certificates | null,
   clock: Clock,
+  onAsked: (url: string, failure: NoAnswer | null) => void = () => {},
 ): Promise<Answer[]> {
   const tls = certificates ?? undefined;
   const timeoutMs = isJoining ? answerMs.joining : answerMs.new;
   const askAt = async (url: string): Promise<Answer | []> => {
     const address = parseAddress(dialled(url));
-    const text = await askNode({ address, cluster, tls, clock, timeoutMs });
-    return text === null ? [] : { ...(JSON.parse(text) as Introduction), url };
+    const reply = await askNode({ address, cluster, tls, clock, timeoutMs });
+    onAsked(url, reply.kind === 'answer' ? null : reply);
+    return reply.kind === 'answer' ? { ...(JSON.parse(reply.text) as Introduction), url } : [];
   };
   const answers = await Promise.all(urls.map((url) => askAt(url).catch((): [] => [])));
   return answers.flat().sort((a, b) => Number(b.isNewest) - Number(a.isNewest));

@@ -60,9 +60,7 @@ export class PeerDiscovery {
     this.#sightings.set(node, { url, sinceMs: clock.now() });
     const stored = addressBook.peers.get(node);
     if (stored === undefined || dialled(stored) === dialled(url)) return;
-    const remedy = `if it has moved, run "etcdctl member update ID --peer-urls=${url}"`;
     if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
-    else log('warn', 'a member calls from another address', { node, url, stored, remedy });
   }
 
   /** A caller was refused. It may be a member that was added while this one was away. */

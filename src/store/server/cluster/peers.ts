@@ -1,6 +1,7 @@
 /** A member's connections with the others: where they are, who they are, and which version they run. */
 
 import { randomBytes } from 'node:crypto';
+import { systemRemedy } from '../../../common/system-remedy.ts';
 import { Guard, type Standing } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
@@ -9,7 +10,7 @@ import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, isPeerUrl, isSecure } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
-import type { Problems } from '../log/problems.ts';
+import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member.ts';
 import type { Certificates } from '../tls/certificates.ts';
@@ -17,9 +18,9 @@ import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { ask } from './introduction.ts';
 import { Levels } from './levels.ts';
+import { LinkWatch } from './link-watch.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
-import { Refusals } from './refusals.ts';
 import { afterLoss } from './remedies.ts';
 
 export interface PeersOptions {
@@ -51,16 +52,6 @@ const lookMs = 250;
  */
 const introductionMs = 1000;
 
-/** How long a member waits for its cluster before it logs a warning, in milliseconds. */
-const patienceMs = 5000;
-
-const waits = {
-  founding: 'a majority of the members in --initial-cluster must run to found the cluster',
-  waiting:
-    'a majority of the members must run without this one, and admit it. If they are lost, see ' +
-    '"When a majority is lost" in docs/backup.md',
-} as const;
-
 export class Peers {
   readonly guard: Guard;
   readonly network: TcpNetwork;
@@ -68,18 +59,21 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #addressBook: AddressBook;
   readonly #discovery: PeerDiscovery;
-  readonly #refusals: Refusals;
+  readonly #links: LinkWatch;
   #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
-  #cancelWarning: Cancel = () => {};
   #timers: Cancel[] = [];
   #isStopped = false;
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    const { bootstrap, flags, peerTls, version, disk, machine, clock, log } = options;
+    const { bootstrap, flags, peerTls, version, disk, machine, clock, log, problems } = options;
     const [url] = flags.advertisePeerUrls;
-    this.#refusals = new Refusals(clock, log);
+    this.#links = new LinkWatch({
+      ...{ clock, problems, hasTls: peerTls !== null, peers: () => this.#addressBook.peers },
+      nameOf: (node) => machine.roster.nameOf(node),
+      idOf: (node) => this.#member?.idOfMember(node) ?? null,
+    });
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
       ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
@@ -87,10 +81,8 @@ export class Peers {
       // Membership sync makes it a voter again.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       onChange: (standing) => this.#noteStanding(standing),
-      onSaveFailed(reason) {
-        if (reason === null) log('info', 'what is known of the cluster is saved again');
-        else log('warn', 'what is known of the cluster cannot be saved', { reason });
-      },
+      onSaveFailed: (reason) =>
+        problems.set('cluster-file', reason === null ? null : unsaved(reason)),
     });
     const urls = peerUrlsOf(bootstrap, flags);
     this.network = new TcpNetwork({
@@ -128,7 +120,7 @@ export class Peers {
 
   /** Called once the member runs and its data directory exists. */
   begin(member: Member): void {
-    const { flags, peerTls, machine, clock, log } = this.#options;
+    const { flags, peerTls, machine, clock, log, problems } = this.#options;
     this.#member = member;
     this.guard.attach(member.replica);
     member.identify(this.guard.cluster, this.guard.standing);
@@ -136,11 +128,17 @@ export class Peers {
     machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(String(url)));
     if (peerTls !== null && plain.length > 0) {
-      log('warn', 'members connect without certificates at an http address', { urls: plain });
+      problems.set('peer-tls', {
+        what: 'members connect without certificates at an http address',
+        cause: `this member has a peer certificate, but everyone can connect at ${plain.join()}`,
+        remedy:
+          'when all members have certificates, move this one to https: see "TLS" in docs/store.md',
+      });
     }
     const look = (): void => {
       this.#addressBook.tidy();
       this.#discovery.look();
+      this.#links.look();
     };
     this.#timers = [
       clock.every(lookMs, look),
@@ -158,24 +156,36 @@ export class Peers {
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancelWarning();
     for (const cancel of this.#timers.splice(0)) cancel();
+  }
+
+  noteMalformed(from: string, cause: string): void {
+    const peer = this.#options.machine.roster.nameOf(from);
+    this.#options.problems.note(`malformed:${peer}`, {
+      what: 'a malformed message was dropped',
+      ...{ peer, cause },
+      remedy: `run the same version on all members. If they do, check the memory and the network of ${peer}`,
+    });
   }
 
   #observer(): TcpObserver {
     return {
-      onConnected: (peer) => this.#refusals.noteConnected(peer),
+      onConnected: (peer) => this.#links.noteConnected(peer),
+      onDisconnected: (peer, reason) => this.#links.noteDisconnected(peer, reason),
+      onCallEnded: (peer) => this.#links.noteCallEnded(peer),
       onWelcomed: (peer, about) => {
         this.levels.admit(peer, about ?? null);
         const url = urlIn(about);
+        this.#links.noteCall(peer, url);
         if (url !== null) this.#discovery.noteSighting(peer, url);
       },
-      onTurnedAway: (peer, reason, about) => {
-        this.#refusals.note('this member refuses another one', peer, reason);
+      onTurnedAway: (peer, reason, about, caller) => {
+        if (caller !== undefined) this.#links.noteCaller(caller, reason);
+        else if (peer !== null) this.#links.noteVerdict(peer, { kind: 'turnedAway', reason });
         this.#discovery.noteCaller(urlIn(about));
       },
       onRefused: (peer, reason) => {
-        this.#refusals.note('another member refuses this one', peer, reason);
+        this.#links.noteVerdict(peer, { kind: 'refused', reason });
         if (!this.#addressBook.isRemoval(reason)) return;
         // A member that started with an empty directory has only guessed its node id.
         if (this.#isDispensable()) this.#options.startOver(null);
@@ -210,12 +220,11 @@ export class Peers {
   }
 
   #noteStanding(standing: Standing): void {
-    const { flags, clock, log, fail } = this.#options;
+    const { flags, log, fail } = this.#options;
     const { cluster } = this.guard;
     this.#member?.identify(cluster, standing);
     if (standing.kind === this.#standing || this.#isStopped) return;
     this.#standing = standing.kind;
-    this.#cancelWarning();
     switch (standing.kind) {
       case 'admitted':
         return log('info', 'this member belongs to its cluster', { identity: cluster?.id });
@@ -225,17 +234,18 @@ export class Peers {
         if (!flags.isRejoining || this.guard.leadsAlone) {
           return fail(`${standing.reason}. ${afterLoss(flags)}`);
         }
-        return log('warn', 'this member asks the others to replace its former self', {
+        return log('info', 'this member asks the others to replace its former self', {
           reason: standing.reason,
-          needs: 'a majority of the members must run, and the former self must be silent',
-        });
-      default:
-        this.#cancelWarning = clock.after(patienceMs, () => {
-          log('warn', 'this member takes no part yet', { needs: waits[standing.kind] });
         });
     }
   }
 }
+
+const unsaved = (cause: string): Problem => ({
+  what: 'what is known of the cluster cannot be saved',
+  cause,
+  remedy: systemRemedy(cause) ?? 'check the disk of the data directory',
+});
 
 /** The address that a caller has sent. Earlier versions send none. */
 function urlIn(about: string | undefined): string | null {

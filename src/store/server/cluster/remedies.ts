@@ -1,17 +1,30 @@
 /** Advice for the operator of a member that cannot join its cluster. */
 
 import type { MemberFlags } from '../config/flags.ts';
+import type { Problem } from '../log/problems.ts';
 
 const add = ({ name, advertisePeerUrls }: MemberFlags): string =>
   `etcdctl member add ${name} --peer-urls=${advertisePeerUrls.join()}`;
 
-export const noAnswer =
-  'no member of --initial-cluster answers: start this one when the others run';
+/** Why a member cannot join yet. */
+export type Obstacle = Pick<Problem, 'cause' | 'remedy'>;
 
-export const noMajority = 'the members have no leader: start this one when a majority of them runs';
+export const adviceOf = ({ cause, remedy }: Obstacle): string => `${cause}: ${remedy}`;
 
-export const notAdded = (flags: MemberFlags): string =>
-  `the cluster has no member at ${flags.advertisePeerUrls.join()}: add it by "${add(flags)}"`;
+export const noAnswer: Obstacle = {
+  cause: 'no member of --initial-cluster answers',
+  remedy: 'start this one when the others run, and can be reached',
+};
+
+export const noMajority: Obstacle = {
+  cause: 'the members have no leader',
+  remedy: 'start this one when a majority of them runs',
+};
+
+export const notAdded = (flags: MemberFlags): Obstacle => ({
+  cause: `the cluster has no member at ${flags.advertisePeerUrls.join()}`,
+  remedy: `add it by "${add(flags)}"`,
+});
 
 export const addAgain = (flags: MemberFlags): string =>
   `to add it again, delete ${flags.dataDir}, run "${add(flags)}", ` +

@@ -27,6 +27,8 @@ export interface OpenProblem extends Problem {
 interface Entry {
   problem: Problem;
   readonly sinceMs: number;
+  /** What its last line has said, and when. */
+  logged: Problem;
   loggedMs: number;
   /** How often it has happened since its last line; always 0 for a state. */
   times: number;
@@ -43,8 +45,11 @@ const newCauseMs = 30_000;
 /** A series of events has ended after this time without one, in milliseconds. */
 const quietMs = 60_000;
 
-/** The most series of events at once. Outsiders can begin them. */
-const maxSeries = 100;
+/** The most series of one kind at once. Outsiders can begin them, and must not crowd out other kinds. */
+const maxSeries = 20;
+
+/** A key is `kind` or `kind:subject`. */
+const kindOf = (key: string): string => key.split(':', 1).join();
 
 export class Problems {
   readonly #clock: Clock;
@@ -71,16 +76,13 @@ export class Problems {
     const entry = this.#open.get(key);
     if (problem === null) return this.#end(key);
     if (entry === undefined) return void this.#begin(key, problem);
-    const isNew = problem.what !== entry.problem.what || problem.remedy !== entry.problem.remedy;
-    if (isNew && this.#clock.now() - entry.loggedMs < newCauseMs) return;
-    entry.problem = problem;
-    if (isNew) this.#warn(entry);
+    this.#update(entry, problem);
   }
 
   /** Notes an event, such as a refused connection. Events with one key are a series, which is logged like a state. */
   note(key: string, problem: Problem): void {
     const known = this.#open.get(key);
-    if (known === undefined && this.#open.size >= maxSeries) return;
+    if (known === undefined && this.#count(kindOf(key)) >= maxSeries) return;
     const entry = known ?? this.#begin(key, problem);
     if (known !== undefined) entry.times++;
     entry.problem = problem;
@@ -88,11 +90,23 @@ export class Problems {
     entry.cancelEnd = this.#clock.after(quietMs, () => this.#end(key));
   }
 
+  #count(kind: string): number {
+    return [...this.#open.keys()].filter((key) => kindOf(key) === kind).length;
+  }
+
+  #update(entry: Entry, problem: Problem): void {
+    const { logged, loggedMs } = entry;
+    entry.problem = problem;
+    const isNew = problem.what !== logged.what || problem.remedy !== logged.remedy;
+    if (isNew && this.#clock.now() - loggedMs >= newCauseMs) this.#warn(entry);
+  }
+
   #begin(key: string, problem: Problem): Entry {
     const sinceMs = this.#clock.now();
     const entry: Entry = {
       problem,
       sinceMs,
+      logged: problem,
       loggedMs: sinceMs,
       times: 0,
       cancelReminder: this.#clock.every(reminderMs, () => this.#warn(entry)),
@@ -107,6 +121,7 @@ export class Problems {
     const { what, peer, cause, remedy, details } = entry.problem;
     const times = entry.times || undefined;
     this.#log('warn', what, { peer, ...details, cause, remedy, times });
+    entry.logged = entry.problem;
     entry.loggedMs = this.#clock.now();
     entry.times = 0;
   }
@@ -117,9 +132,9 @@ export class Problems {
     this.#open.delete(key);
     entry.cancelReminder();
     entry.cancelEnd();
-    const { what, peer } = entry.problem;
+    const { what, peer } = entry.logged;
     const lasted = `${Math.round((this.#clock.now() - entry.sinceMs) / 1000)}s`;
     const times = entry.times || undefined;
-    this.#log('info', 'a problem has ended', { problem: what, peer, lasted, times });
+    this.#log('info', 'a problem has ended', { problem: what, key, peer, lasted, times });
   }
 }

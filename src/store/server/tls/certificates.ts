@@ -1,14 +1,12 @@
 /** The certificates of a member, from files that may be replaced while it runs. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext, type SecureVersion } from 'node:tls';
 import { messageOf } from '../../../common/message-of.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
-import type { Cancel, Clock } from '../../../replica/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
-import type { Log } from '../log/logger.ts';
 import { selfSigned, trustedAuthority } from './self-signed.ts';
 
 export interface CertificateFiles {
@@ -34,9 +32,6 @@ export interface Certificates {
   /** Members cannot check certificates that they have made themselves. */
   readonly rejectUnauthorized?: false;
 }
-
-/** How often to look for new files, in milliseconds. */
-const lookMs = 5000;
 
 /** @throws Error naming the file that cannot be used */
 export function readCertificates(files: CertificateFiles): Certificates {
@@ -76,7 +71,8 @@ function checkCertificates(contents: string): void {
   for (const certificate of certificates) new X509Certificate(certificate);
 }
 
-const certificatesIn = (contents: string): readonly string[] =>
+/** The certificates in a file, each as PEM. */
+export const certificatesIn = (contents: string): readonly string[] =>
   contents.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN .*CERTIFICATE-----/.test(part));
 
 /** As in etcd, the authorities need not be roots. */
@@ -113,35 +109,4 @@ export async function makeCertificate(
   const made = selfSigned({ hosts, fromMs, toMs: fromMs + validityMs });
   writeFileSync(key, made.key, { mode: 0o600 });
   writeFileSync(cert, made.cert);
-}
-
-/** When the certificate of a member ends, for its log. */
-export const validUntil = ({ cert }: Certificates): string =>
-  new Date(new X509Certificate(cert).validTo).toISOString();
-
-/** Calls `use` when the certificates in the files change. Files that cannot be used are reported. */
-export function followCertificates(
-  files: CertificateFiles,
-  { clock, log, use }: { clock: Clock; log: Log; use: (certificates: Certificates) => void },
-): Cancel {
-  const look = (): string =>
-    [files.cert, files.key, files.ca ?? files.cert]
-      .map((file) => {
-        const stat = statSync(file, { throwIfNoEntry: false });
-        return [stat?.ino, stat?.mtimeMs, stat?.size].join();
-      })
-      .join(' ');
-  let seen = look();
-  return clock.every(lookMs, () => {
-    const now = look();
-    if (now === seen) return;
-    seen = now;
-    try {
-      const certificates = readCertificates(files);
-      use(certificates);
-      log('info', 'new certificate', { file: files.cert, validUntil: validUntil(certificates) });
-    } catch (error) {
-      log('warn', 'the earlier certificate stays in use', { error: messageOf(error) });
-    }
-  });
 }

@@ -1,0 +1,126 @@
+/** Logs changes of the leader, and reports a long time without one, and frequent elections. */
+
+import type { Guard } from '../../../identity/index.ts';
+import type { RaftStatus } from '../../../raft/index.ts';
+import { type Clock, defaultTickMs } from '../../../replica/index.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problem, Problems } from '../log/problems.ts';
+import { patienceMs } from './link-watch.ts';
+
+export interface LeadershipOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly problems: Problems;
+  readonly guard: Pick<Guard, 'standing' | 'connectedMs'>;
+  readonly nameOf: (node: string) => string;
+}
+
+type Status = Pick<RaftStatus, 'id' | 'leader' | 'membership' | 'electionTicks'>;
+
+const lookMs = 500;
+
+/** Elections are frequent from this many within `windowMs` on, until half of that time has passed without one. */
+const manyElections = 5;
+const windowMs = 5 * 60_000;
+
+const lostMajority = 'If they are lost for good, see "When a majority is lost" in docs/backup.md';
+
+export class Leadership {
+  readonly #options: LeadershipOptions;
+  #leader: string | null = null;
+  /** The term of the last leader; null before the first one. */
+  #term: number | null = null;
+  /** When the latest leaders after the first one were elected. */
+  #electedMs: readonly number[] = [];
+  #hadLeaderMs = 0;
+
+  constructor(options: LeadershipOptions) {
+    this.#options = options;
+  }
+
+  /** Called at each change of the role, the term or the leader. */
+  follow(leader: string | null, term: number): void {
+    const { clock, log, nameOf } = this.#options;
+    const previous = this.#leader;
+    this.#leader = leader;
+    if (leader === null) {
+      if (previous !== null) log('info', 'lost leader', { leader: nameOf(previous), term });
+      return;
+    }
+    this.#hadLeaderMs = clock.now();
+    if (leader === previous && term === this.#term) return;
+    log('info', term === this.#term ? 'found leader again' : 'elected leader', {
+      leader: nameOf(leader),
+      term,
+    });
+    if (this.#term !== null && term !== this.#term) this.#noteElection();
+    this.#term = term;
+  }
+
+  begin(replica: { status(): Status }): void {
+    const { clock, problems } = this.#options;
+    this.#hadLeaderMs = clock.now();
+    clock.every(lookMs, () => {
+      const status = replica.status();
+      const nowMs = clock.now();
+      if (status.leader !== null) this.#hadLeaderMs = nowMs;
+      const waitMs = Math.max(patienceMs, 4 * status.electionTicks * defaultTickMs);
+      problems.set('leader', nowMs - this.#hadLeaderMs < waitMs ? null : this.#leaderless(status));
+      if (nowMs - (this.#electedMs.at(-1) ?? 0) >= windowMs / 2) problems.set('elections', null);
+    });
+  }
+
+  #noteElection(): void {
+    const { clock, problems } = this.#options;
+    const nowMs = clock.now();
+    this.#electedMs = [...this.#electedMs, nowMs].slice(-manyElections);
+    const spanMs = nowMs - (this.#electedMs[0] ?? 0);
+    if (this.#electedMs.length < manyElections || spanMs > windowMs) return;
+    problems.set('elections', {
+      what: 'the leader changes often',
+      cause: `${manyElections} elections within ${Math.ceil(spanMs / 1000)} s`,
+      remedy:
+        'look for members that restart, or lack processor time, and for slow disks and lost packets. On a slow network, raise --election-timeout',
+    });
+  }
+
+  #leaderless({ id, membership }: Status): Problem {
+    const { guard, nameOf } = this.#options;
+    const { voters } = membership;
+    const missing = voters.filter((node) => node !== id && guard.connectedMs(node) === null);
+    const names = missing.map(nameOf).join(', ');
+    const needed = Math.floor(voters.length / 2) + 1;
+    const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
+    const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
+    const standing = guard.standing;
+    const outside = { what: 'this member takes no part yet' };
+    switch (standing.kind) {
+      case 'founding':
+        return {
+          ...outside,
+          cause: `the cluster is not founded: ${count}`,
+          remedy: 'start a majority of the members, all with the same --initial-cluster',
+        };
+      case 'waiting':
+        return {
+          ...outside,
+          cause: `the others have not admitted it: ${count}`,
+          remedy: `a majority of the members must run without this one. ${lostMajority}`,
+        };
+      case 'lost':
+        return {
+          ...outside,
+          cause: standing.reason,
+          remedy: `to rejoin, a majority of the members must run without this one, and its former self must be stopped. ${lostMajority}`,
+        };
+    }
+    const hasMajority = voters.length - missing.length >= needed;
+    return {
+      what: 'there is no leader',
+      cause: hasMajority ? `no election succeeds, although ${count}` : count,
+      remedy: hasMajority
+        ? 'read the logs of the other members: their disks may stall, or connections may work in one direction only'
+        : `start the missing members, or repair the connections with them. ${lostMajority}`,
+    };
+  }
+}

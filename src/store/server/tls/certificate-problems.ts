@@ -1,0 +1,149 @@
+/** What is wrong with a member's own certificates, or will be soon. */
+
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { Problem } from '../log/problems.ts';
+import { type CertificateFiles, type Certificates, certificatesIn } from './certificates.ts';
+
+export interface CertificateUse {
+  readonly side: 'peer' | 'client';
+  readonly files: CertificateFiles;
+  readonly certificates: Certificates;
+  /** The addresses that the member advertises for this side. */
+  readonly urls: readonly string[];
+  /** Whether the files were replaced while the member ran. */
+  readonly isRenewed: boolean;
+}
+
+const dayMs = 24 * 60 * 60_000;
+
+const purposes = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+
+const parse = (contents: string): X509Certificate[] =>
+  certificatesIn(contents).map((text) => new X509Certificate(text));
+
+const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
+
+const dateText = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
+
+/** When the certificate of a member ends, for its log. */
+export const validUntil = ({ cert }: Certificates): string =>
+  dateText(endOf(new X509Certificate(cert)));
+
+/**
+ * The problems, each with its file, the worst first.
+ *
+ * @param nowMs the time of day
+ */
+export function certificateProblems(
+  use: CertificateUse,
+  nowMs: number,
+): (readonly [file: string, problem: Problem])[] {
+  const { side, files, certificates } = use;
+  // Members do not check the certificates that they make themselves.
+  if (side === 'peer' && files.own !== null) return [];
+  const chain = parse(certificates.cert);
+  const authority = authorityOf(chain, parse(certificates.ca ?? ''));
+  const datesOf = (file: string | null, certificate: X509Certificate | undefined) =>
+    file === null || certificate === undefined ? [] : dateProblems(use, file, certificate, nowMs);
+  const all = [
+    ...chain.flatMap((certificate) => datesOf(files.cert, certificate)),
+    ...datesOf(files.ca, authority),
+    ...chain
+      .slice(0, 1)
+      .flatMap((own) => [...purposeProblems(use, own), ...hostProblems(use, own)]),
+  ];
+  return all.sort((a, b) => a.rank - b.rank).map(({ file, problem }) => [file, problem]);
+}
+
+interface Finding {
+  readonly file: string;
+  /** The lowest is the worst. */
+  readonly rank: number;
+  readonly problem: Problem;
+}
+
+/** The authority whose end matters. A file may also have earlier ones, which nobody uses any more. */
+function authorityOf(
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+): X509Certificate | undefined {
+  const issuers = trusted.filter((it) => chain.some((issued) => issued.checkIssued(it)));
+  return [...(issuers.length > 0 ? issuers : trusted)].sort((a, b) => endOf(b) - endOf(a))[0];
+}
+
+function replace({ files }: CertificateUse, file: string, by: string): string {
+  return files.own !== null && file === files.cert
+    ? `remove ${file}, and start the member again: it then makes a new one`
+    : `replace ${file} by ${by}. The member loads it without a restart`;
+}
+
+function dateProblems(
+  use: CertificateUse,
+  file: string,
+  certificate: X509Certificate,
+  nowMs: number,
+): Finding[] {
+  const [fromMs, toMs] = [Date.parse(certificate.validFrom), endOf(certificate)];
+  const subject = (certificate.subject ?? '').replaceAll('\n', ', ');
+  const named = `the ${file === use.files.cert ? 'certificate' : 'authority'} "${subject}" in ${file}`;
+  const remedy = replace(use, file, 'a renewed one');
+  if (nowMs > toMs) {
+    const cause = `${named} expired at ${dateText(toMs)}, so new connections fail`;
+    return [{ file, rank: 0, problem: { what: 'a certificate has expired', cause, remedy } }];
+  }
+  if (nowMs < fromMs) {
+    const problem = {
+      what: 'a certificate is not valid yet',
+      cause: `${named} is valid from ${dateText(fromMs)} on, and it is ${dateText(nowMs)}`,
+      remedy: 'correct the clock of this machine, or of the one that has issued the certificate',
+    };
+    return [{ file, rank: 0, problem }];
+  }
+  // Tools renew short-lived certificates when a third of their time is left. A renewal shows that there is such a tool.
+  const soonMs = Math.max(
+    Math.min(30 * dayMs, (toMs - fromMs) / 4),
+    use.isRenewed ? 0 : 14 * dayMs,
+  );
+  if (toMs - nowMs > soonMs) return [];
+  const cause = `${named} expires at ${dateText(toMs)}, in ${((toMs - nowMs) / dayMs).toFixed(1)} days`;
+  return [{ file, rank: 3, problem: { what: 'a certificate expires soon', cause, remedy } }];
+}
+
+function purposeProblems(use: CertificateUse, own: X509Certificate): Finding[] {
+  const { side, files } = use;
+  const needed =
+    side === 'peer' ? (['serverAuth', 'clientAuth'] as const) : (['serverAuth'] as const);
+  // Despite its name, this is the extended key usage. A certificate without one allows everything.
+  const allowed: readonly string[] | undefined = own.keyUsage;
+  const lacking = needed.filter((purpose) => allowed?.includes(purposes[purpose]) === false);
+  if (lacking.length === 0) return [];
+  const problem = {
+    what: 'a certificate does not allow its use',
+    cause: `${files.cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
+    remedy: replace(use, files.cert, `one whose extended key usage has ${needed.join(' and ')}`),
+  };
+  return [{ file: files.cert, rank: 1, problem }];
+}
+
+function hostProblems(use: CertificateUse, own: X509Certificate): Finding[] {
+  const { side, files, urls } = use;
+  const hosts = urls
+    .map((url) => URL.parse(url))
+    .flatMap((url) => (url?.protocol === 'https:' ? url.hostname.replace(/^\[|\]$/g, '') : []))
+    .filter((host) => host !== '0.0.0.0' && host !== '::');
+  // Go's clients ignore the common name.
+  const fits = (host: string): boolean =>
+    (isIP(host) === 0 ? own.checkHost(host, { subject: 'never' }) : own.checkIP(host)) !==
+    undefined;
+  const lacking = [...new Set(hosts)].filter((host) => !fits(host)).join(', ');
+  if (lacking === '') return [];
+  const flag = side === 'peer' ? '--initial-advertise-peer-urls' : '--advertise-client-urls';
+  const effect = side === 'peer' ? 'Members accept it anyway' : 'Clients that check it refuse it';
+  const problem = {
+    what: 'a certificate does not fit the advertised host',
+    cause: `${files.cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
+    remedy: `correct ${flag}, or ${replace(use, files.cert, `one with ${lacking} among its subject alternative names`)}`,
+  };
+  return [{ file: files.cert, rank: side === 'peer' ? 4 : 2, problem }];
+}

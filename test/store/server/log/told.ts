@@ -1,0 +1,29 @@
+/** Problems on a virtual clock, with the lines that they have logged. */
+
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import type { Log } from '../../../../src/store/server/log/logger.ts';
+import { Problems } from '../../../../src/store/server/log/problems.ts';
+
+export interface Told {
+  readonly clock: VirtualClock;
+  readonly log: Log;
+  readonly problems: Problems;
+  /** Each as `level: message`. */
+  readonly lines: string[];
+  /** The open problem with this key as `what | cause | remedy`, or an empty text. */
+  readonly textOf: (key: string) => string;
+}
+
+export const ended = 'info: a problem has ended';
+
+export function told(): Told {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const log: Log = (level, message) => void lines.push(`${level}: ${message}`);
+  const problems = new Problems(clock, log);
+  const textOf = (key: string): string => {
+    const found = problems.open.find((problem) => problem.key === key);
+    return found === undefined ? '' : `${found.what} | ${found.cause} | ${found.remedy}`;
+  };
+  return { clock, log, problems, lines, textOf };
+}

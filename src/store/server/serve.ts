@@ -349,6 +349,7 @@ class Running implements RunningMember {
       maxMessageBytes: maxRequestBytes + grpcOverheadBytes,
       observer: this.#metrics.calls,
       ...(clientTls && { tls: clientTls }),
+      problems: this.#problems,
       hasCertificateUsers,
       ready,
       clients: this.#clients,

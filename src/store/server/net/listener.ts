@@ -24,7 +24,9 @@ import { Connection } from '../../../rpc/http2/connection.ts';
 import { preface } from '../../../rpc/http2/protocol.ts';
 import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
+import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
+import { watchHandshakes } from '../tls/handshakes.ts';
 import { addressOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
@@ -35,6 +37,8 @@ export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams' |
   readonly port: number;
   /** Left out: connections are not encrypted. */
   readonly tls?: Certificates;
+  /** Gets the TLS handshakes that fail. */
+  readonly problems?: Problems;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
   readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams, account: Account) => void;
@@ -157,6 +161,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     tls === undefined
       ? createTcpServer({ noDelay: true })
       : createTlsServer(tlsOptions(tls), onConnection);
+  if (tcp instanceof TlsServer && options.problems) watchHandshakes(tcp, options.problems);
   tcp.on('connection', (socket: Socket) => {
     const client = options.clients.admit(socket);
     if (client === null) return void socket.destroy();

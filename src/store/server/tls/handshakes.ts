@@ -1,0 +1,64 @@
+/** Reports clients whose TLS handshakes fail. */
+
+import type { Socket } from 'node:net';
+import type { Server, TLSSocket } from 'node:tls';
+import { handshakeFault } from '../../../transport/index.ts';
+import type { Problems } from '../log/problems.ts';
+
+/** Each kind of failure is one series of events, however many clients have it. The first that fits counts. */
+const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[] = [
+  ['plain', /does not speak TLS/, 'let the client use https'],
+  [
+    'no-certificate',
+    /has no certificate/,
+    'give the client a certificate of the authority in --trusted-ca-file (etcdctl: --cert and --key)',
+  ],
+  [
+    'dates',
+    /has expired|not valid yet/,
+    'renew the certificate of the client. If it is valid, check its authority, and the clock of this machine',
+  ],
+  [
+    'purpose',
+    /clientAuth/,
+    'give the client a certificate whose extended key usage has clientAuth',
+  ],
+  [
+    'authority',
+    /not trusted|cannot be verified/,
+    'give the client a certificate of the authority in --trusted-ca-file, or add its authority to that file',
+  ],
+  [
+    'distrust',
+    /does not accept/,
+    'give the client the authority of --cert-file (etcdctl: --cacert), and let it use a host that this certificate names. Check that it has not expired',
+  ],
+];
+
+const other = [
+  'other',
+  null,
+  'compare the TLS settings of the client with --tls-min-version',
+] as const;
+
+export function watchHandshakes(server: Server, problems: Problems): void {
+  // A socket only remembers its address if it was asked while it was open.
+  server.on('connection', (socket: Socket) => void socket.remoteAddress);
+  server.on('tlsClientError', (error, socket) => {
+    const fault = handshakeFault(socket, error);
+    const host = hostOf(socket);
+    // Node.js leaves it open after the time limit of the handshake.
+    socket.destroy();
+    if (fault === null) return;
+    const [kind, , remedy] = kinds.find(([, cause]) => cause.test(fault)) ?? other;
+    problems.note(`client-tls:${kind}`, {
+      what: 'the TLS handshake of a client has failed',
+      cause: `${fault} (a caller from ${host})`,
+      remedy,
+    });
+  });
+}
+
+/** Node.js closes the socket before it reports a bad certificate. Only the TCP socket below it still knows the host. */
+const hostOf = (socket: TLSSocket & { readonly _parent?: Socket }): string =>
+  socket.remoteAddress ?? socket._parent?.remoteAddress ?? 'an unknown host';

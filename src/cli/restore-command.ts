@@ -1,5 +1,6 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
+import { withRemedy } from '../common/system-remedy.ts';
 import { timeOfDayMs } from '../common/time-of-day.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { RestoreFault } from '../store/server/backup/read-backup.ts';
@@ -57,7 +58,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     if (!isOfFileSystem && !(error instanceof RestoreFault || error instanceof StoreRefusal)) {
       throw error;
     }
-    process.stderr.write(`raftwright restore: ${(error as Error).message}\n`);
+    process.stderr.write(`raftwright restore: ${withRemedy((error as Error).message)}\n`);
     return exitStatus.invalid;
   }
 }

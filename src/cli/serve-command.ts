@@ -1,11 +1,9 @@
 /** `raftwright serve`: runs a member of the store, or several in one terminal. */
 
-import { messageOf } from '../common/message-of.ts';
-import { EngineFault } from '../lsm/index.ts';
-import { StoreRefusal } from '../storage/refusal.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
+import { withAdvice } from '../store/server/log/advice.ts';
 import { logAbove } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
 import { compileEarly } from './compile-early.ts';
@@ -98,7 +96,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   compileEarly();
   const running = await serve(flags, log, version).catch((error: unknown) => {
     const { dataDir } = flags;
-    const told = { error: messageOf(withAdvice(error, dataDir)), 'data-dir': dataDir };
+    const told = { error: withAdvice(error, dataDir), 'data-dir': dataDir };
     log('fatal', 'the member cannot start', told);
     return null;
   });
@@ -111,10 +109,4 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     });
   }
   return (await running.ended) === null ? exitStatus.valid : 1;
-}
-
-/** The operator needs the same advice for a damaged table as for a damaged log. */
-function withAdvice(error: unknown, directory: string): unknown {
-  if (!(error instanceof EngineFault) || error.problem === 'closed') return error;
-  return new StoreRefusal(error.problem, error.where, error.what, directory);
 }

@@ -3,6 +3,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../common/escape-controls.ts';
+import { withRemedy } from '../common/system-remedy.ts';
 import { examineState } from '../identity/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Examination, examineStore } from '../storage/examine.ts';
@@ -66,7 +67,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
     if (!isOfFileSystem) throw error;
-    throw new UsageError((error as Error).message);
+    throw new UsageError(withRemedy((error as Error).message));
   }
 }
 

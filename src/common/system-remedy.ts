@@ -39,3 +39,9 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 /** The remedy for the error with this message, in lower case and without a full stop. Null if none is known. */
 export const systemRemedy = (message: string): string | null =>
   remedies.find(([code]) => code.test(message))?.[1] ?? null;
+
+/** The message, followed by its remedy if one is known and the message does not have it yet. */
+export function withRemedy(message: string): string {
+  const remedy = systemRemedy(message);
+  return remedy === null || message.includes(remedy) ? message : `${message}. To go on, ${remedy}`;
+}

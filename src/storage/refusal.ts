@@ -1,5 +1,7 @@
 /** Why a store does not open or stops writing: what is wrong, where, and what to do about it. */
 
+import { systemRemedy } from '../common/system-remedy.ts';
+
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =
   /** Durable data can no longer be read. */
@@ -34,14 +36,23 @@ export class StoreRefusal extends Error {
    * @param what see the field
    */
   constructor(problem: StoreProblem, where: string, what: string, directory: string) {
-    super(`${where}: ${what}. ${adviceFor(problem, directory)}`);
+    super(`${where}: ${what}. ${adviceFor(problem, what, directory)}`);
     this.name = 'StoreRefusal';
     this.problem = problem;
     this.what = what;
   }
 }
 
-function adviceFor(problem: StoreProblem, directory: string): string {
+/**
+ * Whether the system has refused a read for a reason that says nothing about the file, such as a limit or a
+ * permission. Such a file is not damaged, and a repair must not give it up.
+ */
+export function isSystemRefusal(error: unknown): boolean {
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  return syscall !== undefined && !['ENOENT', 'EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'].includes(code);
+}
+
+function adviceFor(problem: StoreProblem, what: string, directory: string): string {
   switch (problem) {
     case 'damaged':
     case 'missing':
@@ -59,7 +70,10 @@ function adviceFor(problem: StoreProblem, directory: string): string {
     case 'newerFormat':
       return 'Nothing was changed. Use the version that wrote it, or a newer one.';
     case 'inUse':
-      return 'Nothing was changed. Two processes on one directory would destroy it.';
+      return (
+        'Nothing was changed. Two processes on one directory would destroy it: stop the other one, or ' +
+        'give this one another directory. The lock ends with its process, so leave its files alone.'
+      );
     case 'replaced':
       return (
         'Nothing more is written or acknowledged. Another host may use the directory, or it was ' +
@@ -72,8 +86,8 @@ function adviceFor(problem: StoreProblem, directory: string): string {
       );
     case 'failed':
       return (
-        'Nothing more is written or acknowledged. What was acknowledged is on disk; see to the ' +
-        'disk and start the node again.'
+        'Nothing more is written or acknowledged. What was acknowledged is on disk. To go on, ' +
+        `${systemRemedy(what) ?? 'check the disk'}. Then start the node again.`
       );
   }
 }

@@ -10,6 +10,7 @@ import type { SnapshotMeta } from '../raft/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { DiskFile, DiskReading } from './disk.ts';
 import type { SnapshotReference } from './log-record.ts';
+import { isSystemRefusal } from './refusal.ts';
 
 export const snapshotFileSuffix = '.snapshot';
 
@@ -173,7 +174,8 @@ export async function findSnapshot(
     const reference = { file, meta: footer.meta, bytes, checksum: crc32c(json) };
     await (await SnapshotReader.open(disk, reference)).verify();
     return reference;
-  } catch {
+  } catch (error) {
+    if (isSystemRefusal(error)) throw error;
     return null;
   }
 }

@@ -7,7 +7,7 @@
 import type { SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import type { SnapshotReference } from './log-record.ts';
-import { StoreRefusal } from './refusal.ts';
+import { isSystemRefusal, StoreRefusal } from './refusal.ts';
 import { partBytes, SnapshotReader, SnapshotWriter, snapshotFileSuffix } from './snapshot-file.ts';
 import type { OpenSnapshot, SnapshotPart } from './store.ts';
 
@@ -122,7 +122,10 @@ export class SnapshotFiles {
           const reader = await current.reader;
           return await reader.read(offset, maxBytes);
         } catch (error) {
-          throw damagedSnapshot(this.#disk, reference, error as Error);
+          if (!isSystemRefusal(error)) throw damagedSnapshot(this.#disk, reference, error as Error);
+          // The next read may succeed.
+          current.reader = null;
+          throw error;
         }
       },
       close: () => {

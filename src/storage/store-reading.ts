@@ -13,7 +13,7 @@ import {
   type SegmentReading,
 } from './log-reading.ts';
 import type { CommandReading } from './log-record.ts';
-import { StoreRefusal } from './refusal.ts';
+import { isSystemRefusal, StoreRefusal } from './refusal.ts';
 import { Replay } from './replay.ts';
 import { segmentNumbers } from './segment-file.ts';
 import { SnapshotReader, snapshotFileSuffix } from './snapshot-file.ts';
@@ -86,6 +86,7 @@ export async function readStore<Command>(
     await (await SnapshotReader.open(disk, reference)).verify();
     return { kind: 'sound', log, replay, current };
   } catch (error) {
+    if (isSystemRefusal(error)) throw error;
     const { problem, what } = damagedSnapshot(disk, reference, error as Error);
     return damaged({ problem, file: reference.file, offset: null, what });
   }

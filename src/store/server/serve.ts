@@ -32,6 +32,7 @@ import { raftSettings } from './config/raft-settings.ts';
 import { portOf } from './config/urls.ts';
 import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
+import { withAdvice } from './log/advice.ts';
 import { RecentFigures } from './http/recent-figures.ts';
 import { type OpenFile, openAuditFile } from './log/audit-file.ts';
 import type { Log } from './log/logger.ts';
@@ -99,7 +100,10 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
     }
   };
   const ended = run().catch((error: unknown) => {
-    log('fatal', 'the member cannot start', { error: messageOf(error), 'data-dir': flags.dataDir });
+    log('fatal', 'the member cannot start', {
+      error: withAdvice(error, flags.dataDir),
+      'data-dir': flags.dataDir,
+    });
     return messageOf(error);
   });
   return { ended, stop: () => running.stop() };
@@ -265,7 +269,10 @@ class Running implements RunningMember {
 
   #noteFailure(reason: string): void {
     const { flags, log } = this.#setup;
-    log('fatal', 'the member has stopped', { reason, 'data-dir': flags.dataDir });
+    log('fatal', 'the member has stopped', {
+      reason: withAdvice(reason, flags.dataDir),
+      'data-dir': flags.dataDir,
+    });
     this.#ending.note(reason);
   }
 

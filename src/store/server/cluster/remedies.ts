@@ -27,7 +27,7 @@ export const notAdded = (flags: MemberFlags): Obstacle => ({
 });
 
 export const addAgain = (flags: MemberFlags): string =>
-  `to add it again, delete ${flags.dataDir}, run "${add(flags)}", ` +
+  `to add it again, move ${flags.dataDir} aside, run "${add(flags)}", ` +
   'and start it with --initial-cluster-state existing';
 
 export const replacement = (flags: MemberFlags): string =>

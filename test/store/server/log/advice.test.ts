@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { EngineFault } from '../../../../src/lsm/index.ts';
+import { realClock } from '../../../../src/replica/index.ts';
+import { StoreRefusal } from '../../../../src/storage/index.ts';
+import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { withAdvice } from '../../../../src/store/server/log/advice.ts';
+
+const destructive = /\b(delete|remove|empty directory|aside)\b/i;
+
+for (const [message, remedy] of [
+  ['EMFILE: too many open files', /ulimit -n/],
+  ['ENOSPC: no space left on device', /enlarge the file system/],
+  ['EACCES: permission denied', /access to this path/],
+  ['EROFS: read-only file system', /mount the file system for writing/],
+  ['listen EADDRINUSE: address already in use', /another port/],
+  ['listen EACCES: permission denied', /CAP_NET_BIND_SERVICE/],
+] as const) {
+  test(`"${message}" gets its own remedy once, from whichever part it comes`, () => {
+    const refusal = new StoreRefusal('failed', 'data', message, 'data');
+    const fault = new EngineFault('failed', 'data', message);
+    for (const error of [new Error(message), refusal, refusal.message, fault, fault.message]) {
+      const advice = withAdvice(error, 'data');
+      assert.equal(advice.split(remedy).length, 2, advice);
+      assert.doesNotMatch(advice, destructive);
+    }
+  });
+}
+
+test('only damage leads to the replacement of a member', () => {
+  for (const problem of ['inUse', 'newerFormat', 'otherNode', 'unsuitable', 'failed'] as const) {
+    assert.doesNotMatch(new StoreRefusal(problem, 'data', 'it is so', 'data').message, destructive);
+  }
+  const fault = new EngineFault('damaged', 'data/state/0000000001.table', 'it has changed');
+  for (const error of [fault, fault.message]) assert.match(withAdvice(error, 'data'), /wal verify/);
+});
+
+test('a list of members that cannot be opened is not called damaged', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-advice-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const adviceAt = (path: string): Promise<unknown> =>
+    findBootstrap(parseMemberFlags(['--data-dir', path], {}), null, realClock).catch((error) =>
+      withAdvice(error, path),
+    );
+  writeFileSync(join(directory, 'members.json'), '{');
+  assert.match(String(await adviceAt(directory)), /is damaged.*member remove/);
+  assert.match(
+    String(await adviceAt(join(directory, 'members.json'))),
+    /^ENOTDIR.*correct the path$/,
+  );
+});

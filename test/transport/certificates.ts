@@ -1,5 +1,5 @@
 /**
- * Two certificates that sign themselves, for tests of TLS on this host and nothing else; made by
+ * Certificates that sign themselves, for tests of TLS on this host and nothing else; made by
  * `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500`.
  */
 
@@ -41,6 +41,50 @@ AqVM2B2bnF+eSesVbRbXsNh7TjAfBgNVHSMEGDAWgBSJAqVM2B2bnF+eSesVbRbX
 sNh7TjAPBgNVHRMBAf8EBTADAQH/MAoGCCqGSM49BAMCA0cAMEQCIBd47qMOob7P
 htgLsluJ6alC7IUwrl3pZ9O6S61ubViBAiAcd6SNGSKM7wqUz52EuCc25lR9rRFU
 YEVp3Cppt6Vkvg==
+-----END CERTIFICATE-----
+`,
+};
+
+/** Made with `-addext extendedKeyUsage=serverAuth`. */
+export const serverOnly: { readonly key: string; readonly cert: string } = {
+  key: `-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg8pJg4VOXyL4ySGnS
+FeRBKrRG63cQeUILaiZjzeAIh/yhRANCAATCd1RLzslWUKfwLX1sU2fvKI80u8E0
+od3YFk4OUb7up+XxjSXJyt2scglOpdBtw9NzGyB65v8xL0vwYQjY91Jw
+-----END PRIVATE KEY-----
+`,
+  cert: `-----BEGIN CERTIFICATE-----
+MIIBljCCATygAwIBAgIUfzK4qjx4Ky41g/rQ7xxmDF2y9jMwCgYIKoZIzj0EAwIw
+FTETMBEGA1UEAwwKc2VydmVyT25seTAgFw0yNjEyMjcwOTEwNTRaGA8yMTI2MTIw
+MzA5MTA1NFowFTETMBEGA1UEAwwKc2VydmVyT25seTBZMBMGByqGSM49AgEGCCqG
+SM49AwEHA0IABMJ3VEvOyVZQp/AtfWxTZ+8ojzS7wTSh3dgWTg5Rvu6n5fGNJcnK
+3axyCU6l0G3D03MbIHrm/zEvS/BhCNj3UnCjaDBmMB0GA1UdDgQWBBRyJwMsUpx+
+k77v0IE9iTQSStcDYDAfBgNVHSMEGDAWgBRyJwMsUpx+k77v0IE9iTQSStcDYDAP
+BgNVHRMBAf8EBTADAQH/MBMGA1UdJQQMMAoGCCsGAQUFBwMBMAoGCCqGSM49BAMC
+A0gAMEUCIExyr/F7Us3jgJTtkLB8d8E+7dybcG2g4Ss8Iza7O45EAiEAwQvQwd0Y
+zaRzJrvcIl63/a8n3b7bT5hIbDLyGK0xTac=
+-----END CERTIFICATE-----
+`,
+};
+
+/** Made with `-addext extendedKeyUsage=clientAuth`. */
+export const clientOnly: { readonly key: string; readonly cert: string } = {
+  key: `-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgfisUlu9dKKxWzXml
+wva/0/Nyyd6OzYTZ4sREZnB3HZuhRANCAARFA9dIIq8zguuoKD0kSGBh6NmzArxj
+GjOdRj9BJcrK0dkxyNzBTKHoaVjEAxsu5N3rfAikHlhJ5cM6VtnN21g3
+-----END PRIVATE KEY-----
+`,
+  cert: `-----BEGIN CERTIFICATE-----
+MIIBlzCCATygAwIBAgIUQVbB7Na2qLmYOGMQclD6uAxzQbwwCgYIKoZIzj0EAwIw
+FTETMBEGA1UEAwwKY2xpZW50T25seTAgFw0yNjEyMjcwOTEwNTRaGA8yMTI2MTIw
+MzA5MTA1NFowFTETMBEGA1UEAwwKY2xpZW50T25seTBZMBMGByqGSM49AgEGCCqG
+SM49AwEHA0IABEUD10girzOC66goPSRIYGHo2bMCvGMaM51GP0ElysrR2THI3MFM
+oehpWMQDGy7k3et8CKQeWEnlwzpW2c3bWDejaDBmMB0GA1UdDgQWBBSRVSoICHz7
+duecoWLiorn4O9oKpjAfBgNVHSMEGDAWgBSRVSoICHz7duecoWLiorn4O9oKpjAP
+BgNVHRMBAf8EBTADAQH/MBMGA1UdJQQMMAoGCCsGAQUFBwMCMAoGCCqGSM49BAMC
+A0kAMEYCIQDdpq3Uy2P1R1p/dbxo+8bjwGoZCFQv+CnTkHLMMG3VDQIhAOA7OlwE
+eEG7njQcxwMnIQ4KbFb0HO9PYe01A4YSPWNu
 -----END CERTIFICATE-----
 `,
 };

@@ -9,6 +9,8 @@ import type { TcpNetworkOptions } from './options.ts';
 export interface AskOptions {
   readonly address: Address;
   readonly cluster: string;
+  /** The name of the node that asks, for the log of a node that refuses it. */
+  readonly from: string;
   readonly tls: TcpNetworkOptions['tls'];
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -20,9 +22,9 @@ export type Reply =
   | { readonly kind: 'refused' | 'unreachable'; readonly reason: string };
 
 export function askNode(options: AskOptions): Promise<Reply> {
-  const { address, cluster, tls, clock, timeoutMs } = options;
+  const { address, cluster, from, tls, clock, timeoutMs } = options;
   return new Promise((resolve) => {
-    const names = { cluster, from: '', to: '', life: '', isDurable: true };
+    const names = { cluster, from, to: '', life: '', isDurable: true };
     const socket = connectTo(address, tls, () => socket.write(frame('question', helloBody(names))));
     const reader = new FrameReader(maxHelloBytes);
     let reply: Reply | null = null;

@@ -45,7 +45,7 @@ export type NoAnswer = Exclude<Reply, { readonly kind: 'answer' }>;
  */
 export async function ask(
   urls: readonly string[],
-  { clusterToken: cluster, isJoining }: MemberFlags,
+  { clusterToken: cluster, name: from, isJoining }: MemberFlags,
   certificates: Certificates | null,
   clock: Clock,
   onAsked: (url: string, failure: NoAnswer | null) => void = () => {},
@@ -54,7 +54,7 @@ export async function ask(
   const timeoutMs = isJoining ? answerMs.joining : answerMs.new;
   const askAt = async (url: string): Promise<Answer | []> => {
     const address = parseAddress(dialled(url));
-    const reply = await askNode({ address, cluster, tls, clock, timeoutMs });
+    const reply = await askNode({ address, cluster, from, tls, clock, timeoutMs });
     onAsked(url, reply.kind === 'answer' ? null : reply);
     return reply.kind === 'answer' ? { ...(JSON.parse(reply.text) as Introduction), url } : [];
   };

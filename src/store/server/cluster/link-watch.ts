@@ -48,7 +48,7 @@ class Link {
 export class LinkWatch {
   readonly #options: LinkWatchOptions;
   readonly #links = new Map<string, Link>();
-  /** When the latest run of refusals began that a change of the members may explain, and its last one. */
+  /** When the latest run of refusals began that may end by themselves, and its last one. */
   #passing = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: LinkWatchOptions) {
@@ -85,14 +85,16 @@ export class LinkWatch {
     caller: { readonly host: string; readonly name: string | null },
     reason: string,
   ): void {
-    const { clock, problems, peers } = this.#options;
+    const { clock, problems, peers, nameOf } = this.#options;
     const { host, name } = caller;
     const atMs = clock.now();
-    if (name !== null && peers().has(name) && this.#linkOf(name).call === null) {
-      this.#linkOf(name).refusal = { failure: { kind: 'turnedAway', reason }, atMs };
+    const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
+    if (node !== undefined && this.#linkOf(node).call === null) {
+      this.#linkOf(node).refusal = { failure: { kind: 'turnedAway', reason }, atMs };
       return;
     }
-    if (isPassing(reason)) {
+    // An attempt of a member may also end after a later one has succeeded.
+    if (node !== undefined || isPassing(reason)) {
       const { firstMs, lastMs } = this.#passing;
       this.#passing = { firstMs: atMs - lastMs < patienceMs ? firstMs : atMs, lastMs: atMs };
       if (atMs - this.#passing.firstMs < patienceMs) return;

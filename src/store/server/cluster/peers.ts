@@ -72,7 +72,7 @@ export class Peers {
     this.#links = new LinkWatch({
       ...{ clock, problems, hasTls: peerTls !== null, peers: () => this.#addressBook.peers },
       nameOf: (node) => machine.roster.nameOf(node),
-      idOf: (node) => this.#member?.idOfMember(node) ?? null,
+      idOf: (node) => (this.#member?.takesPart ? this.#member.idOfMember(node) : null),
     });
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({

@@ -1,0 +1,139 @@
+/** Real connections fail, and the reason that the network gives leads to the right remedy. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer, type Server, Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { type ConnectionOptions, connect } from 'node:tls';
+import {
+  callerProblem,
+  type Failure,
+  linkProblem,
+} from '../../../../src/store/server/cluster/link-problems.ts';
+import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { askNode, parseAddress, type TcpNetworkOptions } from '../../../../src/transport/index.ts';
+import { callFault } from '../../../../src/transport/tcp/faults.ts';
+import { frame } from '../../../../src/transport/tcp/frames.ts';
+import { helloBody } from '../../../../src/transport/tcp/hello.ts';
+import { clientOnly, foreign, own, serverOnly } from '../../../transport/certificates.ts';
+import {
+  addressOf,
+  freeAddresses,
+  listening,
+  openStation,
+  Stranger,
+  stoppedClock,
+  turningClock,
+  until,
+} from '../../../transport/tcp-world.ts';
+
+type Tls = TcpNetworkOptions['tls'];
+
+const between = (from: string, to: string) =>
+  selfSigned({ hosts: [from], fromMs: Date.parse(from), toMs: Date.parse(to) });
+const expired = between('2001', '2002');
+const early = between('2201', '2202');
+
+function remedyOf(failure: Failure): string {
+  return linkProblem(failure, { name: 'a', url: 'http://10.0.0.1:2380' }, true).remedy;
+}
+
+async function remedyAt(address: string, tls?: Tls, clock = stoppedClock): Promise<string> {
+  const question = { cluster: 'test', from: 'b', tls, clock, timeoutMs: 3000 };
+  const reply = await askNode({ address: parseAddress(address), ...question });
+  return reply.kind === 'answer' ? reply.text : remedyOf(reply);
+}
+
+async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
+  const addresses = await freeAddresses('a');
+  const introduction = async (): Promise<string> => 'the secret';
+  const node = await openStation('a', addresses, { ...(tls && { tls }), clock, introduction });
+  t.after(() => node.links.close());
+  const remedy = async (): Promise<string> => {
+    await until('the caller is refused', () => node.told.length > 0);
+    return callerProblem(node.told.join()).remedy;
+  };
+  return { address: addresses['a'] ?? '', told: node.told, remedy };
+}
+
+async function served(t: TestContext, server: Server): Promise<string> {
+  t.after(() => server.close());
+  return addressOf(await listening(server));
+}
+
+test('a closed port, a silent one, and one for HTTP', async (t) => {
+  assert.match(await remedyAt((await freeAddresses('a'))['a'] ?? ''), /^start a/);
+  const silent = createServer((socket) => socket.on('error', () => {}).resume());
+  assert.match(await remedyAt(await served(t, silent), undefined, turningClock), /not stopped/);
+  assert.match(await remedyAt(await served(t, createHttpServer())), /not the peer port/);
+});
+
+test('http against https is told on both sides', async (t) => {
+  const tls = { ...own, ca: own.cert };
+  const [plain, secure] = [await nodeWith(t, undefined), await nodeWith(t, tls)];
+  assert.match(await remedyAt(plain.address, tls), /let a listen at https/);
+  assert.match(await remedyAt(secure.address), /must begin with https/);
+  for (const node of [plain, secure]) assert.match(await node.remedy(), /same scheme/);
+});
+
+for (const [what, asCaller, asCalled, remedy] of [
+  ['has expired', expired, expired, /^renew --peer-cert-file of WHO/],
+  ['is not valid yet', early, early, /^check the clock.*--peer-cert-file of WHO/],
+  ['is of another authority', foreign, foreign, /^give WHO a certificate of the cluster's/],
+  ['lacks a purpose', serverOnly, clientOnly, /^give WHO .*both serverAuth and clientAuth/],
+] as const) {
+  const about = (who: string): RegExp => new RegExp(remedy.source.replace('WHO', who));
+
+  test(`a caller whose certificate ${what} learns only that, and both sides say so`, async (t) => {
+    const ca = asCaller === foreign ? own.cert : asCaller.cert;
+    const node = await nodeWith(t, { ...own, ca });
+    assert.match(await remedyAt(node.address, { ...asCaller, ca: own.cert }), about('this member'));
+    assert.match(await node.remedy(), about('the caller'));
+  });
+
+  test(`a node whose certificate ${what} is not asked`, async (t) => {
+    const node = await nodeWith(t, { ...asCalled, ca: own.cert });
+    const ca = asCalled === foreign ? own.cert : asCalled.cert;
+    assert.match(await remedyAt(node.address, { ...own, ca }), about('a'));
+  });
+}
+
+for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+  test(`a caller without a good certificate stays refused when it resumes its session: ${maxVersion}`, async (t) => {
+    const node = await nodeWith(t, { ...own, ca: own.cert });
+    const { host, port } = parseAddress(node.address);
+    const names = { cluster: 'test', from: 'b', to: 'a', life: '', isDurable: true };
+    for (const certificate of [{}, foreign]) {
+      const options: ConnectionOptions = { ...certificate, maxVersion, rejectUnauthorized: false };
+      for (const isResumed of [false, true]) {
+        const socket = connect({ host, port, ...options });
+        socket.on('session', (session) => Object.assign(options, { session }));
+        socket.write(frame('question', helloBody(names)));
+        const [answer] = await once(socket, 'data');
+        assert.equal(socket.isSessionReused(), isResumed);
+        assert.match(String(answer), /no certificate|not trusted/);
+        socket.destroy();
+      }
+    }
+  });
+}
+
+test('a caller that never begins its handshake is closed, and is not reported', async (t) => {
+  const node = await nodeWith(t, { ...own, ca: own.cert });
+  const stranger = new Stranger(node.address);
+  await until('it is closed', () => stranger.isClosed);
+  assert.deepEqual(node.told, []);
+});
+
+test('errors of the network that a test cannot cause have their remedies', () => {
+  for (const [code, remedy] of [
+    ['ENOTFOUND', /DNS/],
+    ['EHOSTUNREACH', /firewall/],
+    ['ETIMEDOUT', /firewall/],
+    ['EMFILE', /ulimit/],
+  ] as const) {
+    const reason = callFault(new Socket(), Object.assign(new Error(code), { code }));
+    assert.match(remedyOf({ kind: 'unreachable', reason }), remedy);
+  }
+});

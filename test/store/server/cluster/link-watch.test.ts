@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LinkWatch } from '../../../../src/store/server/cluster/link-watch.ts';
+import { Search } from '../../../../src/store/server/cluster/search.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { ended, told } from '../log/told.ts';
+
+const url = 'http://10.0.0.2:2380';
+const closedPort = 'the connection was refused (connect ECONNREFUSED)';
+const expired = 'the certificate of the caller has expired';
+
+/** A member that is connected with b, whose name is bert. */
+function connected() {
+  const world = told();
+  const peers = new Map([['b', url]]);
+  const names = { nameOf: () => 'bert', idOf: () => 0xb0bn };
+  const links = new LinkWatch({ ...world, ...names, hasTls: false, peers: () => peers });
+  world.clock.every(250, () => links.look());
+  const connect = (): void => {
+    links.noteConnected('b');
+    links.noteCall('b', url);
+  };
+  const disconnect = (): void => {
+    links.noteDisconnected('b', closedPort);
+    links.noteCallEnded('b');
+  };
+  connect();
+  return { ...world, peers, links, connect, disconnect };
+}
+
+test('a quick restart causes no warning, and a long absence causes one', async () => {
+  const { clock, lines, textOf, connect, disconnect } = connected();
+  disconnect();
+  await clock.advance(9000);
+  connect();
+  await clock.advance(1000);
+  assert.equal(lines.length, 0);
+  clock.every(200, () => clock.now() < 300_000 && disconnect());
+  await clock.advance(300_000);
+  assert.match(textOf('peer:bert'), /10.0.0.2:2380: .*refused.*start bert.*member update b0b/);
+  connect();
+  await clock.advance(1000);
+  assert.deepEqual(lines, ['warn: a member cannot be reached', ended]);
+});
+
+test('the problem of a member ends with its removal', async () => {
+  const { clock, peers, lines, disconnect } = connected();
+  disconnect();
+  await clock.advance(11_000);
+  peers.clear();
+  await clock.advance(1000);
+  assert.equal(lines.at(-1), ended);
+});
+
+test('a refusal is told soon, with the side that must act', async () => {
+  const { clock, links, textOf } = connected();
+  links.noteVerdict('b', { kind: 'refused', reason: expired });
+  links.noteDisconnected('b', 'not welcome');
+  await clock.advance(4000);
+  assert.match(textOf('peer:bert'), /refuses this one.*renew --peer-cert-file of this member/);
+});
+
+test('a member that does not call is reported, with the refusal if there is one', async () => {
+  const { clock, links, problems, textOf } = connected();
+  links.noteCallEnded('b');
+  await clock.advance(11_000);
+  assert.match(textOf('peer:bert'), /does not connect to this one/);
+  links.noteCaller({ host: '10.0.0.2', name: 'b' }, expired);
+  await clock.advance(250);
+  assert.match(textOf('peer:bert'), /refuses another one.*renew --peer-cert-file of bert/);
+  assert.equal(problems.open.length, 1);
+});
+
+test('a member that calls from another address gets the command to move it', async () => {
+  const { clock, links, textOf, disconnect } = connected();
+  disconnect();
+  links.noteCall('b', 'http://10.0.0.9:2380');
+  await clock.advance(11_000);
+  assert.match(textOf('peer:bert'), /member update b0b --peer-urls=http:\/\/10.0.0.9:2380/);
+});
+
+for (const [name, reason] of [
+  ['b', expired],
+  ['new', 'new is no peer of a'],
+] as const) {
+  test(`a caller is only reported if it goes on, and is no member's problem: ${reason}`, async () => {
+    const { clock, links, lines } = connected();
+    clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name }, reason));
+    await clock.advance(9000);
+    assert.equal(lines.length, 0);
+    await clock.advance(100_000);
+    assert.deepEqual(lines, ['warn: a caller at the peer port is refused']);
+  });
+}
+
+test('a member that joins says why each address does not answer', async () => {
+  const { clock, problems, lines, textOf } = told();
+  const cluster = `a=http://127.0.0.1:2380,bert=${url}`;
+  const flags = parseMemberFlags(['--name', 'a', '--initial-cluster', cluster], {});
+  const search = new Search(flags, clock, problems);
+  clock.every(250, () => {
+    search.noteAsked(url, { kind: 'unreachable', reason: closedPort });
+    search.noteObstacle({ cause: 'nobody answers', remedy: 'wait' });
+  });
+  await clock.advance(50_000);
+  assert.match(textOf(`peer:${url}`), /start bert/);
+  assert.deepEqual(search.causes, [`${url}: ${closedPort}`]);
+  search.end();
+  const warnings = ['warn: a member cannot be reached', 'warn: this member cannot join yet'];
+  assert.deepEqual(lines, [...warnings, ended, ended]);
+});

@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { repositoryFile } from '../../../process.ts';
+
+test('docs/troubleshooting.md has each warning of a member', () => {
+  const folder = repositoryFile('src/store/server');
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => join(folder, file));
+  const warnings = [...files, repositoryFile('src/cli/serve-command.ts')].flatMap((file) =>
+    Array.from(
+      readFileSync(file, 'utf8').matchAll(/(?:\bwhat:|\('warn',)\s+(['"])(.+?)\1/g),
+      ([, , warning]) => warning,
+    ),
+  );
+  assert.ok(warnings.includes('a member cannot be reached'));
+  const page = readFileSync(repositoryFile('docs/troubleshooting.md'), 'utf8');
+  const missing = warnings.filter((warning) => !page.includes(`| \`${warning}\``));
+  assert.deepEqual(missing, []);
+});

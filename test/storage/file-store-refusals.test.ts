@@ -10,7 +10,10 @@ import { command } from '../../src/storage/conformance/samples.ts';
 import { crc32c } from '../../src/storage/crc32c.ts';
 import { FileStore } from '../../src/storage/file-store.ts';
 import type { FileStoreOptions } from '../../src/storage/opening.ts';
+import { planRepair } from '../../src/storage/repair-plan.ts';
+import { MemoryDisk } from './memory-disk.ts';
 import { textFormat } from './text-commands.ts';
+import { storeOn as storeInMemory, Writing } from './written-store.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
@@ -107,3 +110,19 @@ test('a store that has lost the file that says what it is, is not created anew',
   disk.changeNames(['store.json', null]);
   await assert.rejects(storeOn(disk).load(), { problem: 'missing', message: /store\.json/ });
 });
+
+for (const code of ['EMFILE', 'EACCES']) {
+  test(`a snapshot that cannot be opened because of ${code} is not damaged, and no repair gives it up`, async () => {
+    const disk = new MemoryDisk();
+    const writing = await Writing.begin(disk, 4096);
+    await writing.entries(1, 3, 1);
+    await writing.snapshot(2, 1);
+    await writing.end();
+    const refusal = Object.assign(new Error(code), { code, syscall: 'open' });
+    const read = disk.read.bind(disk);
+    disk.read = (name, ...where) =>
+      name.endsWith('.snapshot') ? Promise.reject(refusal) : read(name, ...where);
+    await assert.rejects(storeInMemory(disk).load(), refusal);
+    await assert.rejects(planRepair(disk), refusal);
+  });
+}

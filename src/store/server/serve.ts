@@ -192,10 +192,8 @@ class Running implements RunningMember {
         this.#replica?.stop();
       },
     });
-    this.#leadership = new Leadership({
-      ...{ clock: this.#timers, log, problems: this.#problems, guard: this.#peers.guard },
-      nameOf: (node) => this.#machine.roster.nameOf(node),
-    });
+    const [peers, problems] = [this.#peers, this.#problems];
+    this.#leadership = new Leadership({ clock: this.#timers, log, problems, peers });
   }
 
   get ended(): Promise<string | null> {

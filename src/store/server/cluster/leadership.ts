@@ -6,13 +6,13 @@ import { type Clock, defaultTickMs } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { patienceMs } from './link-watch.ts';
+import type { Peers } from './peers.ts';
 
 export interface LeadershipOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
-  readonly guard: Pick<Guard, 'standing' | 'connectedMs'>;
-  readonly nameOf: (node: string) => string;
+  readonly peers: Pick<Peers, 'nameOf' | 'reaches'> & { readonly guard: Pick<Guard, 'standing'> };
 }
 
 type Status = Pick<RaftStatus, 'id' | 'leader' | 'membership' | 'electionTicks'>;
@@ -40,17 +40,17 @@ export class Leadership {
 
   /** Called at each change of the role, the term or the leader. */
   follow(leader: string | null, term: number): void {
-    const { clock, log, nameOf } = this.#options;
+    const { clock, log, peers } = this.#options;
     const previous = this.#leader;
     this.#leader = leader;
     if (leader === null) {
-      if (previous !== null) log('info', 'lost leader', { leader: nameOf(previous), term });
+      if (previous !== null) log('info', 'lost leader', { leader: peers.nameOf(previous), term });
       return;
     }
     this.#hadLeaderMs = clock.now();
     if (leader === previous && term === this.#term) return;
     log('info', term === this.#term ? 'found leader again' : 'elected leader', {
-      leader: nameOf(leader),
+      leader: peers.nameOf(leader),
       term,
     });
     if (this.#term !== null && term !== this.#term) this.#noteElection();
@@ -85,14 +85,14 @@ export class Leadership {
   }
 
   #leaderless({ id, membership }: Status): Problem {
-    const { guard, nameOf } = this.#options;
+    const { peers } = this.#options;
     const { voters } = membership;
-    const missing = voters.filter((node) => node !== id && guard.connectedMs(node) === null);
-    const names = missing.map(nameOf).join(', ');
+    const missing = voters.filter((node) => node !== id && !peers.reaches(node));
+    const names = missing.map((node) => peers.nameOf(node)).join(', ');
     const needed = Math.floor(voters.length / 2) + 1;
     const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
     const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
-    const standing = guard.standing;
+    const { standing } = peers.guard;
     const outside = { what: 'this member takes no part yet' };
     switch (standing.kind) {
       case 'founding':
@@ -119,7 +119,7 @@ export class Leadership {
       what: 'there is no leader',
       cause: hasMajority ? `no election succeeds, although ${count}` : count,
       remedy: hasMajority
-        ? 'read the logs of the other members: their disks may stall, or connections may work in one direction only'
+        ? 'read the logs of the other members: they may take no part yet, their disks may stall, or they may not reach this one'
         : `start the missing members, or repair the connections with them. ${lostMajority}`,
     };
   }

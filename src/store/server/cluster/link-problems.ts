@@ -170,7 +170,9 @@ const headlines: { readonly [Kind in Failure['kind']]: Pick<Problem, 'what'> } =
 export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolean): Problem {
   const { name, url, id = null, toldUrl = null } = other;
   const { kind, reason } = failure;
-  const problem = { ...headlines[kind], peer: name, cause: `${url}: ${reason}` };
+  const [holder, checker] = kind === 'refused' ? ['this member', name] : [name, 'this member'];
+  const cause = `${url}: ${reason.replace('the caller', () => holder)}`;
+  const problem = { ...headlines[kind], peer: name, cause };
   const update = (to: string): string =>
     `run "etcdctl member update ${id?.toString(16) ?? 'ID'} --peer-urls=${to}"`;
   if (kind === 'oneWay') {
@@ -191,7 +193,6 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
       remedy: `if it has moved, ${update(toldUrl)}. If that is a copy, stop it`,
     };
   }
-  const [holder, checker] = kind === 'refused' ? ['this member', name] : [name, 'this member'];
   const readdress = `correct --initial-cluster${id === null ? '' : `, or ${update('URL')}`}`;
   const remedy = remedyFor(reason, { other: name, holder, checker, readdress });
   return { ...problem, remedy: remedy ?? `check the network, and read the log of ${name}` };

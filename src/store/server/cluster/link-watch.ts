@@ -55,6 +55,10 @@ export class LinkWatch {
     this.#options = options;
   }
 
+  reaches(node: string): boolean {
+    return this.#links.get(node)?.outgoing === null;
+  }
+
   noteConnected(node: string): void {
     this.#linkOf(node).outgoing = null;
   }

@@ -71,7 +71,7 @@ export class Peers {
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
       ...{ clock, problems, hasTls: peerTls !== null, peers: () => this.#addressBook.peers },
-      nameOf: (node) => machine.roster.nameOf(node),
+      nameOf: (node) => this.nameOf(node),
       idOf: (node) => (this.#member?.takesPart ? this.#member.idOfMember(node) : null),
     });
     this.levels = new Levels(version, () => this.#addressBook.level, url);
@@ -159,8 +159,20 @@ export class Peers {
     for (const cancel of this.#timers.splice(0)) cancel();
   }
 
+  /** For people. A member that was added has no name until it starts, and goes by its ID, as in `etcdctl member list`. */
+  nameOf(node: string): string {
+    const { machine, bootstrap } = this.#options;
+    const id = bootstrap.first.includes(node) ? undefined : this.#member?.idOfMember(node);
+    return machine.roster.get(node)?.name || (id?.toString(16) ?? node);
+  }
+
+  /** Whether this member's connection to another one works. */
+  reaches(node: string): boolean {
+    return this.#links.reaches(node);
+  }
+
   noteMalformed(from: string, cause: string): void {
-    const peer = this.#options.machine.roster.nameOf(from);
+    const peer = this.nameOf(from);
     this.#options.problems.note(`malformed:${peer}`, {
       what: 'a malformed message was dropped',
       ...{ peer, cause },

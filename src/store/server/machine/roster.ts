@@ -117,11 +117,6 @@ export class Roster {
     if (!this.#removed.has(node)) this.#corrupt.add(node);
   }
 
-  /** The name of a member, for people. One that has never started has only its node id. */
-  nameOf(node: string): string {
-    return this.get(node)?.name || node;
-  }
-
   get(node: string): MemberRecord | undefined {
     return this.#members.get(node) ?? this.#leaving.find((record) => record.node === node);
   }

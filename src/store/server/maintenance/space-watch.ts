@@ -53,7 +53,7 @@ export function watchSpace(options: SpaceWatchOptions): void {
 
 function corruption({ machine: { roster } }: Member): Problem | null {
   if (roster.corrupt.size === 0) return null;
-  const peer = Array.from(roster.corrupt, (node) => roster.nameOf(node)).join(', ');
+  const peer = Array.from(roster.corrupt, (node) => roster.get(node)?.name || node).join(', ');
   return {
     what: 'alarm CORRUPT: a member has other keys than the majority',
     peer,

@@ -8,8 +8,8 @@ import { ended, told } from '../log/told.ts';
 /** The member a, which is connected with neither b nor c. */
 function alone(standing: Standing = { kind: 'admitted' }) {
   const world = told();
-  const guard = { standing, connectedMs: () => null };
-  const leadership = new Leadership({ ...world, guard, nameOf: (node) => node });
+  const peers = { guard: { standing }, reaches: () => false, nameOf: (node: string) => node };
+  const leadership = new Leadership({ ...world, peers });
   const membership = membershipOf(['a', 'b', 'c'].map(asNodeId));
   let leader: string | null = null;
   leadership.begin({

@@ -4,12 +4,9 @@
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
     /\bEADDRINUSE\b/,
-    'another process listens at this address: stop it ("ss -ltnp" shows it), or use another port',
+    'stop the process that listens at this address ("ss -ltnp" shows it), or use another port',
   ],
-  [
-    /\bEADDRNOTAVAIL\b/,
-    'this machine does not have this address: listen at one of its own, or at 0.0.0.0',
-  ],
+  [/\bEADDRNOTAVAIL\b/, 'listen at an address that this machine has, or at 0.0.0.0'],
   [/\b(ENOTFOUND|EAI_AGAIN)\b/, 'correct the host name, or its entry in DNS or /etc/hosts'],
   [/\blisten EACCES\b/, 'use a port from 1024 on, or give the process CAP_NET_BIND_SERVICE'],
   [

@@ -5,10 +5,16 @@ import { isIP } from 'node:net';
 import type { Problem } from '../log/problems.ts';
 import { type CertificateFiles, type Certificates, certificatesIn } from './certificates.ts';
 
+export interface Chain {
+  /** The member's certificate, and then those of intermediate authorities. */
+  readonly own: readonly X509Certificate[];
+  readonly authority: X509Certificate | undefined;
+}
+
 export interface CertificateUse {
   readonly side: 'peer' | 'client';
   readonly files: CertificateFiles;
-  readonly certificates: Certificates;
+  readonly chain: Chain;
   /** The addresses that the member advertises for this side. */
   readonly urls: readonly string[];
   /** Whether the files were replaced while the member ran. */
@@ -30,35 +36,41 @@ const dateText = (ms: number): string => new Date(ms).toISOString().replace('.00
 export const validUntil = ({ cert }: Certificates): string =>
   dateText(endOf(new X509Certificate(cert)));
 
+/** The certificates that a member depends on. Reading a long list of authorities takes time, so this is done once. */
+export function chainOf({ cert, ca = '' }: Certificates): Chain {
+  const own = parse(cert);
+  return { own, authority: authorityOf(own, parse(ca)) };
+}
+
 /**
- * The problems, each with its file, the worst first.
+ * The worst problem of each file. Members and clients may share files.
  *
  * @param nowMs the time of day
  */
 export function certificateProblems(
-  use: CertificateUse,
+  uses: readonly CertificateUse[],
   nowMs: number,
-): (readonly [file: string, problem: Problem])[] {
-  const { side, files, certificates } = use;
+): Map<string, Problem> {
+  const findings = uses.flatMap((use) => findingsOf(use, nowMs)).sort((a, b) => b.rank - a.rank);
+  return new Map(findings.map(({ file, problem }) => [file, problem]));
+}
+
+function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
+  const { side, files, chain } = use;
+  const [first] = chain.own;
   // Members do not check the certificates that they make themselves.
-  if (side === 'peer' && files.own !== null) return [];
-  const chain = parse(certificates.cert);
-  const authority = authorityOf(chain, parse(certificates.ca ?? ''));
-  const datesOf = (file: string | null, certificate: X509Certificate | undefined) =>
-    file === null || certificate === undefined ? [] : dateProblems(use, file, certificate, nowMs);
-  const all = [
-    ...chain.flatMap((certificate) => datesOf(files.cert, certificate)),
-    ...datesOf(files.ca, authority),
-    ...chain
-      .slice(0, 1)
-      .flatMap((own) => [...purposeProblems(use, own), ...hostProblems(use, own)]),
+  if (first === undefined || (side === 'peer' && files.own !== null)) return [];
+  return [
+    ...chain.own.flatMap((certificate) => dateProblems(use, files.cert, certificate, nowMs)),
+    ...(files.ca && chain.authority ? dateProblems(use, files.ca, chain.authority, nowMs) : []),
+    ...purposeProblems(use, first),
+    ...hostProblems(use, first),
   ];
-  return all.sort((a, b) => a.rank - b.rank).map(({ file, problem }) => [file, problem]);
 }
 
 interface Finding {
   readonly file: string;
-  /** The lowest is the worst. */
+  /** The lowest is the worst. A host that does not fit may be tolerated for years, so it must hide nothing. */
   readonly rank: number;
   readonly problem: Problem;
 }
@@ -107,7 +119,7 @@ function dateProblems(
   );
   if (toMs - nowMs > soonMs) return [];
   const cause = `${named} expires at ${dateText(toMs)}, in ${((toMs - nowMs) / dayMs).toFixed(1)} days`;
-  return [{ file, rank: 3, problem: { what: 'a certificate expires soon', cause, remedy } }];
+  return [{ file, rank: 2, problem: { what: 'a certificate expires soon', cause, remedy } }];
 }
 
 function purposeProblems(use: CertificateUse, own: X509Certificate): Finding[] {
@@ -145,5 +157,5 @@ function hostProblems(use: CertificateUse, own: X509Certificate): Finding[] {
     cause: `${files.cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
     remedy: `correct ${flag}, or ${replace(use, files.cert, `one with ${lacking} among its subject alternative names`)}`,
   };
-  return [{ file: files.cert, rank: side === 'peer' ? 4 : 2, problem }];
+  return [{ file: files.cert, rank: side === 'peer' ? 4 : 3, problem }];
 }

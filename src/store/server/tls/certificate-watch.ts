@@ -8,7 +8,12 @@ import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import { type CertificateUse, certificateProblems, validUntil } from './certificate-problems.ts';
+import {
+  type CertificateUse,
+  certificateProblems,
+  chainOf,
+  validUntil,
+} from './certificate-problems.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
 
 export interface CertificateWatchOptions {
@@ -33,21 +38,25 @@ export function watchCertificates(options: CertificateWatchOptions): void {
   const { flags, peerTls, clientTls, clock, log, problems } = options;
   const sides: Side[] = [];
   if (flags.peerTls !== null && peerTls !== null) {
-    const use = { files: flags.peerTls, certificates: peerTls, urls: flags.advertisePeerUrls };
-    sides.push(new Side({ side: 'peer', isRenewed: false, ...use }, options.renewPeerTls, log));
+    const place = { side: 'peer', files: flags.peerTls, urls: flags.advertisePeerUrls } as const;
+    sides.push(new Side(place, peerTls, options.renewPeerTls, log));
   }
   if (flags.clientTls !== null && clientTls !== null) {
-    const use = {
+    const place = {
+      side: 'client',
       files: flags.clientTls,
-      certificates: clientTls,
       urls: flags.advertiseClientUrls,
-    };
-    sides.push(new Side({ side: 'client', isRenewed: false, ...use }, options.renewClientTls, log));
+    } as const;
+    sides.push(new Side(place, clientTls, options.renewClientTls, log));
   }
   let reported = new Map<string, Problem>();
   const look = (): void => {
-    // Both sides may use the same files. The first problem of each file counts.
-    const found = new Map(sides.flatMap((side) => side.look()).reverse());
+    const unusable = sides.map((side) => [side.use.files.cert, side.load()] as const);
+    const found = certificateProblems(
+      sides.map(({ use }) => use),
+      timeOfDayMs(),
+    );
+    for (const [file, problem] of unusable) if (problem !== null) found.set(file, problem);
     for (const file of new Set([...reported.keys(), ...found.keys()])) {
       problems.set(`certificate:${file}`, found.get(file) ?? null);
     }
@@ -59,27 +68,30 @@ export function watchCertificates(options: CertificateWatchOptions): void {
 
 /** The certificates for members, or those for clients. */
 class Side {
-  #use: CertificateUse;
+  use: CertificateUse;
+  #certificates: Certificates;
   readonly #renew: (renewed: Certificates) => void;
   readonly #log: Log;
   /** The state of the files when they were last loaded. */
   #seen = '';
   #hasFailed = false;
 
-  constructor(use: CertificateUse, renew: (renewed: Certificates) => void, log: Log) {
-    this.#use = use;
+  constructor(
+    place: Pick<CertificateUse, 'side' | 'files' | 'urls'>,
+    certificates: Certificates,
+    renew: (renewed: Certificates) => void,
+    log: Log,
+  ) {
+    this.use = { chain: chainOf(certificates), isRenewed: false, ...place };
+    this.#certificates = certificates;
     this.#renew = renew;
     this.#log = log;
   }
 
-  look(): (readonly [file: string, problem: Problem])[] {
-    const unusable = this.#load();
-    const found = certificateProblems(this.#use, timeOfDayMs());
-    return unusable === null ? found : [[this.#use.files.cert, unusable], ...found];
-  }
-
-  #load(): Problem | null {
-    const { files, certificates: old } = this.#use;
+  /** Uses the files if they have changed. Returns why that is impossible, or null. */
+  load(): Problem | null {
+    const { files } = this.use;
+    const old = this.#certificates;
     const hadFailed = this.#hasFailed;
     try {
       const now = stateOf(files);
@@ -88,8 +100,9 @@ class Side {
       const certificates = readCertificates(files);
       if (JSON.stringify(certificates) !== JSON.stringify(old)) {
         this.#renew(certificates);
-        const isRenewed = this.#use.isRenewed || certificates.cert !== old.cert;
-        this.#use = { ...this.#use, certificates, isRenewed };
+        const isRenewed = this.use.isRenewed || certificates.cert !== old.cert;
+        this.use = { ...this.use, chain: chainOf(certificates), isRenewed };
+        this.#certificates = certificates;
         const fields = { file: files.cert, validUntil: validUntil(certificates) };
         this.#log('info', 'new certificate', fields);
       }

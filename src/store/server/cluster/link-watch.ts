@@ -35,13 +35,12 @@ class Link {
   /** The key of its problem, while it has one. */
   key: string | null = null;
 
-  /** The failure that says most; null if both directions work. */
+  /** Null if both directions work. */
   failure(nowMs: number): Failure | null {
     const { outgoing, call, refusal } = this;
-    if (call !== null || (outgoing !== null && isLasting(outgoing))) return outgoing;
-    const refused = refusal !== null && nowMs - refusal.atMs < patienceMs ? refusal.failure : null;
-    const reason = 'this member reaches it, but it does not call back';
-    return refused ?? outgoing ?? { kind: 'oneWay', reason };
+    if (outgoing !== null || call !== null) return outgoing;
+    if (refusal !== null && nowMs - refusal.atMs < patienceMs) return refusal.failure;
+    return { kind: 'oneWay', reason: 'this member reaches it, but it does not call back' };
   }
 }
 
@@ -93,15 +92,18 @@ export class LinkWatch {
     const { host, name } = caller;
     const atMs = clock.now();
     const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
-    if (node !== undefined && this.#linkOf(node).call === null) {
-      this.#linkOf(node).refusal = { failure: { kind: 'turnedAway', reason }, atMs };
-      return;
+    const link = node === undefined ? null : this.#linkOf(node);
+    if (link?.call === null) {
+      link.refusal = { failure: { kind: 'turnedAway', reason }, atMs };
+      // The member's own problem tells this, or the same fault in the other direction.
+      if (link.outgoing === null || isLasting(link.outgoing)) return;
     }
-    // An attempt of a member may also end after a later one has succeeded.
-    if (node !== undefined || isPassing(reason)) {
+    // A member may be just starting, and one of its attempts may end after a later one has succeeded.
+    const waitMs = isPassing(reason) ? patienceMs : link === null ? 0 : shortPatienceMs;
+    if (waitMs > 0) {
       const { firstMs, lastMs } = this.#passing;
       this.#passing = { firstMs: atMs - lastMs < patienceMs ? firstMs : atMs, lastMs: atMs };
-      if (atMs - this.#passing.firstMs < patienceMs) return;
+      if (atMs - this.#passing.firstMs < waitMs) return;
     }
     problems.note(`caller:${host}`, callerProblem(reason));
   }

@@ -25,7 +25,7 @@ test('a reused address leads to another cluster, and neither is harmed', async (
   });
   await listening(proxy, portOf(a));
   t.after(() => void proxy.close());
-  await b.untilLogged(2, /refuses another one.*n[01] belongs to the cluster \w+, and n2 to \w+/);
+  await b.untilLogged(2, /port is refused.*n[01] belongs to the cluster \w+, and n2 to \w+/);
   await put(a.ports[0], 'a2');
   await put(b.ports[2], 'b');
   assert.deepEqual(await keysAt(b.ports[2]), ['b']);

@@ -71,6 +71,15 @@ test('a member that does not call is reported, with the refusal if there is one'
   assert.equal(problems.open.length, 1);
 });
 
+test('a stranger with the name of a member that is down does not hide that', async () => {
+  const { clock, links, textOf, disconnect } = connected();
+  disconnect();
+  clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name: 'b' }, expired));
+  await clock.advance(11_000);
+  assert.match(textOf('peer:bert'), /connection was refused/);
+  assert.match(textOf('caller:10.0.0.7'), /expired/);
+});
+
 test('a member that calls from another address gets the command to move it', async () => {
   const { clock, links, textOf, disconnect } = connected();
   disconnect();
@@ -86,7 +95,7 @@ for (const [name, reason] of [
   test(`a caller is only reported if it goes on, and is no member's problem: ${reason}`, async () => {
     const { clock, links, lines } = connected();
     clock.every(2000, () => links.noteCaller({ host: '10.0.0.7', name }, reason));
-    await clock.advance(9000);
+    await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);
     await clock.advance(100_000);
     assert.deepEqual(lines, ['warn: a caller at the peer port is refused']);

@@ -7,7 +7,8 @@ import { repositoryFile } from '../../../process.ts';
 test('docs/troubleshooting.md has each warning of a member', () => {
   const folder = repositoryFile('src/store/server');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts'))
+    // The doctor's findings are not logged.
+    .filter((file) => file.endsWith('.ts') && !file.startsWith('doctor'))
     .map((file) => join(folder, file));
   const warnings = [...files, repositoryFile('src/cli/serve-command.ts')].flatMap((file) =>
     Array.from(

@@ -19,7 +19,7 @@ export interface SlowRequestsOptions {
 }
 
 /** These wait by design: for other clients, or for other members to do their part. */
-const waiting = ['Lock', 'Campaign', 'MemberRemove', 'MemberPromote', 'MoveLeader', 'Drain'];
+const waiting = ['Lock', 'Campaign', 'MemberRemove', 'MemberPromote', 'MoveLeader', 'Drain', 'Doctor'];
 
 /** So many bytes of each request are kept until its end, to find its keys in them. */
 const keptBytes = 512;
@@ -102,7 +102,7 @@ function watcherOf(
       };
       const cause = causeOf();
       // An election delays all methods at once, and gets one line.
-      problems.note(cause === 'leader' ? 'slow-request' : `slow-request ${method} ${cause}`, {
+      problems.note(cause === 'leader' ? 'slow-request' : `slow-request:${method} ${cause}`, {
         what: 'a request took too long',
         ...causes[cause],
         details: {

@@ -4,12 +4,13 @@ import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { withAdvice } from '../store/server/log/advice.ts';
-import { logAbove } from '../store/server/log/logger.ts';
+import { logAbove, logOutput } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
 import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { fitGarbageCollector } from './garbage-collector.ts';
 import { runLocal } from './serve-local.ts';
+import { surviveHangUp, surviveSystemErrors, watchLogOutput } from './staying-up.ts';
 import { version } from './version.ts';
 
 const help = `Usage: raftwright serve [flags]
@@ -86,11 +87,13 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   }
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
   process.umask(0o077);
-  const log = logAbove(flags.logLevel);
+  const output = logOutput();
+  const log = logAbove(flags.logLevel, output);
   for (const variable of flags.unknownVariables) {
     log('warn', 'unrecognized environment variable', { 'environment-variable': variable });
   }
-  if (flags.local > 0) return await runLocal(flags);
+  if (flags.local > 0) return await runLocal(flags, output);
+  surviveHangUp(log);
   log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });
   fitGarbageCollector(flags.memory.budgetBytes);
   compileEarly();
@@ -101,6 +104,8 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     return null;
   });
   if (running === null) return 1;
+  surviveSystemErrors(running, log);
+  watchLogOutput(running, output);
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
       log('info', 'received signal; shutting down', { signal });

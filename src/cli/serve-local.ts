@@ -5,17 +5,22 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { MemberFlags } from '../store/server/config/flags.ts';
 import { portOf } from '../store/server/config/urls.ts';
+import type { Output } from '../store/server/log/output.ts';
 
-export async function runLocal({
-  local,
-  dataDir,
-  listenClientUrls,
-  logLevel,
-  isWithoutSync,
-  auditLog,
-  slowMs,
-  preferredLeader,
-}: MemberFlags): Promise<number> {
+/** @param output takes the log lines of all members */
+export async function runLocal(
+  {
+    local,
+    dataDir,
+    listenClientUrls,
+    logLevel,
+    isWithoutSync,
+    auditLog,
+    slowMs,
+    preferredLeader,
+  }: MemberFlags,
+  output: Output,
+): Promise<number> {
   const first = portOf(listenClientUrls[0] as URL);
   // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
   const step = first === 2379 ? 10_000 : 2;
@@ -24,7 +29,7 @@ export async function runLocal({
   const members = Array.from({ length: Math.min(local, 5) }, (_, at) => at + 1);
   const cluster = members.map((member) => `n${member}=http://127.0.0.1:${peerPort(member)}`).join();
   const children = members.map((member) =>
-    start(`n${member}`, [
+    start(`n${member}`, output, [
       ...['--name', `n${member}`, '--data-dir', join(dataDir, `n${member}`)],
       ...['--listen-client-urls', `http://127.0.0.1:${clientPort(member)}`],
       ...['--listen-peer-urls', `http://127.0.0.1:${peerPort(member)}`],
@@ -35,6 +40,8 @@ export async function runLocal({
     ]),
   );
   const endpoints = members.map((member) => `127.0.0.1:${clientPort(member)}`).join();
+  // The members run already, and must not lose this process to a full disk.
+  process.stdout.removeAllListeners('error').on('error', () => {});
   process.stdout.write(
     `${members.length} members, until you press Ctrl-C. Their data is in ${dataDir}. Try:\n\n` +
       `  etcdctl --endpoints ${endpoints} put greeting hello\n` +
@@ -51,7 +58,7 @@ export async function runLocal({
   return statuses.some((status) => status !== null && status !== 0) ? 1 : 0;
 }
 
-function start(name: string, flags: readonly string[]): ChildProcess {
+function start(name: string, output: Output, flags: readonly string[]): ChildProcess {
   const program = process.argv[1] ?? '';
   // In a group of its own, so that Ctrl-C reaches it only through this process, once.
   const child = spawn(process.execPath, [program, 'serve', ...flags], {
@@ -62,9 +69,7 @@ function start(name: string, flags: readonly string[]): ChildProcess {
     ),
   });
   if (child.stderr !== null) {
-    createInterface({ input: child.stderr }).on('line', (line) => {
-      process.stderr.write(`${name} ${line}\n`);
-    });
+    createInterface({ input: child.stderr }).on('line', (line) => output.write(`${name} ${line}`));
   }
   return child;
 }

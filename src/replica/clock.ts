@@ -32,14 +32,19 @@ export const realClock: Clock = {
     // `setInterval` starts each interval when the last call ran, so delays of half a millisecond on
     // average would add up.
     let dueMs = performance.now() + ms;
+    let timer: NodeJS.Timeout;
     const run = (): void => {
       const nowMs = performance.now();
+      if (ms > longestMs && nowMs < dueMs) return wait(dueMs - nowMs);
       dueMs += ms;
       if (dueMs <= nowMs) dueMs = nowMs + ms;
-      timer = setTimeout(run, dueMs - nowMs);
+      wait(dueMs - nowMs);
       action();
     };
-    let timer = setTimeout(run, ms);
+    const wait = (waitMs: number): void => {
+      timer = setTimeout(run, Math.min(waitMs, longestMs));
+    };
+    wait(ms);
     return () => clearTimeout(timer);
   },
   defer: (action) => queueMicrotask(action),

@@ -20,7 +20,8 @@ export class TimerScope implements Clock {
     const cancel = this.#keep(
       this.#clock.after(ms, () => {
         this.#running.delete(cancel);
-        action();
+        // The inner clock may watch the promise of an action.
+        return action();
       }),
     );
     return cancel;

@@ -35,6 +35,7 @@ import { answerHttp } from './http/http-routes.ts';
 import { withAdvice } from './log/advice.ts';
 import { RecentFigures } from './http/recent-figures.ts';
 import { type OpenFile, openAuditFile } from './log/audit-file.ts';
+import { noteFailedTask, surviving } from './log/failed-tasks.ts';
 import type { Log } from './log/logger.ts';
 import { Problems } from './log/problems.ts';
 import { resultLimitFor } from './machine/batch.ts';
@@ -67,6 +68,7 @@ const clock: Clock = { ...realClock, defer: working.add };
 export interface RunningMember {
   /** Resolves when the member has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;
+  readonly problems: Problems;
   /** Hands over leadership, answers open calls, and ends. */
   stop(): Promise<void>;
 }
@@ -106,7 +108,13 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
     });
     return messageOf(error);
   });
-  return { ended, stop: () => running.stop() };
+  return {
+    ended,
+    get problems() {
+      return running.problems;
+    },
+    stop: () => running.stop(),
+  };
 }
 
 interface Setup extends Credentials {
@@ -131,8 +139,10 @@ class Running implements RunningMember {
   readonly #ending = new Ending();
   readonly #seed = randomInt(2 ** 32);
   readonly #listeners: Listener[] = [];
+  /** The clock of all background tasks. */
+  readonly #tasks: Clock = surviving(clock, { note: (...event) => this.#problems.note(...event) });
   /** The timers that end with this member. */
-  readonly #timers = new TimerScope(clock);
+  readonly #timers = new TimerScope(this.#tasks);
   readonly #recent = new RecentFigures(this.#registry, this.#timers);
   readonly #problems: Problems;
   readonly #leadership: Leadership;
@@ -179,7 +189,7 @@ class Running implements RunningMember {
     });
     this.#metrics.wal.onOpen?.(() => this.#logStore.logUsage);
     this.#peers = new Peers({
-      ...{ ...setup, clock, disk: diskOf(dataDir), machine: this.#machine },
+      ...{ ...setup, clock: this.#tasks, disk: diskOf(dataDir), machine: this.#machine },
       problems: this.#problems,
       leave: () => void this.stop(),
       fail: (reason) => {
@@ -200,6 +210,10 @@ class Running implements RunningMember {
     return this.#ending.ended;
   }
 
+  get problems(): Problems {
+    return this.#problems;
+  }
+
   async begin(): Promise<void> {
     try {
       const replica = await this.#startReplica();
@@ -217,7 +231,7 @@ class Running implements RunningMember {
       for (const url of listenMetricsUrls) await this.#listen(url, new Map(), ready);
       this.#watchCertificates();
       this.#recent.begin();
-      publish({ member, flags, clock, log, hasEnded });
+      publish({ member, flags, clock: this.#tasks, log, hasEnded });
       // The member may have failed meanwhile.
       if (this.#ending.reason !== null) replica.stop();
       if (this.#ending.hasBegun) await this.#endServing();
@@ -315,7 +329,7 @@ class Running implements RunningMember {
         this.#machine.keyspace.bytes,
       );
     const services = new Services({
-      ...{ member, flags, clock, storedBytes, log, signedTokens },
+      ...{ member, flags, clock: this.#tasks, storedBytes, log, signedTokens },
       problems: this.#problems,
       auditFile: this.#setup.auditFile,
       vitals: {
@@ -359,7 +373,9 @@ class Running implements RunningMember {
       ready,
       clients: this.#clients,
       onRequest: (exchange, openStreams, account) =>
-        void answerHttp({ ...http, ...figures, openStreams, account }, exchange),
+        void answerHttp({ ...http, ...figures, openStreams, account }, exchange).catch((error) =>
+          noteFailedTask(this.#problems, error),
+        ),
     });
     this.#listeners.push(listener);
     const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);

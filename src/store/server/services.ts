@@ -39,7 +39,7 @@ import { maintenanceServices } from './maintenance/maintenance-service.ts';
 import { watchSpace } from './maintenance/space-watch.ts';
 import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
-import { collectGarbage } from './state/garbage-collection.ts';
+import { keepCollecting } from './state/garbage-collection.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
@@ -130,9 +130,7 @@ export class Services {
         tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
-    machine.onCompacted = () => void collectGarbage(machine);
-    // Garbage collection may not have finished before the restart.
-    machine.onCompacted();
+    keepCollecting(machine, clock);
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     const { retention } = flags;
     if (retention !== null) {

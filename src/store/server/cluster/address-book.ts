@@ -1,12 +1,15 @@
 /** Keeps the network and members.json up to date with the members of the store. */
 
+import { messageOf } from '../../../common/message-of.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { TcpNetwork } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf, isSecure } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
+import { remedyFor } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
@@ -63,6 +66,7 @@ export interface AddressBookOptions {
   readonly network: TcpNetwork;
   readonly machine: StoreMachine;
   readonly log: Log;
+  readonly problems: Problems;
   readonly status: () => RaftStatus | null;
   readonly clock: Clock;
   /** The id of the cluster; null before it has one. */
@@ -80,6 +84,7 @@ export class AddressBook {
   #isLeaving = false;
   #isRefused = false;
   #hasLeft = false;
+  #isSaved = true;
   /** The last log index when this member first saw itself outside Raft's membership; null while it is inside. */
   #outAt: number | null = null;
   /** Removed members that have left Raft's membership, with the last log index when that was first seen. */
@@ -122,11 +127,25 @@ export class AddressBook {
 
   /** Writes members.json for the first time. The data directory must exist. */
   begin(): void {
-    this.#save();
+    this.#write();
     this.changed();
   }
 
+  /** The machine calls this while it applies a command, so it must not throw. `tidy` tries again. */
   #save(): void {
+    const { problems } = this.#options;
+    try {
+      this.#write();
+      this.#isSaved = true;
+      problems.set('addresses', null);
+    } catch (error) {
+      this.#isSaved = false;
+      const what = 'the addresses of the members cannot be saved';
+      problems.set('addresses', { what, cause: messageOf(error), remedy: remedyFor(error) });
+    }
+  }
+
+  #write(): void {
     const { bootstrap, flags } = this.#options;
     const each = <Part>(partOf: (url: string) => Part) =>
       Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
@@ -240,6 +259,7 @@ export class AddressBook {
   /** Closes the connections with removed members that are not needed any more. */
   tidy(): void {
     const { bootstrap, network, machine, status } = this.#options;
+    if (!this.#isSaved) this.#save();
     const now = status();
     if (now === null) return;
     const out = [...machine.roster.removed].filter(

@@ -69,15 +69,21 @@ const searchMs = 60_000;
 const pauseMs = 250;
 
 export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
-  const draft = openSync(join(directory, `${membersFile}.tmp`), 'w');
+  const draft = join(directory, `${membersFile}.tmp`);
   writeFileSync(draft, `${JSON.stringify(bootstrap, null, 2)}\n`);
-  fsyncSync(draft);
-  closeSync(draft);
-  renameSync(join(directory, `${membersFile}.tmp`), join(directory, membersFile));
+  sync(draft);
+  renameSync(draft, join(directory, membersFile));
   // Without this sync, a power failure can undo the rename.
-  const names = openSync(directory, 'r');
-  fsyncSync(names);
-  closeSync(names);
+  sync(directory);
+}
+
+function sync(path: string): void {
+  const file = openSync(path, 'r');
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
 }
 
 /**

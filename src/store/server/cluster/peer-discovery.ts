@@ -88,7 +88,7 @@ export class PeerDiscovery {
       ...(isMissing ? stated.filter((url) => !connected.includes(dialled(url))) : []),
       ...(this.#isNewsWanted ? [...addressBook.peers.values(), ...this.#callers] : []),
     ]);
-    if (urls.size > 0) void this.#ask([...urls]);
+    if (urls.size > 0) clock.defer(() => this.#ask([...urls]));
   }
 
   /** Includes the generation, because earlier answers do not count for a member that has rejoined. */
@@ -114,9 +114,10 @@ export class PeerDiscovery {
     this.#isAsking = true;
     this.#isNewsWanted = false;
     this.#callers.clear();
-    const answers = await ask(urls);
-    this.#isAsking = false;
-    this.#nextRoundMs = clock.now() + pauseMs;
+    const answers = await ask(urls).finally(() => {
+      this.#isAsking = false;
+      this.#nextRoundMs = clock.now() + pauseMs;
+    });
     const own = guard.cluster?.id;
     const members = answers.filter(({ identity }) => own !== undefined && identity === own);
     for (const { node, url } of members) if (node !== undefined) this.noteSighting(node, url);

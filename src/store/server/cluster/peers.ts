@@ -99,6 +99,7 @@ export class Peers {
     });
     this.#addressBook = new AddressBook({
       ...{ bootstrap, flags, clock, log, machine, network: this.network, end: options.leave },
+      problems: options.problems,
       status: () => this.#status,
       identity: () => this.guard.cluster?.id ?? null,
     });

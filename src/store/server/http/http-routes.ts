@@ -45,14 +45,23 @@ let page: string | null = null;
 /** How long a health check waits for a quorum, in milliseconds. */
 const healthTimeoutMs = 5000;
 
+/** If a route fails, this answers with status 500, and rejects. */
 export async function answerHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
   const isUrl = URL.canParse(exchange.target, 'http://node');
   const url = isUrl ? new URL(exchange.target, 'http://node') : null;
   if (url !== null && isGatewayPath(url.pathname) && options.methods.size > 0) {
     return answerJson(options, url.pathname, exchange);
   }
-  const answer =
-    url === null ? text(400, 'malformed address\n') : await answerTo(options, exchange.verb, url);
+  let answer = text(500, 'internal error: see the log of this member\n');
+  try {
+    answer =
+      url === null ? text(400, 'malformed address\n') : await answerTo(options, exchange.verb, url);
+  } finally {
+    send(exchange, answer);
+  }
+}
+
+function send(exchange: HttpExchange, answer: Answer): void {
   exchange.begin(answer.status, {
     'Content-Type': answer.type,
     'X-Content-Type-Options': 'nosniff',

@@ -1,5 +1,6 @@
 /** Deletes compacted versions in the background, a few at a time. */
 
+import type { Clock } from '../../../replica/index.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
@@ -8,9 +9,28 @@ const running = new WeakMap<StoreMachine, Promise<void>>();
 /** The machines that had another compaction since their current pass began. */
 const again = new WeakSet<StoreMachine>();
 
+/** The error with which a machine's last pass has ended. */
+const failures = new WeakMap<StoreMachine, unknown>();
+
+/** How soon a pass that has failed is tried again, in milliseconds. */
+const retryMs = 10_000;
+
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Resolves when all compacted versions are deleted. */
+/** Collects after each compaction. The error of a pass is thrown in an action of the clock, which then tries again. */
+export function keepCollecting(machine: StoreMachine, clock: Pick<Clock, 'every'>): void {
+  machine.onCompacted = () => void collectGarbage(machine);
+  // Garbage collection may not have finished before the restart.
+  machine.onCompacted();
+  clock.every(retryMs, () => {
+    const failure = failures.get(machine);
+    if (!failures.delete(machine)) return;
+    machine.onCompacted();
+    throw failure;
+  });
+}
+
+/** Resolves when all compacted versions are deleted, or the attempt has failed. */
 export function collectGarbage(machine: StoreMachine): Promise<void> {
   again.add(machine);
   const known = running.get(machine);
@@ -26,8 +46,9 @@ async function collectAll(machine: StoreMachine): Promise<void> {
       do await nextTurn();
       while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
     }
-  } catch {
-    // If the disk has failed, the next command stops the member. Otherwise the next compaction resumes this work.
+  } catch (error) {
+    // It is reported later, because a member that stops closes its tables during a pass.
+    failures.set(machine, error);
   }
   running.delete(machine);
 }

@@ -1,0 +1,52 @@
+/** Keeps the process of a member running when its terminal, its log or a system call fails. */
+
+import { closeSync } from 'node:fs';
+import { isatty } from 'node:tty';
+import { reasonOf } from '../replica/applier.ts';
+import { ifStillRunning } from '../rpc/timers.ts';
+import { noteFailedTask, systemCodeOf } from '../store/server/log/failed-tasks.ts';
+import type { Log } from '../store/server/log/logger.ts';
+import type { Output } from '../store/server/log/output.ts';
+import type { Problems } from '../store/server/log/problems.ts';
+
+/** How often to check the output of the log, in milliseconds. */
+const lookMs = 1000;
+
+/** Lets the process continue when its terminal hangs up. `nohup` does not suffice, because Node.js resets signals. */
+export function surviveHangUp(log: Log): void {
+  process.on('SIGHUP', () => log('info', 'received signal; continuing', { signal: 'SIGHUP' }));
+  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
+  // At its exit, Node.js resets its terminals, and aborts if one has hung up.
+  process.on('exit', () => {
+    for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
+  });
+}
+
+/**
+ * Handles the errors that nothing else has caught. A failed system call is survived: the log store reports its own
+ * failures to the replica. Any other error may be a broken invariant, so it ends the process.
+ */
+export function surviveSystemErrors(member: { readonly problems: Problems }, log: Log): void {
+  const handle = (error: unknown): void => {
+    if (systemCodeOf(error) !== null) return noteFailedTask(member.problems, error);
+    log('fatal', 'the member has stopped', { reason: reasonOf(error) });
+    process.exit(1);
+  };
+  process.on('uncaughtException', handle);
+  process.on('unhandledRejection', handle);
+}
+
+/** Makes a failing log a problem, so that the doctor and the page show it. */
+export function watchLogOutput(member: { readonly problems: Problems }, output: Output): void {
+  let hasFailed = false;
+  const look = (): void => {
+    const cause = output.fault;
+    const what = 'log lines cannot be written';
+    const remedy = "make room for the file of the member's stderr, or restart its reader";
+    // A reader may be behind for a moment.
+    member.problems.set('log', cause !== null && hasFailed ? { what, cause, remedy } : null);
+    hasFailed = cause !== null;
+    ifStillRunning(lookMs, look);
+  };
+  look();
+}

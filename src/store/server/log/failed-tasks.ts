@@ -1,0 +1,75 @@
+/**
+ * Lets a member survive errors of its background tasks.
+ *
+ * The replica does not get this clock. It stops by itself when its log fails, or when the core or the machine throws.
+ */
+
+import { messageOf } from '../../../common/message-of.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Problems } from './problems.ts';
+
+/**
+ * A clock whose actions may throw, or return a promise that rejects. The error becomes a problem, and a periodic
+ * action runs again at its next time.
+ */
+export function surviving(clock: Clock, problems: Pick<Problems, 'note'>): Clock {
+  const note = (error: unknown): void => noteFailedTask(problems, error);
+  const guarded = (action: () => unknown) => (): void => {
+    try {
+      const result = action();
+      if (result instanceof Promise) result.catch(note);
+    } catch (error) {
+      note(error);
+    }
+  };
+  return {
+    now: () => clock.now(),
+    after: (ms, action) => clock.after(ms, guarded(action)),
+    every: (ms, action) => clock.every(ms, guarded(action)),
+    defer: (action) => clock.defer(guarded(action)),
+  };
+}
+
+/** Reports the error of a task. Errors of one kind are a series. */
+export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
+  const code = systemCodeOf(error);
+  const stack = code === null && error instanceof Error ? error.stack : undefined;
+  problems.note(`task ${code ?? 'error'}`, {
+    what: 'a background task has failed',
+    cause: messageOf(error),
+    remedy: remedyFor(error),
+    details: { stack },
+  });
+}
+
+/** The code of a failed system call, such as `EMFILE`, also if that has caused the error; otherwise null. */
+export function systemCodeOf(error: unknown): string | null {
+  if (!(error instanceof Error)) return null;
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  return syscall !== undefined || /^E[A-Z\d]+$/.test(code) ? code : systemCodeOf(error.cause);
+}
+
+/** What a person can do about an error. */
+export function remedyFor(error: unknown): string {
+  switch (systemCodeOf(error)) {
+    case null:
+      return 'if it happens again, restart the member, and report this line as a bug';
+    case 'EMFILE':
+    case 'ENFILE':
+      return 'raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)';
+    case 'ENOSPC':
+    case 'EDQUOT':
+      return 'make room on the disk';
+    case 'EACCES':
+    case 'EPERM':
+      return "give the member's user access to the file and its directories";
+    case 'ENOMEM':
+    case 'ENOBUFS':
+      return 'give the member more memory';
+    case 'EIO':
+    case 'EROFS':
+      return "check the disk, and the kernel's log (dmesg)";
+    default:
+      return 'check the file or address that the cause names';
+  }
+}

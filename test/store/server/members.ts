@@ -38,6 +38,7 @@ export class Members {
   readonly ports: number[];
   /** What is started from now on. */
   program: string = program;
+  readonly #env: Record<string, string> = {};
 
   private constructor(ports: readonly number[], more: readonly string[]) {
     const scheme = more.some((flag) => /^--(cert-file|auto-tls)$/.test(flag)) ? 'https' : 'http';
@@ -75,6 +76,24 @@ export class Members {
     };
     await Promise.all(members.ports.map((_, at) => start(at)));
     return members;
+  }
+
+  /** Starts members that `probe` can ask. */
+  static async probed(count: number, flags: readonly string[] = []): Promise<Members> {
+    const members = new Members(await freePorts(2 * count), flags);
+    members.#env['NODE_OPTIONS'] = `--import=${new URL('probe.js', import.meta.url)}`;
+    await Promise.all(members.ports.map((_, at) => members.restart(at)));
+    return members;
+  }
+
+  /** Sends a line to probe.ts in a member, and resolves to its answer. */
+  async probe(at: number, line: string): Promise<string> {
+    const child = this.#children[at];
+    assert.ok(child);
+    const { length } = child.lines;
+    child.write(`${line}\n`);
+    await child.until(({ lines }) => lines.length > length);
+    return child.lines[length] ?? '';
   }
 
   /** Starts a single member, whose name is n0, on a copy of its data directory. */
@@ -167,7 +186,7 @@ export class Members {
 
   /** Resolves when its log says that the member serves clients, or what else is expected. */
   async restart(at: number, sign: RegExp = ready): Promise<void> {
-    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
+    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], this.#env);
     await this.untilLogged(at, sign);
   }
 

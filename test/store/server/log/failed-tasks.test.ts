@@ -1,0 +1,66 @@
+/** Errors of background tasks, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { TimerScope } from '../../../../src/replica/timer-scope.ts';
+import { surviving, systemCodeOf } from '../../../../src/store/server/log/failed-tasks.ts';
+import { Problems } from '../../../../src/store/server/log/problems.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import {
+  collectGarbage,
+  keepCollecting,
+} from '../../../../src/store/server/state/garbage-collection.ts';
+
+const failure = (code: string): Error => Object.assign(new Error(`${code}: failed`), { code });
+
+function start() {
+  const virtual = new VirtualClock();
+  const lines: string[] = [];
+  const problems = new Problems(virtual, (_, msg, fields) =>
+    lines.push(`${fields?.['cause'] ?? msg}`),
+  );
+  return { virtual, lines, problems, clock: new TimerScope(surviving(virtual, problems)) };
+}
+
+test('a task that fails is logged once, and runs again', async () => {
+  const { virtual, lines, problems, clock } = start();
+  let runs = 0;
+  clock.every(1000, () => {
+    if (++runs <= 5) throw failure('EMFILE');
+  });
+  await virtual.advance(10_000);
+  assert.equal(runs, 10);
+  assert.match(problems.open[0]?.remedy ?? '', /limit of open files/);
+  await virtual.advance(60_000);
+  assert.deepEqual(lines, ['EMFILE: failed', 'a problem has ended']);
+});
+
+test('so are promises of tasks that reject', async () => {
+  const { virtual, lines, clock } = start();
+  clock.defer(() => Promise.reject(failure('EIO')));
+  clock.after(1, () => Promise.reject(new TypeError('a bug')));
+  await virtual.advance(10);
+  await setImmediate();
+  assert.deepEqual(lines, ['EIO: failed', 'a bug']);
+});
+
+test('a broken assertion is no error of the system', () => {
+  assert.equal(systemCodeOf(new assert.AssertionError({ message: 'broken' })), null);
+  assert.equal(systemCodeOf(new Error('wrapped', { cause: failure('EIO') })), 'EIO');
+});
+
+test('garbage collection that has failed is reported, and continues without another compaction', async (context) => {
+  const { virtual, lines, clock } = start();
+  const machine = new StoreMachine();
+  const { mock } = context.mock.method(machine.keyspace, 'collectInSteps');
+  mock.mockImplementationOnce(() => {
+    throw failure('EIO');
+  });
+  keepCollecting(machine, clock);
+  await collectGarbage(machine);
+  await virtual.advance(10_000);
+  while (mock.callCount() < 2) await setImmediate();
+  assert.deepEqual(lines, ['EIO: failed']);
+});

@@ -1,0 +1,56 @@
+/** Lines for an output that fails. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { logAbove } from '../../../../src/store/server/log/logger.ts';
+import { maxWaitingBytes, Output } from '../../../../src/store/server/log/output.ts';
+
+/** An output that takes `room` bytes, and then fails with this code. */
+function start(code: string) {
+  const parts: Uint8Array[] = [];
+  const retries: (() => void)[] = [];
+  const device = { room: 0, retries, text: () => Buffer.concat(parts).toString() };
+  const output = new Output({
+    write(bytes) {
+      if (device.room === 0) throw Object.assign(new Error(code), { code });
+      const part = bytes.subarray(0, device.room);
+      parts.push(part);
+      device.room -= part.length;
+      return part.length;
+    },
+    later: (retry) => retries.push(retry),
+    lossLine: (count, cause) => `${count} lost: ${cause}`,
+  });
+  return { device, output };
+}
+
+test('lines wait for the output, and stay whole and in order', () => {
+  const { device, output } = start('EAGAIN');
+  output.write('größer');
+  output.write('two');
+  assert.equal(output.fault, 'its reader has stopped reading');
+  while (device.retries.length > 0) {
+    device.room = 1;
+    device.retries.pop()?.();
+  }
+  assert.deepEqual([device.text(), output.fault], ['größer\ntwo\n', null]);
+});
+
+test('beyond the limit, lines are counted, and one line says so at their place', () => {
+  const { device, output } = start('ENOSPC');
+  const line = 'x'.repeat(1023);
+  const kept = maxWaitingBytes / 1024;
+  for (let at = 0; at < kept + 1000; at++) output.write(line);
+  assert.equal(device.retries.length, 1);
+  device.room = 5000;
+  output.write('also lost');
+  device.room = Number.POSITIVE_INFINITY;
+  output.write('written');
+  assert.equal(device.text(), `${`${line}\n`.repeat(kept)}1001 lost: ENOSPC\nwritten\n`);
+});
+
+test('a line may have the id of a lease', () => {
+  const lines: string[] = [];
+  logAbove('info', { write: (line) => lines.push(line) })('warn', 'text', { lease: 7n });
+  assert.equal(JSON.parse(lines[0] ?? '').lease, '7');
+});

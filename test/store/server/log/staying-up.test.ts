@@ -1,0 +1,87 @@
+/** Processes of members whose log, files or timers fail. */
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, openSync, readFileSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { Child } from '../../../process.ts';
+import { Members, post, program } from '../members.ts';
+
+const put = async (port: number | undefined): Promise<number> =>
+  (await post(port, 'kv/put', { key: 'YQ==' }).catch(() => ({ status: 0 }))).status;
+
+test('a member serves although its log is full or has no reader, and its terminal hangs up', async () => {
+  const members = await Members.start(1);
+  const [port] = members.ports;
+  await members.kill(0);
+  const flags = ['--name', 'n0', '--data-dir', members.dataOf(0)];
+  flags.push(
+    '--listen-client-urls',
+    `http://127.0.0.1:${port}`,
+    '--listen-peer-urls',
+    members.peerUrlOf(0),
+  );
+  for (const stderr of [
+    'pipe' as const,
+    ...(existsSync('/dev/full') ? [openSync('/dev/full', 'w')] : []),
+  ]) {
+    const child = spawn(program, ['serve', ...flags], { stdio: ['ignore', 'ignore', stderr] });
+    const exit = once(child, 'exit');
+    child.stderr?.destroy();
+    while (child.exitCode === null && (await put(port)) !== 200) await setTimeout(20);
+    child.kill('SIGHUP');
+    const status = await put(port);
+    child.kill('SIGTERM');
+    assert.deepEqual([status, await exit], [200, [null, 'SIGTERM']]);
+  }
+});
+
+test('a reader that stops does not block the log, and learns later how many lines it has lost', async () => {
+  const logger = new URL('../../../../src/store/server/log/logger.js', import.meta.url);
+  const script = `
+    const { logAbove, logOutput } = await import('${logger}');
+    const log = logAbove('info', logOutput());
+    for (let at = 0; at < 20000; at++) log('info', 'x'.repeat(200));
+    console.log('done');
+    process.stdin.resume();`;
+  const child = new Child(process.execPath, ['--input-type=module', '-e', script]);
+  child.process.stderr.pause();
+  await child.until(({ stdout }) => stdout !== '');
+  child.process.stderr.resume();
+  await child.until(({ stderr }) => /"lost".*\n/.test(stderr));
+  child.process.stdin.end();
+  const lines = (await child.ended).stderr
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  assert.equal(lines.length - 1 + lines.at(-1).lost, 20_000);
+});
+
+test('a member survives a failed system call that nothing catches, but no other such error', async () => {
+  const members = await Members.probed(1);
+  await members.probe(0, 'throw EMFILE');
+  await members.probe(0, 'reject ENOSPC');
+  await members.untilLogged(0, /throw EMFILE.*open files.*reject ENOSPC.*make room/s);
+  assert.equal(await put(members.ports[0]), 200);
+  members.probe(0, 'throw -').catch(() => {});
+  assert.match(await members.untilEnded(0), /"fatal".*asked to throw -/);
+});
+
+test('a member that cannot save the addresses goes on, and saves them later', async () => {
+  const members = await Members.start(1);
+  const [port] = members.ports;
+  while (!members.hasPublished(0)) await setTimeout(20);
+  const file = join(members.dataOf(0), 'members.json');
+  mkdirSync(`${file}.tmp`);
+  const [url = ''] = (await freePorts(1)).map((free) => `127.0.0.1:${free}`);
+  await post(port, 'cluster/member/add', { peerURLs: [`http://${url}`], isLearner: true });
+  await members.untilLogged(0, /addresses of the members cannot be saved/);
+  assert.equal(await put(port), 200);
+  rmdirSync(`${file}.tmp`);
+  await members.untilLogged(0, /a problem has ended.*addresses of the members/);
+  assert.ok(readFileSync(file, 'utf8').includes(url));
+});

@@ -1,0 +1,30 @@
+/**
+ * Tests load this into the process of a member, with `--import`. It obeys the lines of stdin, and answers each with a
+ * line on stdout:
+ *
+ * - `memory`: collects garbage, and answers with the bytes that stay.
+ * - `throw CODE`, `reject CODE`: a timer or a promise fails with this code of a system call, or with `-` for none.
+ */
+
+import { createInterface } from 'node:readline';
+import { collectAll } from '../../retained.ts';
+
+function retainedBytes(): number {
+  // Buffers are freed by the collection after the one that finds them.
+  collectAll();
+  collectAll();
+  const { heapUsed, external } = process.memoryUsage();
+  return heapUsed + external;
+}
+
+createInterface({ input: process.stdin }).on('line', (line) => {
+  const [verb, code] = line.split(' ');
+  const error = Object.assign(new Error(`asked to ${line}`), code === '-' ? {} : { code });
+  if (verb === 'reject') void Promise.reject(error);
+  if (verb === 'throw')
+    setImmediate(() => {
+      throw error;
+    });
+  setImmediate(() => process.stdout.write(`${verb === 'memory' ? retainedBytes() : 'done'}\n`));
+});
+process.stdin.unref();

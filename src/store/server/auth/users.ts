@@ -190,8 +190,13 @@ function later(
     else call.abort(apiError('tooManyRequests'));
   };
   catchUp(call, options, () => {
-    receiver = begin();
-    for (const action of waiting.splice(0)) action(receiver);
+    try {
+      receiver = begin();
+      for (const action of waiting.splice(0)) action(receiver);
+    } catch (error) {
+      // Unlike `fail`, this lets the method free what it has begun.
+      call.abort(grpcErrorOf(error));
+    }
   });
   return {
     onMessage(bytes) {

@@ -19,7 +19,7 @@ import {
   txnRequest,
   txnResponse,
 } from '../../api/kv.ts';
-import { leaseGrantRequest, leaseGrantResponse } from '../../api/lease.ts';
+import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../api/lease.ts';
 import { afterPrefix } from '../../api/prefix.ts';
 import type { Identity } from '../../mvcc/access.ts';
 import type { KeyEvent } from '../../mvcc/history.ts';
@@ -70,21 +70,21 @@ export class Locks {
 
   /**
    * Creates a key, or takes the one that the lease already has, and waits until it is the first. If the
-   * signal is aborted, the key is deleted again.
+   * signal is aborted, the key is deleted again, and so is a lease that this call has granted.
    */
   async win(name: string, lease: bigint, value: string, signal: AbortSignal): Promise<Candidacy> {
     const granted = lease === 0n ? await this.#grant() : lease;
     const stopRenewing = lease === 0n ? this.#keepAlive(granted) : () => {};
+    let candidacy: Candidacy | null = null;
     try {
-      const candidacy = await this.#enter(name, granted, value);
-      try {
-        await this.#waitForTurn(name, candidacy, signal);
-      } catch (error) {
-        // Another call with the same lease may have recreated the key, so delete it only at this revision.
-        void this.resign(candidacy).catch(() => {});
-        throw error;
-      }
+      candidacy = await this.#enter(name, granted, value);
+      await this.#waitForTurn(name, candidacy, signal);
       return candidacy;
+    } catch (error) {
+      if (lease === 0n) this.#revoke(granted).catch(() => {});
+      // Another call with the same lease may have recreated the key, so delete it only at this revision.
+      else if (candidacy !== null) this.resign(candidacy).catch(() => {});
+      throw error;
     } finally {
       stopRenewing();
     }
@@ -110,17 +110,21 @@ export class Locks {
     signal: AbortSignal,
   ): Promise<void> {
     for (;;) {
-      const before = await this.#read(name, {
-        sortOrder: sortOrders.descend,
-        sortTarget: sortTargets.create,
-        maxCreateRevision: revision - 1,
-      });
+      const [before, own] = await Promise.all([
+        this.#read(name, {
+          sortOrder: sortOrders.descend,
+          sortTarget: sortTargets.create,
+          maxCreateRevision: revision - 1,
+        }),
+        this.#read(key, { rangeEnd: '' }),
+      ]);
+      if (own.kvs[0]?.createRevision !== revision) throw fault('mutex: session is expired');
+      // The own key must have outlived the earlier ones.
+      if (own.revision < before.revision) continue;
       const [last] = before.kvs;
       if (last === undefined) break;
-      await this.#untilDeleted(last.key, before.revision + 1, signal);
+      await this.#untilDeleted([last.key, key], before.revision + 1, signal);
     }
-    const own = await this.#read(key, { rangeEnd: '' });
-    if (own.kvs[0]?.createRevision !== revision) throw fault('mutex: session is expired');
     signal.throwIfAborted();
   }
 
@@ -153,16 +157,17 @@ export class Locks {
   /** Resolves at the first change of the name's keys from a revision on. */
   changed(name: string, from: number, signal: AbortSignal): Promise<void> {
     const prefix = `${name}/`;
-    return this.#until({ from: prefix, to: afterPrefix(prefix) }, from, signal, () => true);
+    return this.#until([{ from: prefix, to: afterPrefix(prefix) }], from, signal, () => true);
   }
 
-  #untilDeleted(key: string, from: number, signal: AbortSignal): Promise<void> {
-    const range = rangeOf({ key, rangeEnd: '' });
-    return this.#until(range, from, signal, ({ isDeletion }) => isDeletion);
+  /** Resolves when one of the keys is deleted. */
+  #untilDeleted(keys: readonly string[], from: number, signal: AbortSignal): Promise<void> {
+    const ranges = keys.map((key) => rangeOf({ key, rangeEnd: '' }));
+    return this.#until(ranges, from, signal, ({ isDeletion }) => isDeletion);
   }
 
   #until(
-    range: KeyRange,
+    ranges: readonly KeyRange[],
     next: number,
     signal: AbortSignal,
     isWanted: (event: KeyEvent) => boolean,
@@ -170,23 +175,26 @@ export class Locks {
     const { hub } = this.#options;
     return new Promise((resolve, reject) => {
       const end = (action: () => void): void => {
-        hub.delete(watch);
+        for (const watch of watches) hub.delete(watch);
         signal.removeEventListener('abort', cancel);
         action();
       };
-      const watch: Watch = {
-        ...range,
-        next,
-        isWanted,
-        isFull: () => false,
-        deliver: () => end(resolve),
-        // The events were compacted, so the caller must read the keys again.
-        compacted: () => end(resolve),
-      };
+      const watches = ranges.map(
+        ({ from, to }): Watch => ({
+          from,
+          to,
+          next,
+          isWanted,
+          isFull: () => false,
+          deliver: () => end(resolve),
+          // The events were compacted, so the caller must read the keys again.
+          compacted: () => end(resolve),
+        }),
+      );
       const cancel = (): void => end(() => reject(signal.reason));
       if (signal.aborted) return reject(signal.reason);
       signal.addEventListener('abort', cancel, { once: true });
-      hub.add(watch);
+      for (const watch of watches) hub.add(watch);
     });
   }
 
@@ -246,6 +254,10 @@ export class Locks {
     const request = leaseGrantRequest.encode({ TTL: ownTtl, ID: newLeaseId() });
     const { body } = await this.#command(commandKinds.leaseGrant, request);
     return leaseGrantResponse.decode(body).ID;
+  }
+
+  async #revoke(ID: bigint): Promise<void> {
+    await this.#command(commandKinds.leaseRevoke, leaseRequest.encode({ ID }));
   }
 
   #keepAlive(lease: bigint): () => void {

@@ -58,3 +58,23 @@ test('a certificate tells the user of a stream that has begun before users are c
   access.enable();
   member.rightsOf(call)?.demandRoot();
 });
+
+test('a stream whose early message is malformed frees what its earlier messages have begun', () => {
+  const waiting: (() => void)[] = [];
+  const member = {
+    machine: { access: { isEnabled: true }, roster: { corrupt: new Set() } },
+    replica: { status: () => ({ appliedIndex: 1 }) },
+    rightsOf: () => null,
+    query: (read: () => void) => waiting.push(read),
+  } as unknown as Member;
+  const onMessage = (): void => assert.fail('malformed');
+  const handle = () => ({ onMessage, onEnd() {} });
+  const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
+  const method = withUsers([['/Watch', { kind: 'stream', handle }]], options).get('/Watch');
+  assert.equal(method?.kind, 'stream');
+  const aborts: unknown[] = [];
+  const call = { metadata: () => 'secret.2', abort: (error: unknown) => aborts.push(error) };
+  method.handle(call as unknown as StreamCall).onMessage(Buffer.alloc(1));
+  for (const read of waiting) read();
+  assert.equal(aborts.length, 1);
+});

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../../src/store/api/concurrency.ts';
 import { rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
-import { leaseGrantRequest } from '../../../../src/store/api/lease.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { hangMs } from '../../../process.ts';
-import { Members } from '../members.ts';
+import { Members, post } from '../members.ts';
 
 test('a client that gives up at once does not get the lock', async () => {
   const { ports } = await Members.start(1);
@@ -56,5 +56,35 @@ test('a call whose key was deleted does not delete the key of a later call', asy
   // Whatever the first call has written stands before this in the log.
   await unlock('another');
   assert.equal(await find(), 1);
+  client.close();
+});
+
+test('a call that waits ends with its lease, and one that gives up leaves no lease behind', async () => {
+  const { ports } = await Members.start(1);
+  const client = await GrpcClient.connect(ports[0] ?? 0);
+  const call = (method: string, request: Uint8Array): Promise<Buffer> =>
+    client.unary(`/${method}`, request, { timeoutMs: hangMs });
+  const request = (lease: bigint): Buffer => lockRequest.encode({ name: 'work', lease });
+  const untilKeys = async (count: number): Promise<void> => {
+    const all = rangeRequest.encode({ key: 'work/', rangeEnd: 'work0' });
+    while (rangeResponse.decode(await call('etcdserverpb.KV/Range', all)).count !== count);
+  };
+  for (const ID of [1n, 2n]) {
+    await call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 6000, ID }));
+  }
+  await call('v3lockpb.Lock/Lock', request(1n));
+  const waiting = assert.rejects(call('v3lockpb.Lock/Lock', request(2n)), /session is expired/);
+  const impatient = client.stream('/v3lockpb.Lock/Lock', {}, { onMessage() {}, onEnd() {} });
+  impatient.send(request(0n));
+  await untilKeys(3);
+  await call('etcdserverpb.Lease/LeaseRevoke', leaseRequest.encode({ ID: 2n }));
+  await waiting;
+  impatient.cancel();
+  await untilKeys(1);
+  assert.deepEqual((await post(ports[0], 'lease/leases', {})).body['leases'], [{ ID: '1' }]);
+  assert.match(
+    await (await fetch(`http://127.0.0.1:${ports[0]}/metrics`)).text(),
+    /^raftwright_watches 0$/m,
+  );
   client.close();
 });

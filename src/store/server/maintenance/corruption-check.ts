@@ -1,11 +1,14 @@
 /**
  * Compares the keys of all members periodically. The leader asks each for a hash at one revision. A member whose hash
  * differs from the majority's stops serving clients.
+ *
+ * Every member knows when it was last asked, so a new leader continues the period of its predecessor.
  */
 
 import type { Clock } from '../../../replica/index.ts';
 import { bool, int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
@@ -40,17 +43,29 @@ const lookMs = 200;
 /** How long to wait for the revision if there is no periodic check, in milliseconds. */
 const behindMs = 600_000;
 
+/** A member does not know of comparisons before its start. It expects the next one within this time, in milliseconds. */
+const afterStartMs = 600_000;
+
+/** How often a leader checks whether a comparison is due, in milliseconds. */
+const dueLookMs = 1000;
+
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
+  #dueMs: number;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
     const { clock, intervalMs, isFirst } = options;
-    if (intervalMs > 0) clock.every(intervalMs, () => this.compare());
-    if (isFirst) void this.#compareFirst();
+    this.#dueMs = clock.now() + Math.min(intervalMs, afterStartMs);
+    if (intervalMs > 0) {
+      clock.every(Math.min(intervalMs, dueLookMs), () => {
+        if (clock.now() >= this.#dueMs) this.compare();
+      });
+    }
+    if (isFirst) clock.defer(() => this.#compareFirst());
   }
 
   /** Asks the leader to compare, as soon as there is one. Revision 0 marks this request, because no keyspace has it. */
@@ -70,7 +85,7 @@ export class CorruptionCheck {
     this.#hashes = new Map();
     const question = hashNote.encode({ revision: this.#revision });
     for (const node of [...voters, ...learners]) if (node !== member.node) tell(node, question);
-    void this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
+    this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
   /** Handles a message that another member has sent by `tell`. */
@@ -78,21 +93,33 @@ export class CorruptionCheck {
     const { revision, isAnswer, hash } = hashNote.decode(bytes);
     if (isAnswer) return this.#add(from, revision, hash);
     if (revision === 0) return this.compare();
-    void this.#answer(revision, (own) =>
+    this.#answer(revision, (own) =>
       this.#options.tell(from, hashNote.encode({ revision, isAnswer: true, hash: own })),
     );
   }
 
-  async #answer(revision: number, answer: (hash: number) => void): Promise<void> {
+  #answer(revision: number, answer: (hash: number) => void): void {
+    const { clock, intervalMs } = this.#options;
+    this.#dueMs = clock.now() + intervalMs;
+    clock.defer(() => this.#hash(revision, answer));
+  }
+
+  async #hash(revision: number, answer: (hash: number) => void): Promise<void> {
     const { member, clock, intervalMs } = this.#options;
     const untilMs = clock.now() + (intervalMs || behindMs);
     while (member.machine.keyspace.revision < revision) {
       if (clock.now() > untilMs) return;
       await wait(clock, lookMs);
     }
-    // The revision may have been compacted meanwhile.
-    const hash = await hashOf(member.machine.keyspace.view(), revision).catch(() => null);
-    if (hash !== null) answer(hash);
+    try {
+      answer(await hashOf(member.machine.keyspace.view(), revision));
+    } catch (error) {
+      // The revision may have been compacted meanwhile.
+      if (error instanceof RefusedRequest) return;
+      // A member that stops closes its tables. This wait then never ends, so nothing is reported.
+      await wait(clock, 0);
+      throw error;
+    }
   }
 
   #add(node: string, revision: number, hash: number): void {

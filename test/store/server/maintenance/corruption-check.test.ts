@@ -70,3 +70,39 @@ test('members that compare all the time while clients write find no difference',
     assert.deepEqual([status, body['alarms']], [200, undefined]);
   }
 });
+
+test('members compare soon after their start, and then once in each period, whoever leads', async () => {
+  const clock = new VirtualClock();
+  const hourMs = 3_600_000;
+  const names = ['a', 'b'];
+  const replica = {
+    leader: 'a' as string | null,
+    status: () => ({ membership: { voters: names, learners: [] } }),
+  };
+  const asked: string[] = [];
+  const all = new Map<string, CorruptionCheck>();
+  for (const node of names) {
+    const member = { node, replica, machine: { keyspace: new Keyspace() } } as unknown as Member;
+    const tell = (to: string, bytes: Uint8Array): void => {
+      if (node !== replica.leader) return;
+      asked.push(`${node} at ${Math.floor(clock.now() / 60_000)}`);
+      all.get(to)?.receive(node, bytes);
+    };
+    all.set(
+      node,
+      new CorruptionCheck({
+        intervalMs: hourMs,
+        isFirst: false,
+        member,
+        clock,
+        tell,
+        log: () => {},
+      }),
+    );
+  }
+  for (const leader of ['a', 'b', null, 'a']) {
+    replica.leader = leader;
+    await clock.advance((hourMs * 3) / 4);
+  }
+  assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
+});

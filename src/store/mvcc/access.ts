@@ -216,9 +216,14 @@ export class AccessControl {
   }
 
   /** @throws RefusedRequest when the login has ended, or the user has another password or is deleted */
-  checkIdentity({ user, since, revision = this.#revision }: Identity): void {
-    demand(revision >= this.#loginsFrom, 'invalidToken');
-    demand(since === null || this.#users.get(user)?.since === since, 'invalidToken');
+  checkIdentity(identity: Identity): void {
+    demand(this.isLoggedIn(identity), 'invalidToken');
+  }
+
+  isLoggedIn({ user, since, revision = this.#revision }: Identity): boolean {
+    return (
+      revision >= this.#loginsFrom && (since === null || this.#users.get(user)?.since === since)
+    );
   }
 
   isRoot(user: string): boolean {

@@ -2,8 +2,7 @@
  * The leases of a keyspace, and the keys attached to each.
  *
  * There is no clock here. The leader counts the time, and ends a lease by a command that names its term. A new leader
- * gives every lease its full TTL again. It announces its term first, so that a delayed command of an earlier leader has
- * no effect.
+ * announces its term first, so that a delayed command of an earlier leader has no effect.
  */
 
 import { RefusedRequest } from './requests.ts';
@@ -24,6 +23,8 @@ export class Leases {
   term = 0;
   /** Called when a key's lease changes. */
   onMoved: (key: string, before: bigint, after: bigint) => void = () => {};
+  /** Called when a lease has ended. */
+  onRemoved: (lease: Lease) => void = () => {};
 
   get size(): number {
     return this.#leases.size;
@@ -46,7 +47,9 @@ export class Leases {
   }
 
   remove(id: bigint): void {
+    const lease = this.#leases.get(id);
     this.#leases.delete(id);
+    if (lease !== undefined) this.onRemoved(lease);
   }
 
   /** Moves a key from one lease to another. 0 means no lease. */

@@ -21,6 +21,7 @@ import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { rangeStream } from './kv/range-stream.ts';
 import { Reads } from './kv/reads.ts';
+import { SampleFile } from './kv/sample-file.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
@@ -32,7 +33,7 @@ import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { withSlowRequests } from './log/slow-requests.ts';
 import { commandKinds } from './machine/commands.ts';
-import { leaseExpiry } from './machine/lease-expiry.ts';
+import { type LeaseExpiry, leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
@@ -122,7 +123,8 @@ export class Services {
     const leaseClock = new LeaseClock({
       clock,
       leases: () => machine.keyspace.leases,
-      expire: (term, ids) => expireLeases(member, term, ids),
+      hasLeader: () => member.replica.leader !== null,
+      submit: (expiry) => expireLeases(member, expiry),
     });
     const tellOn =
       (channel: number) =>
@@ -132,16 +134,20 @@ export class Services {
     machine.onChanged = () => hub.changed();
     keepCollecting(machine, clock);
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
+    machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;
     if (retention !== null) {
-      const revision = (): number | null =>
-        member.replica.leader === member.node ? machine.keyspace.revision : null;
       const compact = (at: number): void => {
         const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
         const request = compactionRequest.encode({ revision: at });
         member.command(commandKinds.ownCompact, request, call, () => {});
       };
-      compactRegularly({ retention, clock, revision, compact });
+      compactRegularly({
+        ...{ retention, clock, compact },
+        keyspace: () => machine.keyspace,
+        isLeader: () => member.replica.leader === member.node,
+        file: new SampleFile(flags.dataDir, () => guard.cluster?.id ?? null),
+      });
     }
     this.hub = hub;
     this.leaseClock = leaseClock;
@@ -173,6 +179,7 @@ export class Services {
       // Tokens in the log from before the start may have expired long ago.
       if (member.hasCaughtUp) tokens.add(note, machine.access.revision);
     };
+    clock.every(1000, () => tokens.deleteEnded(machine.access));
     const isolation = new Isolation(member, clock);
     const reads = new Reads(flags.memory.answersBytes, clock);
     const methods = [
@@ -216,10 +223,10 @@ export class Services {
 }
 
 /** Expires leases by a command. Resolves to whether it was applied. */
-function expireLeases(member: Member, term: number, ids: readonly bigint[]): Promise<boolean> {
+function expireLeases(member: Member, expiry: LeaseExpiry): Promise<boolean> {
   return new Promise((resolve) => {
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
-    const request = leaseExpiry.encode({ term, ids });
+    const request = leaseExpiry.encode(expiry);
     member.command(commandKinds.leaseExpire, request, call, () => resolve(true));
   });
 }

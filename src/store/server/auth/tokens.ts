@@ -8,7 +8,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
-import type { Identity } from '../../mvcc/access.ts';
+import type { AccessControl, Identity } from '../../mvcc/access.ts';
 import type { TokenNote } from '../machine/token-note.ts';
 
 const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
@@ -22,11 +22,16 @@ export function newSecret(): { readonly secret: string; readonly digest: string 
 export const tokenOf = (call: Pick<UnaryCall, 'metadata'>): string | undefined =>
   (call.metadata('token') ?? call.metadata('authorization'))?.replace(/^Bearer /i, '');
 
+/** With more tokens, a member forgets the one that was unused for longest. Its client logs in again. */
+export const maxTokens = 50_000;
+
 export class Tokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
   /** By the digest, in the order of their last use. */
   readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
+  /** The revision of users and roles for which all tokens were checked. */
+  #checkedRevision = 0;
 
   constructor(clock: Clock, ttlMs: number) {
     this.#clock = clock;
@@ -35,7 +40,7 @@ export class Tokens {
 
   /** @param revision of users and roles at the login */
   add({ user, since, digest }: TokenNote, revision: number): void {
-    this.#deleteOld();
+    if (this.#known.size >= maxTokens) this.#known.delete(this.#known.keys().next().value ?? '');
     const identity = { user, since, revision };
     this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
   }
@@ -51,12 +56,22 @@ export class Tokens {
     return token.endsWith('.0');
   }
 
-  #deleteOld(): void {
-    const sinceMs = this.#clock.now() - this.#ttlMs;
-    for (const [digest, { usedAtMs }] of this.#known) {
-      if (usedAtMs > sinceMs) return;
-      this.#known.delete(digest);
+  get size(): number {
+    return this.#known.size;
+  }
+
+  /** Forgets the tokens that are too old, or whose login a change of users has ended. */
+  deleteEnded(access: Pick<AccessControl, 'revision' | 'isLoggedIn'>): void {
+    const hasChanged = access.revision !== this.#checkedRevision;
+    this.#checkedRevision = access.revision;
+    for (const [digest, { identity, usedAtMs }] of this.#known) {
+      if (this.#isOld(usedAtMs) || !access.isLoggedIn(identity)) this.#known.delete(digest);
+      else if (!hasChanged) return;
     }
+  }
+
+  #isOld(usedAtMs: number): boolean {
+    return this.#clock.now() - usedAtMs >= this.#ttlMs;
   }
 
   /** The log index in a token; 0 if there is none. */
@@ -65,10 +80,9 @@ export class Tokens {
   }
 
   find(token: string): Identity | undefined {
-    this.#deleteOld();
     const digest = digestOf(token.replace(/\.\d*$/, ''));
     const found = this.#known.get(digest);
-    if (found === undefined) return undefined;
+    if (found === undefined || this.#isOld(found.usedAtMs)) return undefined;
     found.usedAtMs = this.#clock.now();
     this.#known.delete(digest);
     this.#known.set(digest, found);

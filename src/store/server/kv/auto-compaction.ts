@@ -1,9 +1,11 @@
 /**
  * Compacts the keyspace automatically, as etcd's flags request: it keeps either a period of time or a number of
- * revisions. Only the leader compacts.
+ * revisions. Only the leader compacts. But every member notes its revision now and then, and keeps these samples in a
+ * file. So neither an election nor a restart begins the period again.
  */
 
 import type { Clock } from '../../../replica/index.ts';
+import type { Sample, SampleFile } from './sample-file.ts';
 
 export type Retention =
   | { readonly mode: 'periodic'; readonly ms: number }
@@ -12,38 +14,48 @@ export type Retention =
 export interface AutoCompactionOptions {
   readonly retention: Retention;
   readonly clock: Clock;
-  /** The newest revision; null while this member does not lead. */
-  readonly revision: () => number | null;
+  readonly keyspace: () => { readonly revision: number; readonly compactRevision: number };
+  readonly isLeader: () => boolean;
   readonly compact: (revision: number) => void;
+  readonly file: Pick<SampleFile, 'load' | 'save'>;
 }
 
 /** The interval between compactions is a tenth of the retention, but at most this, in milliseconds. */
 const longestIntervalMs = 5 * 60_000;
 
+/** A long retention has about this many samples. */
+const maxSamples = 500;
+
 export function compactRegularly(options: AutoCompactionOptions): void {
-  const { retention, clock, revision, compact } = options;
-  const intervalMs =
-    retention.mode === 'periodic'
-      ? Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10))
-      : longestIntervalMs;
-  /** Samples of the newest revision, oldest first. */
-  let known: { readonly atMs: number; readonly revision: number }[] = [];
+  const { retention, clock, keyspace, file } = options;
+  const compact = (revision: number): void => {
+    if (options.isLeader() && revision > Math.max(0, keyspace().compactRevision))
+      options.compact(revision);
+  };
+  if (retention.mode === 'revision') {
+    clock.every(longestIntervalMs, () => compact(keyspace().revision - retention.revisions));
+    return;
+  }
+  const intervalMs = Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10));
+  /** Oldest first. The time in which this member did not run is unknown, and does not count. */
+  let samples: readonly Sample[] = file.load();
+  let lookedMs = clock.now();
   clock.every(intervalMs, () => {
-    const newest = revision();
-    if (newest === null) {
-      known = [];
-      return;
+    const passedMs = clock.now() - lookedMs;
+    lookedMs += passedMs;
+    samples = samples.map(({ ageMs, revision }) => ({ ageMs: ageMs + passedMs, revision }));
+    const { revision } = keyspace();
+    const newest = samples.at(-1);
+    if (
+      newest === undefined ||
+      (newest.revision < revision && newest.ageMs >= retention.ms / maxSamples)
+    ) {
+      samples = [...samples, { ageMs: 0, revision }];
     }
-    if (retention.mode === 'revision') {
-      if (newest > retention.revisions) compact(newest - retention.revisions);
-      return;
-    }
-    const nowMs = clock.now();
-    known.push({ atMs: nowMs, revision: newest });
-    const old = known.findLastIndex(({ atMs }) => atMs <= nowMs - retention.ms);
-    const last = known[old];
-    if (last === undefined) return;
-    known = known.slice(old + 1);
-    compact(last.revision);
+    // The newest of the old samples stays, because its compaction may fail, or be left to a later leader.
+    const old = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
+    compact(samples[old]?.revision ?? 0);
+    samples = samples.slice(Math.max(0, old));
+    return file.save(samples);
   });
 }

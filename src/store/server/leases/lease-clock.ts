@@ -2,21 +2,24 @@
  * Counts the time of leases, on the leader. No lease ends before its whole time has passed since it
  * was granted or renewed, whatever happens to leaders and clocks:
  *
- * - A new leader gives each lease its whole time again, and some more, because its predecessor may
- *   have renewed one a moment ago.
+ * - A new leader gives each short lease its whole time again, and some more, because its predecessor may
+ *   have renewed one a moment ago. For long leases, see lease-ages.ts.
  * - Time in which this process stalls does not count, because renewals may wait in its sockets.
  * - Leases end by commands that name the leader's term. The machine ignores those of earlier terms.
  */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 import { wait } from '../state/pauses.ts';
+import { isLong, LeaseAges, slackMs } from './lease-ages.ts';
 
 export interface LeaseClockOptions {
   readonly clock: Clock;
   readonly leases: () => Leases;
-  /** Expires these leases by a command of this term. Resolves to whether it was applied. */
-  readonly expire: (term: number, ids: readonly bigint[]) => Promise<boolean>;
+  readonly hasLeader: () => boolean;
+  /** Resolves to whether the command was applied. */
+  readonly submit: (command: LeaseExpiry) => Promise<boolean>;
 }
 
 /** How often to check for expired leases, in milliseconds. */
@@ -34,6 +37,16 @@ const expiredAtOnce = 100;
  */
 const ending = Number.NEGATIVE_INFINITY;
 
+interface Timing {
+  readonly lease: Lease;
+  /** When it ends, in `#passedMs`. */
+  endMs: number;
+  /** Its place in `#periods`. */
+  period: number;
+  /** When this leader last began to write its renewal to the log, by the clock. */
+  loggedMs: number | null;
+}
+
 export class LeaseClock {
   readonly #options: LeaseClockOptions;
   /** The term in which this member leads; null when it does not. */
@@ -43,11 +56,11 @@ export class LeaseClock {
   /** The time that has passed without stalls. */
   #passedMs = 0;
   #lookedMs: number;
-  /** When each lease ends, in `#passedMs`. */
-  readonly #ends = new Map<Lease, number>();
+  readonly #timings = new Map<Lease, Timing>();
   /** The leases that may expire in each period of `lookMs`. A renewed lease is moved when its old period comes. */
-  readonly #periods = new Map<number, Lease[]>();
+  readonly #periods = new Map<number, Set<Timing>>();
   #period = 0;
+  #ages: LeaseAges | null = null;
   expiredCount = 0;
 
   constructor(options: LeaseClockOptions) {
@@ -60,45 +73,90 @@ export class LeaseClock {
     return this.#isCounting;
   }
 
+  /** The term in which this member counts; 0 if it does not. */
+  get term(): number {
+    return this.#isCounting ? (this.#leading ?? 0) : 0;
+  }
+
+  /** The ages of the machine's present leases. */
+  get ages(): LeaseAges {
+    const leases = this.#options.leases();
+    if (this.#ages?.leases === leases) return this.#ages;
+    leases.onRemoved = (lease) => this.#forget(lease);
+    this.#ages = new LeaseAges(leases);
+    return this.#ages;
+  }
+
   /** Called with the term when this member becomes leader, and with null when it stops leading. */
   lead(term: number | null): void {
     if (term === this.#leading) return;
     this.#leading = term;
     this.#isCounting = false;
-    this.#ends.clear();
+    this.#timings.clear();
     this.#periods.clear();
     if (term !== null) void this.#announce(term);
   }
 
   async #announce(term: number): Promise<void> {
-    const { leases, expire, clock } = this.#options;
-    while (!(await expire(term, []))) {
+    while (!(await this.#submit(term, {}))) {
       if (this.#leading !== term) return;
-      await wait(clock, lookMs);
+      await wait(this.#options.clock, lookMs);
     }
     if (this.#leading !== term) return;
     this.#isCounting = true;
-    for (const lease of leases().all()) this.#setEnd(lease, allowanceMs);
+    const { ages } = this;
+    for (const lease of ages.leases.all()) this.#begin(lease, ages.leftMs(lease) + allowanceMs);
+  }
+
+  #submit(term: number, fields: Partial<LeaseExpiry>): Promise<boolean> {
+    return this.#options.submit({ term, ids: [], renewed: [], logsRenewals: true, ...fields });
   }
 
   granted(lease: Lease): void {
-    if (this.#isCounting) this.#setEnd(lease, 0);
+    this.ages.restart(lease);
+    if (this.#isCounting) this.#begin(lease, 1000 * lease.ttl);
+  }
+
+  /**
+   * Writes the renewals of long leases to the log, where that is due. Resolves to whether it has succeeded. Null if
+   * none is due: only then may `renew` follow, within `allowanceMs`.
+   */
+  logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
+    const nowMs = this.#options.clock.now();
+    const due = new Set<Timing>();
+    for (const id of ids) {
+      const timing = this.#timingOf(id);
+      if (timing === undefined || !isLong(timing.lease) || timing.endMs === ending) continue;
+      if (timing.loggedMs === null || nowMs - timing.loggedMs >= slackMs / 2) due.add(timing);
+    }
+    if (due.size === 0) return null;
+    const renewed = [...due].map(({ lease }) => lease.id);
+    // They must not expire meanwhile.
+    for (const id of renewed) this.renew(id);
+    return this.#submit(this.term, { renewed }).then((isLogged) => {
+      if (isLogged) for (const timing of due) timing.loggedMs = nowMs;
+      return isLogged;
+    });
   }
 
   /** Gives a lease its whole time again, and returns that in seconds; 0 if there is no such lease. */
   renew(id: bigint): number {
-    const lease = this.#options.leases().get(id);
-    if (lease === undefined || this.#ends.get(lease) === ending) return 0;
-    this.#setEnd(lease, 0);
-    return lease.ttl;
+    const timing = this.#timingOf(id);
+    if (timing === undefined || timing.endMs === ending) return 0;
+    timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
+    return timing.lease.ttl;
   }
 
   /** The time that a lease has left, in whole seconds; -1 if there is no such lease. */
   remaining(id: bigint): number {
+    const timing = this.#timingOf(id);
+    if (timing === undefined) return -1;
+    return Math.max(0, Math.floor((timing.endMs - this.#nowMs) / 1000));
+  }
+
+  #timingOf(id: bigint): Timing | undefined {
     const lease = this.#options.leases().get(id);
-    const end = lease && this.#ends.get(lease);
-    if (end === undefined) return -1;
-    return Math.max(0, Math.floor((end - this.#nowMs) / 1000));
+    return lease && this.#timings.get(lease);
   }
 
   get #nowMs(): number {
@@ -106,68 +164,60 @@ export class LeaseClock {
     return this.#passedMs + Math.min(sinceMs, 2 * lookMs);
   }
 
-  #setEnd(lease: Lease, moreMs: number): void {
-    const endMs = this.#nowMs + 1000 * lease.ttl + moreMs;
-    const isNew = !this.#ends.has(lease);
-    this.#ends.set(lease, endMs);
-    if (isNew) this.#meetAt(lease, endMs);
+  #begin(lease: Lease, leftMs: number): void {
+    const timing = { lease, endMs: this.#nowMs + leftMs, period: 0, loggedMs: null };
+    this.#timings.set(lease, timing);
+    this.#schedule(timing);
   }
 
-  #meetAt(lease: Lease, endMs: number): void {
-    const period = Math.max(this.#period + 1, Math.ceil(endMs / lookMs));
-    const known = this.#periods.get(period);
-    if (known === undefined) this.#periods.set(period, [lease]);
-    else known.push(lease);
+  #schedule(timing: Timing): void {
+    timing.period = Math.max(this.#period + 1, Math.ceil(timing.endMs / lookMs));
+    const known = this.#periods.get(timing.period);
+    if (known === undefined) this.#periods.set(timing.period, new Set([timing]));
+    else known.add(timing);
   }
 
-  /** Whether a lease has ended; if so, it is forgotten. A new lease may have the same id. */
-  #isOver(lease: Lease): boolean {
-    const isOver = this.#options.leases().get(lease.id) !== lease;
-    if (isOver) this.#ends.delete(lease);
-    return isOver;
+  #forget(lease: Lease): void {
+    this.ages.forget(lease);
+    const timing = this.#timings.get(lease);
+    if (timing === undefined) return;
+    this.#timings.delete(lease);
+    const others = this.#periods.get(timing.period);
+    if (others?.delete(timing) && others.size === 0) this.#periods.delete(timing.period);
   }
 
-  #look(): void {
-    this.#passedMs = this.#nowMs;
+  /** Returns a promise if leases expire. */
+  #look(): Promise<void> | null {
+    const nowMs = this.#nowMs;
+    if (this.#options.hasLeader()) this.ages.pass(nowMs - this.#passedMs);
+    this.#passedMs = nowMs;
     this.#lookedMs = this.#options.clock.now();
-    const now = Math.floor(this.#passedMs / lookMs);
-    if (!this.#isCounting) {
-      this.#period = now;
-      return;
-    }
-    const expired: Lease[] = [];
-    while (this.#period < now) {
+    const expired: Timing[] = [];
+    while (this.#period < Math.floor(nowMs / lookMs)) {
       this.#period++;
       const met = this.#periods.get(this.#period) ?? [];
       this.#periods.delete(this.#period);
-      for (const lease of met) {
-        if (this.#isOver(lease)) continue;
-        const endMs = this.#ends.get(lease) ?? 0;
-        if (endMs > this.#passedMs) this.#meetAt(lease, endMs);
-        else expired.push(lease);
+      for (const timing of met) {
+        if (timing.endMs > nowMs) this.#schedule(timing);
+        else expired.push(timing);
       }
     }
-    if (expired.length > 0) void this.#expire(expired);
+    return expired.length > 0 ? this.#expire(expired) : null;
   }
 
   /** Expires leases, `expiredAtOnce` at a time. The remaining ones are scheduled again. */
-  async #expire(leases: readonly Lease[]): Promise<void> {
-    const term = this.#leading;
-    for (let at = 0; at < leases.length && term !== null; at += expiredAtOnce) {
-      const some = leases.slice(at, at + expiredAtOnce);
+  async #expire(timings: readonly Timing[]): Promise<void> {
+    const { term } = this;
+    const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
+    for (let at = 0; at < timings.length; at += expiredAtOnce) {
+      const some = timings.slice(at, at + expiredAtOnce);
       // Meanwhile, they may have been renewed, or revoked and granted again with the same id.
-      const due = some.filter(
-        (lease) => !this.#isOver(lease) && (this.#ends.get(lease) ?? 0) <= this.#passedMs,
-      );
-      const ids = due.map(({ id }) => id);
-      for (const lease of due) this.#ends.set(lease, ending);
-      if (ids.length > 0 && (await this.#options.expire(term, ids))) {
-        this.expiredCount += ids.length;
-      }
+      const due = some.filter((timing) => isThere(timing) && timing.endMs <= this.#passedMs);
+      const ids = due.map(({ lease }) => lease.id);
+      for (const timing of due) timing.endMs = ending;
+      if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
       if (term !== this.#leading) return;
-      for (const lease of some) {
-        if (!this.#isOver(lease)) this.#meetAt(lease, this.#ends.get(lease) ?? 0);
-      }
+      for (const timing of some) if (isThere(timing)) this.#schedule(timing);
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Renews leases at any member, without a log entry. Only the leader counts the time, so the others ask it. Requests
+ * Renews leases at any member, short ones without a log entry. Only the leader counts the time, so the others ask it. Requests
  * that arrive together share one message.
  *
  * Before the leader answers, a quorum confirms that it still leads. Otherwise the client could rely on a lease that a
@@ -12,6 +12,7 @@ import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member.ts';
+import { isLong } from './lease-ages.ts';
 import { allowanceMs, type LeaseClock } from './lease-clock.ts';
 
 /** A question to the leader, or its answer, which repeats the number. */
@@ -22,6 +23,8 @@ interface LeaseNote {
   readonly ids: readonly bigint[];
   /** In seconds, one for each id. */
   readonly times: readonly number[];
+  /** The leader's term. Earlier versions do not send it: see `LeaseAges.learn`. */
+  readonly term: number;
 }
 
 const leaseNote: MessageType<LeaseNote> = new MessageType({
@@ -30,6 +33,7 @@ const leaseNote: MessageType<LeaseNote> = new MessageType({
   isRenewal: bool(3),
   ids: repeated(long(4)),
   times: repeated(int(5)),
+  term: int(6),
 });
 
 export interface LeaseTimesOptions {
@@ -44,9 +48,12 @@ interface Question {
   readonly id: bigint;
   readonly isRenewal: boolean;
   readonly untilMs: number;
-  readonly answer: (seconds: number) => void;
+  readonly answer: (seconds: number, term: number) => void;
   readonly fail: (error: { readonly code: number; readonly message: string }) => void;
 }
+
+/** Takes the leader's answer. */
+type Take = (times: readonly number[], term: number) => void;
 
 /** A positive number that no other lease has. */
 export function newLeaseId(): bigint {
@@ -66,14 +73,32 @@ export class LeaseTimes {
   #waiting: Question[] = [];
   #isFlushDue = false;
   #nextNumber = 1;
-  readonly #asked = new Map<
-    number,
-    { readonly from: string; take(times: readonly number[]): void }
-  >();
+  readonly #asked = new Map<number, { readonly from: string; readonly take: Take }>();
+  /** How many questions for `LeaseAges` have no answer yet. */
+  #openAges = 0;
   renewedCount = 0;
 
   constructor(options: LeaseTimesOptions) {
     this.#options = options;
+    options.clock.every(patienceMs / 2, () => this.#learnAges());
+  }
+
+  /** A member that has restarted asks the leader how old the long leases are. */
+  #learnAges(): void {
+    const { member, leaseClock } = this.#options;
+    const { leader } = member.replica;
+    if (this.#openAges > 0 || !member.hasCaughtUp || leader === null || leader === member.node)
+      return;
+    const { ages } = leaseClock;
+    const end = (): void => void this.#openAges--;
+    for (const lease of ages.unsure) {
+      const learn = (seconds: number, term: number): void => {
+        end();
+        ages.learn(lease, seconds, term);
+      };
+      this.ask(false, lease.id, learn, end);
+      if (++this.#openAges === maxIds) return;
+    }
   }
 
   /** Renews a lease, or asks for its remaining time: see `LeaseClock`. */
@@ -93,10 +118,19 @@ export class LeaseTimes {
     this.#isFlushDue = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const isRenewal of [true, false]) {
-      const questions = waiting.filter((question) => question.isRenewal === isRenewal);
+    const { leases } = this.#options.member.machine.keyspace;
+    const short: Question[] = [];
+    const long: Question[] = [];
+    const others: Question[] = [];
+    for (const question of waiting) {
+      const lease = leases.get(question.id);
+      if (!question.isRenewal) others.push(question);
+      // Short leases must not wait while the renewals of long ones are written.
+      else (lease !== undefined && isLong(lease) ? long : short).push(question);
+    }
+    for (const questions of [short, long, others]) {
       for (let at = 0; at < questions.length; at += maxIds) {
-        this.#askLeader(isRenewal, questions.slice(at, at + maxIds));
+        this.#askLeader(questions !== others, questions.slice(at, at + maxIds));
       }
     }
   }
@@ -106,20 +140,9 @@ export class LeaseTimes {
     const { leader } = member.replica;
     const ids = questions.map(({ id }) => id);
     let isOver = false;
-    const take = (times: readonly number[]): void => {
-      if (isOver) return;
-      isOver = true;
-      for (const [at, question] of questions.entries()) question.answer(times[at] ?? 0);
-    };
     const number = this.#nextNumber++;
-    if (leader === member.node) this.#answer(isRenewal, ids, take);
-    else if (leader !== null) {
-      this.#asked.set(number, { from: leader, take });
-      tell(leader, leaseNote.encode({ number, isRenewal, ids }));
-    }
-    clock.after(leader === null ? patienceMs / 5 : patienceMs, () => {
+    const cancel = clock.after(leader === null ? patienceMs / 5 : patienceMs, () => {
       this.#asked.delete(number);
-      if (isOver) return;
       isOver = true;
       const nowMs = clock.now();
       for (const question of questions) {
@@ -127,37 +150,53 @@ export class LeaseTimes {
         else question.fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       }
     });
+    const take: Take = (times, term) => {
+      if (isOver) return;
+      isOver = true;
+      cancel();
+      for (const [at, question] of questions.entries()) question.answer(times[at] ?? 0, term);
+    };
+    if (leader === member.node) this.#answer(isRenewal, ids, take);
+    else if (leader !== null) {
+      this.#asked.set(number, { from: leader, take });
+      tell(leader, leaseNote.encode({ number, isRenewal, ids }));
+    }
   }
 
   /** Calls `done` if this member leads, and a quorum has confirmed it. */
-  #answer(
-    isRenewal: boolean,
-    ids: readonly bigint[],
-    done: (times: readonly number[]) => void,
-  ): void {
+  #answer(isRenewal: boolean, ids: readonly bigint[], done: Take): void {
     const { member, leaseClock, clock } = this.#options;
+    const { term } = leaseClock;
+    if (term === 0) return;
     const startMs = clock.now();
+    const logging = isRenewal ? leaseClock.logRenewals(ids) : null;
+    if (logging !== null) {
+      return void logging.then((isLogged) => isLogged && this.#answer(isRenewal, ids, done));
+    }
     const isLate = (): boolean => clock.now() - startMs > allowanceMs;
     const read = (): void => {
       // A later leader may have begun to count since the confirmation.
-      if (!leaseClock.isCounting || isLate()) return;
+      if (leaseClock.term !== term || isLate()) return;
       if (isRenewal) this.renewedCount += ids.length;
-      done(ids.map((id) => (isRenewal ? leaseClock.renew(id) : leaseClock.remaining(id))));
+      done(
+        ids.map((id) => (isRenewal ? leaseClock.renew(id) : leaseClock.remaining(id))),
+        term,
+      );
     };
-    if (leaseClock.isCounting) member.query(read, { timeoutMs: allowanceMs, fail: () => {} });
+    member.query(read, { timeoutMs: allowanceMs, fail: () => {} });
   }
 
   /** Handles a message that another member has sent by `tell`. */
   receive(from: string, bytes: Uint8Array): void {
-    const { number, isAnswer, isRenewal, ids, times } = leaseNote.decode(bytes);
+    const { number, isAnswer, isRenewal, ids, times, term } = leaseNote.decode(bytes);
     if (isAnswer) {
       const asked = this.#asked.get(number);
       if (asked?.from !== from) return;
       this.#asked.delete(number);
-      return asked.take(times);
+      return asked.take(times, term);
     }
-    this.#answer(isRenewal, ids, (answer) => {
-      const note = { number, isAnswer: true, times: answer };
+    this.#answer(isRenewal, ids, (answer, ownTerm) => {
+      const note = { number, isAnswer: true, times: answer, term: ownTerm };
       this.#options.tell(from, leaseNote.encode(note));
     });
   }

@@ -1,15 +1,26 @@
 /** The request of the command that ends leases. */
 
-import { int, long, repeated } from '../../../rpc/protobuf/fields.ts';
+import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
-/** The leader of a term expires leases. With no ids, it only announces that it has taken over their timing. */
+/**
+ * The leader of a term expires leases. With no ids, it only announces that it has taken over their timing.
+ *
+ * The last two fields are for leases/lease-ages.ts. They do not change the machine's state, so they need no level:
+ * earlier versions skip them.
+ */
 export interface LeaseExpiry {
   readonly term: number;
   readonly ids: readonly bigint[];
+  /** Long leases that clients are renewing. */
+  readonly renewed: readonly bigint[];
+  /** Whether this leader writes such renewals to the log. */
+  readonly logsRenewals: boolean;
 }
 
 export const leaseExpiry: MessageType<LeaseExpiry> = new MessageType({
   term: int(1),
   ids: repeated(long(2)),
+  renewed: repeated(long(3)),
+  logsRenewals: bool(4),
 });

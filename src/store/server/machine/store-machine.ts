@@ -23,7 +23,7 @@ import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds, neededLevels } from './commands.ts';
 import type { KeyStorage } from './key-storage.ts';
-import { leaseExpiry } from './lease-expiry.ts';
+import { type LeaseExpiry, leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
@@ -63,6 +63,8 @@ export class StoreMachine
    * leader that lets it expire, or null if it is revoked.
    */
   onLeaseEnding: ((lease: Lease, revision: number, term: number | null) => void) | null = null;
+  /** Called before the command is applied. */
+  onLeaseExpiry: (expiry: LeaseExpiry) => void = () => {};
   onToken: (note: TokenNote) => void = () => {};
   /** Called when the roster may have changed. */
   onMembers: () => void = () => {};
@@ -268,7 +270,9 @@ export class StoreMachine
         return encodeResult(yield* keyspace.revokeInSteps(ID), nothing);
       }
       case commandKinds.leaseExpire: {
-        const { term, ids } = leaseExpiry.decode(request);
+        const expiry = leaseExpiry.decode(request);
+        const { term, ids } = expiry;
+        this.onLeaseExpiry(expiry);
         if (term >= keyspace.leases.term) this.#noteEnding(ids, term);
         return encodeResult(yield* keyspace.expireInSteps(term, ids), nothing);
       }

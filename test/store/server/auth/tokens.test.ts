@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
+import { AccessControl } from '../../../../src/store/mvcc/access.ts';
+import { maxTokens, Tokens } from '../../../../src/store/server/auth/tokens.ts';
 
 test('a token ends when it has not been used for its time to live', async () => {
   const clock = new VirtualClock();
@@ -17,4 +18,38 @@ test('a token ends when it has not been used for its time to live', async () => 
   assert.equal(tokens.find(used)?.user, 'anna');
   await clock.advance(1000);
   assert.equal(tokens.find(used), undefined);
+});
+
+test('a token is freed when it ends, also if nobody logs in any more', async () => {
+  const clock = new VirtualClock();
+  const tokens = new Tokens(clock, 1000);
+  const access = new AccessControl();
+  for (const user of ['anna', 'ben', 'carl']) {
+    access.addUser(user, 'password');
+    tokens.addLocal({ user, since: access.user(user).since }, access.revision);
+  }
+  const left = (): number => {
+    tokens.deleteEnded(access);
+    return tokens.size;
+  };
+  assert.equal(left(), 3);
+  access.changePassword('ben', 'another');
+  assert.equal(left(), 2);
+  access.deleteUser('carl');
+  assert.equal(left(), 1);
+  await clock.advance(1000);
+  assert.equal(left(), 0);
+});
+
+test('with too many tokens, those that were unused for longest end', () => {
+  const tokens = new Tokens(new VirtualClock(), 1000);
+  const [used = '', unused = ''] = ['anna', 'ben'].map((user) =>
+    tokens.addLocal({ user, since: 1 }, 1),
+  );
+  tokens.find(used);
+  for (let at = 1; at < maxTokens; at++) tokens.add({ user: 'carl', since: 1, digest: `${at}` }, 1);
+  assert.deepEqual(
+    [tokens.size, tokens.find(used)?.user, tokens.find(unused)],
+    [maxTokens, 'anna', undefined],
+  );
 });

@@ -1,38 +1,126 @@
 /** Compactions that the store makes by itself, on virtual time. */
 
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import {
   compactRegularly,
   type Retention,
 } from '../../../../src/store/server/kv/auto-compaction.ts';
+import { type Sample, SampleFile } from '../../../../src/store/server/kv/sample-file.ts';
 
 const minuteMs = 60_000;
+const hour: Retention = { mode: 'periodic', ms: 60 * minuteMs };
 
-/** Makes a revision each minute, and returns when each compaction came. */
-async function run(retention: Retention, minutes: number, leadsFrom = 0): Promise<string[]> {
-  const clock = new VirtualClock();
-  const made: string[] = [];
-  const minute = (): number => Math.floor(clock.now() / minuteMs);
-  compactRegularly({
-    retention,
-    clock,
-    revision: () => (minute() < leadsFrom ? null : minute()),
-    compact: (revision) => made.push(`${revision} at ${minute()}`),
-  });
-  await clock.advance(minutes * minuteMs);
-  return made;
+/** A member of a store that makes a revision each minute. */
+class Compacting {
+  readonly #clock = new VirtualClock();
+  /** Each compaction, and when it came. */
+  readonly made: string[] = [];
+  saved: readonly Sample[] = [];
+  isLeader = true;
+  lastRevision = Number.POSITIVE_INFINITY;
+  #compactRevision = -1;
+  #timers = new TimerScope(this.#clock);
+
+  start(retention: Retention): this {
+    const minute = (): number => Math.floor(this.#clock.now() / minuteMs);
+    this.#timers = new TimerScope(this.#clock);
+    compactRegularly({
+      retention,
+      clock: this.#timers,
+      keyspace: () => ({
+        revision: Math.min(minute(), this.lastRevision),
+        compactRevision: this.#compactRevision,
+      }),
+      isLeader: () => this.isLeader,
+      compact: (revision) => {
+        this.#compactRevision = revision;
+        this.made.push(`${revision} at ${minute()}`);
+      },
+      file: {
+        load: () => this.saved,
+        save: async (samples) => {
+          this.saved = samples;
+        },
+      },
+    });
+    return this;
+  }
+
+  stop(): void {
+    this.#timers.end();
+  }
+
+  async pass(minutes: number): Promise<void> {
+    await this.#clock.advance(minutes * minuteMs);
+  }
 }
 
 test('the states of the last hour can be read', async () => {
-  const made = await run({ mode: 'periodic', ms: 60 * minuteMs }, 80);
-  assert.deepEqual(made, ['5 at 65', '10 at 70', '15 at 75', '20 at 80']);
-  const late = await run({ mode: 'periodic', ms: 60 * minuteMs }, 80, 12);
-  assert.deepEqual(late, ['15 at 75', '20 at 80'], 'a new leader does not know earlier times');
+  const member = new Compacting().start(hour);
+  await member.pass(80);
+  assert.deepEqual(member.made, ['5 at 65', '10 at 70', '15 at 75', '20 at 80']);
 });
 
 test('the last thousand revisions can be read', async () => {
-  const made = await run({ mode: 'revision', revisions: 1000 }, 1011);
-  assert.deepEqual(made, ['5 at 1005', '10 at 1010']);
+  const member = new Compacting().start({ mode: 'revision', revisions: 1000 });
+  await member.pass(1011);
+  assert.deepEqual(member.made, ['5 at 1005', '10 at 1010']);
+});
+
+test('a member that leads only for a moment compacts what is due', async () => {
+  const member = new Compacting().start(hour);
+  member.isLeader = false;
+  await member.pass(79);
+  member.isLeader = true;
+  await member.pass(1);
+  assert.deepEqual(member.made, ['20 at 80']);
+});
+
+test('restarts do not begin the period again, and the time between them does not count', async () => {
+  const member = new Compacting();
+  for (let starts = 0; starts < 3; starts++) {
+    await member.start(hour).pass(25);
+    member.stop();
+    await member.pass(5);
+  }
+  assert.deepEqual(member.made, ['5 at 75', '10 at 80', '15 at 85']);
+});
+
+test('a store without writes is compacted once', async () => {
+  const member = new Compacting().start(hour);
+  member.lastRevision = 3;
+  await member.pass(200);
+  assert.deepEqual(member.made, ['3 at 65']);
+});
+
+test('a long retention needs few samples', async () => {
+  const member = new Compacting().start({ mode: 'periodic', ms: 10_000 * minuteMs });
+  await member.pass(10_010);
+  assert.deepEqual(member.made, ['5 at 10005']);
+  assert.ok(member.saved.length <= 502, `${member.saved.length} samples`);
+});
+
+test('samples of another cluster, and damaged ones, are not used', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const file = new SampleFile(directory, () => 'ours');
+  assert.deepEqual(file.load(), []);
+  await file.save([{ ageMs: 7, revision: 3 }]);
+  assert.deepEqual(file.load(), [{ ageMs: 7, revision: 3 }]);
+  assert.deepEqual(new SampleFile(directory, () => 'theirs').load(), []);
+  for (const text of [
+    '',
+    'null',
+    '{"cluster":"ours"}',
+    '{"cluster":"ours","samples":[{"ageMs":"1"}]}',
+  ]) {
+    writeFileSync(join(directory, 'compaction.json'), text);
+    assert.deepEqual(file.load(), [], text);
+  }
 });

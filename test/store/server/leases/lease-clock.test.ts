@@ -8,6 +8,7 @@ import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
+import { countRetained } from '../../../retained.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
@@ -17,7 +18,8 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
   const leaseClock = new LeaseClock({
     clock,
     leases: () => keyspace.leases,
-    async expire(term, ids) {
+    hasLeader: () => true,
+    async submit({ term, ids }) {
       if (!(await isAnswering())) return false;
       atOnce(keyspace.expireInSteps(term, ids));
       commands.push(ids.length);
@@ -205,7 +207,8 @@ test('a member that stops when it has just been elected does not try for ever to
   const leaseClock = new LeaseClock({
     clock,
     leases: () => new Keyspace().leases,
-    async expire() {
+    hasLeader: () => true,
+    async submit() {
       attempts++;
       return false;
     },
@@ -218,4 +221,19 @@ test('a member that stops when it has just been elected does not try for ever to
   await virtual.advance(10_000);
   assert.equal(attempts, 0);
   assert.equal(virtual.runNext(Number.MAX_SAFE_INTEGER), false, 'nothing keeps the process alive');
+});
+
+test('a lease that is revoked is freed at once, however long its time', async () => {
+  const { clock, keyspace, leaseClock, grant } = start();
+  leaseClock.lead(1);
+  await clock.advance(10);
+  const revoked = Array.from({ length: 100 }, (_, at) => {
+    const id = BigInt(at + 1);
+    grant(id, 1_000_000 + at);
+    const lease = new WeakRef(keyspace.leases.get(id) ?? {});
+    assert.equal(leaseClock.ages.unsure.size, at === 0 ? 1 : 0);
+    atOnce(keyspace.revokeInSteps(id));
+    return lease;
+  });
+  assert.equal(await countRetained(revoked), 0);
 });

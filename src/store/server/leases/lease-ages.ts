@@ -1,0 +1,99 @@
+/**
+ * Counts, on every member, for how long each long lease has not been renewed. Without it, a lease would never end in a
+ * cluster that elects more often than its time to live.
+ *
+ * The leader writes the renewal of a long lease to the log before it answers, unless it has done so less than
+ * `slackMs / 2` before. So the next leader may continue its own count, if it adds `slackMs`. A member that is not sure
+ * counts too little:
+ *
+ * - It counts from 0 after its start, and after a snapshot from the leader. Then it asks the leader: see `learn`.
+ * - It counts from 0 after a leader of an earlier version, which does not write renewals to the log.
+ * - Time without a leader does not count, because clients cannot renew.
+ *
+ * etcd's checkpoints do the reverse: they write the remaining time of each long lease to the log, every five minutes.
+ */
+
+import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { LeaseExpiry } from '../machine/lease-expiry.ts';
+
+/** A new leader adds this to the time that a lease has left, in milliseconds. */
+export const slackMs = 60_000;
+
+/** Other leases get their whole time from a new leader anyway. */
+export const isLong = (lease: Lease): boolean => 1000 * lease.ttl > slackMs;
+
+/** The ages of one set of leases. A snapshot from the leader replaces the set. */
+export class LeaseAges {
+  readonly leases: Leases;
+  #countedMs = 0;
+  /** When each lease was granted or renewed, in `#countedMs`. */
+  readonly #renewedMs = new Map<Lease, number>();
+  /** The same for all other leases. */
+  #othersMs = 0;
+  /** The newest term whose leader is known to write renewals to the log. */
+  #loggedTerm: number | null = null;
+  /** The leases about which the leader may know more. Null until `unsure` is first read. */
+  #unsure: Set<Lease> | null = null;
+
+  constructor(leases: Leases) {
+    this.leases = leases;
+  }
+
+  /** Counts time in which there was a leader. */
+  pass(ms: number): void {
+    this.#countedMs += ms;
+  }
+
+  /** The time that a new leader must give a lease, in milliseconds. */
+  leftMs(lease: Lease): number {
+    const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#othersMs);
+    const ttlMs = 1000 * lease.ttl;
+    return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + slackMs);
+  }
+
+  /** Called when the log grants or renews a lease. */
+  restart(lease: Lease): void {
+    if (!isLong(lease)) return;
+    this.#renewedMs.set(lease, this.#countedMs);
+    this.#unsure?.delete(lease);
+  }
+
+  forget(lease: Lease): void {
+    this.#renewedMs.delete(lease);
+    this.#unsure?.delete(lease);
+  }
+
+  /** Called before the machine applies a leader's command. */
+  follow({ term, renewed, logsRenewals }: LeaseExpiry): void {
+    if (term > this.leases.term && this.#loggedTerm !== this.leases.term) {
+      this.#renewedMs.clear();
+      this.#unsure?.clear();
+      this.#othersMs = this.#countedMs;
+    }
+    if (logsRenewals && term >= this.leases.term) this.#loggedTerm = term;
+    for (const id of renewed) {
+      const lease = this.leases.get(id);
+      if (lease !== undefined) this.restart(lease);
+    }
+  }
+
+  /** The leases to ask the leader about. Read it only when this member has caught up with the log. */
+  get unsure(): ReadonlySet<Lease> {
+    this.#unsure ??= new Set([...this.leases.all()].filter(isLong));
+    return this.#unsure;
+  }
+
+  /**
+   * Takes the leader's answer, unless the log has renewed the lease since the question.
+   *
+   * @param seconds the time that the lease has left, rounded down; -1 if it has ended
+   * @param loggedTerm the leader's term; 0 if it does not write renewals to the log
+   */
+  learn(lease: Lease, seconds: number, loggedTerm: number): void {
+    if (!this.#unsure?.delete(lease) || seconds < 0 || loggedTerm === 0) return;
+    if (loggedTerm === this.leases.term) this.#loggedTerm = loggedTerm;
+    const renewedMs = this.#countedMs - 1000 * (lease.ttl - seconds - 1);
+    const ownMs = this.#renewedMs.get(lease) ?? this.#othersMs;
+    this.#renewedMs.set(lease, Math.min(renewedMs, ownMs));
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * Things come and go at a member, each with a long time to live. The member's memory must stay flat. `CHURN` says how
+ * many of each kind, and `CHURN_MEMBERS` how many members there are. Each test prints the memory of each member.
+ */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { test } from 'node:test';
+import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
+import {
+  campaignRequest,
+  campaignResponse,
+  leaderRequest,
+  lockRequest,
+  lockResponse,
+  proclaimRequest,
+  unlockRequest,
+} from '../../../src/store/api/concurrency.ts';
+import {
+  compactionRequest,
+  putRequest,
+  rangeRequest,
+  rangeResponse,
+} from '../../../src/store/api/kv.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts';
+import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
+import { deep } from '../../deep.ts';
+import { Members } from './members.ts';
+
+const count = Number(process.env['CHURN'] ?? 100_000);
+const memberCount = Number(process.env['CHURN_MEMBERS'] ?? 1);
+const rounds = 10;
+const atOnce = 200;
+const TTL = 1_000_000;
+const long = { timeoutMs: 1000 * TTL };
+
+/** The log's tail and compiled code vary by this much, in bytes. */
+const noiseBytes = 4_000_000;
+
+class Churning {
+  readonly port: number;
+  readonly #client: GrpcClient;
+
+  constructor(port: number, client: GrpcClient) {
+    this.port = port;
+    this.#client = client;
+  }
+
+  call(method: string, request: Uint8Array): Promise<Buffer> {
+    return this.#client.unary(`/${method}`, request, long);
+  }
+
+  /** Opens a stream, and cancels it after its first answer. */
+  visit(method: string, request: Uint8Array): Promise<void> {
+    return new Promise((resolve) => {
+      const stream = this.#client.stream(`/${method}`, long, {
+        onMessage: () => stream.cancel(),
+        onEnd: () => resolve(),
+      });
+      stream.send(request);
+    });
+  }
+
+  async compact(): Promise<void> {
+    await this.call('etcdserverpb.KV/Put', putRequest.encode({ key: 'k' }));
+    const answer = await this.call('etcdserverpb.KV/Range', rangeRequest.encode({ key: 'k' }));
+    const revision = rangeResponse.decode(answer).kvs[0]?.modRevision ?? 0;
+    await this.call(
+      'etcdserverpb.KV/Compact',
+      compactionRequest.encode({ revision, physical: true }),
+    );
+  }
+}
+
+/** Lets one thing come and go. Lease 1 exists. */
+const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unknown> } = {
+  async leases(at, n) {
+    const ID = BigInt(n + 2);
+    await at.call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL: TTL + n }));
+    await at.visit('etcdserverpb.Lease/LeaseKeepAlive', leaseRequest.encode({ ID }));
+    await at.call('etcdserverpb.Lease/LeaseRevoke', leaseRequest.encode({ ID }));
+  },
+  watches(at, n) {
+    const rangeEnd = ['', `w${n}0`, 'x'][n % 3] ?? '';
+    const createRequest = watchCreateRequest.create({
+      key: `w${n}/`,
+      rangeEnd,
+      startRevision: n % 2,
+    });
+    return at.visit('etcdserverpb.Watch/Watch', watchRequest.encode({ createRequest }));
+  },
+  async locks(at, n) {
+    const answer = await at.call(
+      'v3lockpb.Lock/Lock',
+      lockRequest.encode({ name: `l${n}`, lease: 1n }),
+    );
+    await at.call(
+      'v3lockpb.Lock/Unlock',
+      unlockRequest.encode({ key: lockResponse.decode(answer).key }),
+    );
+  },
+  async elections(at, n) {
+    const name = `e${n}`;
+    const answer = await at.call(
+      'v3electionpb.Election/Campaign',
+      campaignRequest.encode({ name, lease: 1n }),
+    );
+    await at.visit('v3electionpb.Election/Observe', leaderRequest.encode({ name }));
+    await at.call(
+      'v3electionpb.Election/Resign',
+      proclaimRequest.encode({ leader: campaignResponse.decode(answer).leader }),
+    );
+  },
+  calls: (at, n) =>
+    n % 2 === 0
+      ? at.call('etcdserverpb.KV/Put', putRequest.encode({ key: 'k' }))
+      : at.call('etcdserverpb.KV/Range', rangeRequest.encode({ key: 'k' })),
+  async connections({ port }, n) {
+    const socket = connect(port, '127.0.0.1');
+    await once(socket, 'connect');
+    if (n % 3 === 1) {
+      socket.write('GET /version HTTP/1.1\r\nHost: member\r\n\r\n');
+      await once(socket, 'data');
+    } else if (n % 3 === 2) {
+      await new GrpcClient(socket, 'member').unary('/grpc.health.v1.Health/Check', Buffer.alloc(0));
+    }
+    // A reset frees the port at once.
+    socket.resetAndDestroy();
+  },
+};
+
+for (const [name, comeAndGo] of Object.entries(kinds)) {
+  test(`memory stays flat while ${name} come and go`, deep, async (context) => {
+    const members = await Members.probed(memberCount, [
+      '--unsafe-no-fsync',
+      '--snapshot-count',
+      '100',
+    ]);
+    const [port = 0] = members.ports;
+    const client = await GrpcClient.connect(port);
+    context.after(() => client.close());
+    const at = new Churning(port, client);
+    await at.call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL }));
+    const retained = members.ports.map((): number[] => []);
+    let next = 0;
+    for (let round = 1; round <= rounds; round++) {
+      const work = async (): Promise<void> => {
+        while (next < (round * count) / rounds) await comeAndGo(at, next++);
+      };
+      await Promise.all(Array.from({ length: atOnce }, work));
+      await at.compact();
+      for (const [member, bytes] of retained.entries())
+        bytes.push(Number(await members.probe(member, 'memory')));
+    }
+    for (const bytes of retained) {
+      context.diagnostic(
+        `${count} ${name}, MB: ${bytes.map((each) => (each / 1e6).toFixed(1)).join(' ')}`,
+      );
+    }
+    for (const bytes of retained) {
+      const growth = Math.min(...bytes.slice(-3)) - Math.max(...bytes.slice(0, 3));
+      assert.ok(growth < noiseBytes, `it has grown by ${growth} bytes`);
+    }
+  });
+}

@@ -1,0 +1,198 @@
+/** Long leases in a cluster that elects and restarts often, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { TimerScope } from '../../../../src/replica/timer-scope.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
+import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
+import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
+import type { Member } from '../../../../src/store/server/member.ts';
+
+interface Running {
+  readonly keyspace: Keyspace;
+  readonly timers: TimerScope;
+  readonly leaseClock: LeaseClock;
+  readonly times: LeaseTimes;
+}
+
+const names = ['a', 'b', 'c'];
+
+/** Three members that apply each command at once. */
+class Cluster {
+  readonly #clock = new VirtualClock();
+  readonly #members = new Map<string, Running>();
+  #term = 0;
+  #leader: string | null = null;
+  /** Whether the leader writes no renewals to the log. */
+  #isEarlierVersion = false;
+  commandCount = 0;
+
+  constructor() {
+    for (const name of names) this.restart(name);
+  }
+
+  get nowMs(): number {
+    return this.#clock.now();
+  }
+
+  /** It keeps its leases, and forgets their times. */
+  restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? new Keyspace()): void {
+    this.#members.get(node)?.timers.end();
+    if (this.#leader === node) this.#leader = null;
+    const clock = new TimerScope(this.#clock);
+    const leaseClock = new LeaseClock({
+      clock,
+      leases: () => keyspace.leases,
+      hasLeader: () => this.#leader !== null,
+      submit: async (expiry) => this.#apply(expiry),
+    });
+    const replica = Object.defineProperty({}, 'leader', { get: () => this.#leader });
+    const query = (read: () => void): void => read();
+    const member = {
+      node,
+      replica,
+      machine: { keyspace },
+      hasCaughtUp: true,
+      query,
+    } as unknown as Member;
+    const tell = (to: string, bytes: Uint8Array): void => {
+      // An earlier version sends no term: the last value of field 6 counts.
+      const isAnswer = node === this.#leader;
+      const sent =
+        this.#isEarlierVersion && isAnswer
+          ? Buffer.concat([bytes, Uint8Array.of(6 * 8, 0)])
+          : bytes;
+      this.#members.get(to)?.times.receive(node, sent);
+    };
+    const times = new LeaseTimes({ member, leaseClock, clock, tell });
+    this.#members.set(node, { keyspace, timers: clock, leaseClock, times });
+  }
+
+  #apply(expiry: LeaseExpiry): boolean {
+    this.commandCount++;
+    const written = this.#isEarlierVersion
+      ? { ...expiry, renewed: [], logsRenewals: false }
+      : expiry;
+    for (const { keyspace, leaseClock } of this.#members.values()) {
+      leaseClock.ages.follow(written);
+      atOnce(keyspace.expireInSteps(expiry.term, expiry.ids));
+    }
+    return true;
+  }
+
+  async elect(leader: string | null, isEarlierVersion = false): Promise<void> {
+    [this.#leader, this.#isEarlierVersion] = [leader, isEarlierVersion];
+    this.#term++;
+    for (const [name, { leaseClock }] of this.#members)
+      leaseClock.lead(name === leader ? this.#term : null);
+    await setImmediate();
+  }
+
+  grant(id: bigint, ttl: number): void {
+    for (const { keyspace, leaseClock } of this.#members.values())
+      leaseClock.granted(keyspace.leases.grant(id, ttl));
+  }
+
+  /** Resolves to the time to live that is promised, in seconds. */
+  async renew(id: bigint): Promise<number> {
+    let promised = 0;
+    const answer = (ttl: number): void => {
+      promised = ttl;
+    };
+    this.#members.get('a')?.times.ask(true, id, answer, () => {});
+    await this.pass(0);
+    await setImmediate();
+    return promised;
+  }
+
+  has(id: bigint): boolean {
+    return this.#members.get('a')?.keyspace.leases.get(id) !== undefined;
+  }
+
+  async pass(seconds: number): Promise<void> {
+    await this.#clock.advance(1000 * seconds);
+  }
+}
+
+test('a long lease ends although leaders change more often than its time to live', async () => {
+  const cluster = new Cluster();
+  await cluster.elect('a');
+  cluster.grant(1n, 600);
+  for (let round = 1; cluster.has(1n) && round < 20; round++) {
+    await cluster.elect(names[round % 3] ?? null);
+    await cluster.pass(70);
+  }
+  assert.equal(cluster.nowMs, 700_000);
+});
+
+test('it also ends although one member after the other restarts', async () => {
+  const cluster = new Cluster();
+  await cluster.elect('a');
+  cluster.grant(1n, 600);
+  for (let round = 1; cluster.has(1n) && round < 30; round++) {
+    const name = names[round % 3] ?? '';
+    cluster.restart(name);
+    await cluster.pass(1);
+    await cluster.elect(name);
+    await cluster.pass(199);
+  }
+  assert.equal(cluster.nowMs, 800_000);
+});
+
+test('time without a leader does not count', async () => {
+  const cluster = new Cluster();
+  await cluster.elect('a');
+  cluster.grant(1n, 200);
+  await cluster.elect(null);
+  await cluster.pass(300);
+  await cluster.elect('b');
+  await cluster.pass(200);
+  assert.ok(cluster.has(1n));
+});
+
+test('renewals of short leases are not written to the log, and those of long ones rarely', async () => {
+  const cluster = new Cluster();
+  await cluster.elect('b');
+  cluster.grant(1n, 60);
+  cluster.grant(2n, 61);
+  cluster.commandCount = 0;
+  for (let second = 0; second < 60; second++) {
+    assert.deepEqual([await cluster.renew(1n), await cluster.renew(2n)], [60, 61]);
+    await cluster.pass(1);
+  }
+  assert.equal(cluster.commandCount, 2);
+});
+
+test('no lease ends early, whoever leads, restarts, or runs an earlier version', async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const random = createRandom(seed);
+    const draw = (below: number): number => nextInteger(random, 0, below);
+    const cluster = new Cluster();
+    await cluster.elect('a');
+    const promised = new Map<bigint, number>();
+    for (let step = 1; step < 150; step++) {
+      const [kind, name = ''] = [draw(30), names[draw(3)]];
+      if (kind === 0) cluster.restart(name);
+      if (kind < 3) await cluster.elect(names[draw(3)] ?? null, draw(4) === 0);
+      const ttl = 50 + draw(200);
+      cluster.grant(BigInt(step), ttl);
+      promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
+      for (const id of promised.keys()) {
+        const renewed = draw(15) === 0 ? await cluster.renew(id) : 0;
+        if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
+      }
+      await cluster.pass(draw(20));
+      for (const [id, untilMs] of promised) {
+        if (cluster.has(id)) continue;
+        assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} ends early`);
+        promised.delete(id);
+      }
+    }
+    assert.ok(promised.size < 120, `seed ${seed}: leases end`);
+  }
+});

@@ -6,7 +6,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import {
   campaignRequest,
@@ -25,7 +26,10 @@ import {
 } from '../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts';
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
+import { AccessControl } from '../../../src/store/mvcc/access.ts';
+import { Tokens } from '../../../src/store/server/auth/tokens.ts';
 import { deep } from '../../deep.ts';
+import { collectAll } from '../../retained.ts';
 import { Members } from './members.ts';
 
 const count = Number(process.env['CHURN'] ?? 100_000);
@@ -153,14 +157,39 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
       for (const [member, bytes] of retained.entries())
         bytes.push(Number(await members.probe(member, 'memory')));
     }
-    for (const bytes of retained) {
-      context.diagnostic(
-        `${count} ${name}, MB: ${bytes.map((each) => (each / 1e6).toFixed(1)).join(' ')}`,
-      );
-    }
-    for (const bytes of retained) {
-      const growth = Math.min(...bytes.slice(-3)) - Math.max(...bytes.slice(0, 3));
-      assert.ok(growth < noiseBytes, `it has grown by ${growth} bytes`);
-    }
+    assertFlat(context, name, retained);
   });
+}
+
+// A real login takes too long, because its password is hashed.
+test('memory stays flat while tokens come and go', deep, async (context) => {
+  const clock = new VirtualClock();
+  const tokens = new Tokens(clock, 1000 * TTL);
+  const access = new AccessControl();
+  access.addUser('anna', '');
+  const bytes: number[] = [];
+  for (let round = 1; round <= rounds; round++) {
+    const { since } = access.user('anna');
+    for (let n = 0; n < count / rounds; n++)
+      tokens.addLocal({ user: 'anna', since }, access.revision);
+    if (round % 2 === 0) await clock.advance(1000 * TTL);
+    else access.changePassword('anna', '');
+    tokens.deleteEnded(access);
+    collectAll();
+    bytes.push(process.memoryUsage().heapUsed);
+  }
+  assertFlat(context, 'tokens', [bytes]);
+});
+
+/** @param retained for each process, its bytes after each round */
+function assertFlat(context: TestContext, name: string, retained: readonly number[][]): void {
+  for (const bytes of retained) {
+    context.diagnostic(
+      `${count} ${name}, MB: ${bytes.map((each) => (each / 1e6).toFixed(1)).join(' ')}`,
+    );
+  }
+  for (const bytes of retained) {
+    const growth = Math.min(...bytes.slice(-3)) - Math.max(...bytes.slice(0, 3));
+    assert.ok(growth < noiseBytes, `it has grown by ${growth} bytes`);
+  }
 }

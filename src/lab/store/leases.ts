@@ -231,7 +231,7 @@ const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 /**
  * The age of each lease since its last renewal. It only counts time in which the store answers, because a
  * slow machine also stops the store's clocks. And it begins again with each term, because a new leader
- * gives all leases their whole time.
+ * gives such short leases their whole time.
  */
 export class LeaseAges {
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; ageMs: number }>();

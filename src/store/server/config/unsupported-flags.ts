@@ -45,8 +45,9 @@ const reasons: { readonly [name: string]: string } = {
   'txn-mode-write-with-shared-buffer': engine,
   'compact-hash-check-enabled': 'members compare their keys: see --corrupt-check-time',
   'compact-hash-check-time': 'members compare their keys: see --corrupt-check-time',
-  'enable-lease-checkpoint': 'a new leader gives each lease its whole time again',
-  'enable-lease-checkpoint-persist': 'a new leader gives each lease its whole time again',
+  'enable-lease-checkpoint': 'leases of more than a minute always keep their age over elections',
+  'enable-lease-checkpoint-persist':
+    'leases of more than a minute always keep their age over elections',
   'downgrade-check-time': 'a new version starts to count when all members have it',
   'v2-deprecation': 'there is no v2 API',
   'socket-reuse-address': 'each address belongs to one process',

@@ -5,6 +5,8 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
+import type { HttpExchange } from '../../../../src/store/server/http/http-exchange.ts';
+import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
 import { surviving, systemCodeOf } from '../../../../src/store/server/log/failed-tasks.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -63,4 +65,21 @@ test('garbage collection that has failed is reported, and continues without anot
   await virtual.advance(10_000);
   while (mock.callCount() < 2) await setImmediate();
   assert.deepEqual(lines, ['EIO: failed']);
+});
+
+test('an HTTP route that fails still answers its client', async () => {
+  const statuses: number[] = [];
+  const exchange = {
+    verb: 'GET',
+    target: '/metrics',
+    begin: (status: number) => statuses.push(status),
+    write() {},
+    end() {},
+  };
+  const options = { registry: { collect: () => assert.fail('broken') } };
+  await assert.rejects(
+    answerHttp(options as unknown as HttpOptions, exchange as unknown as HttpExchange),
+    /broken/,
+  );
+  assert.deepEqual(statuses, [500]);
 });

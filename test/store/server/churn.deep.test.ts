@@ -42,6 +42,9 @@ const long = { timeoutMs: 1000 * TTL };
 /** The log's tail and compiled code vary by this much, in bytes. */
 const noiseBytes = 4_000_000;
 
+/** In bytes. */
+type Retained = readonly [heap: number, buffers: number];
+
 class Churning {
   readonly port: number;
   readonly #client: GrpcClient;
@@ -146,7 +149,7 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
     context.after(() => client.close());
     const at = new Churning(port, client);
     await at.call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL }));
-    const retained = members.ports.map((): number[] => []);
+    const retained = members.ports.map((): Retained[] => []);
     let next = 0;
     for (let round = 1; round <= rounds; round++) {
       const work = async (): Promise<void> => {
@@ -155,7 +158,7 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
       await Promise.all(Array.from({ length: atOnce }, work));
       await at.compact();
       for (const [member, bytes] of retained.entries())
-        bytes.push(Number(await members.probe(member, 'memory')));
+        bytes.push(JSON.parse(await members.probe(member, 'memory')));
     }
     assertFlat(context, name, retained);
   });
@@ -167,7 +170,7 @@ test('memory stays flat while tokens come and go', deep, async (context) => {
   const tokens = new Tokens(clock, 1000 * TTL);
   const access = new AccessControl();
   access.addUser('anna', '');
-  const bytes: number[] = [];
+  const bytes: Retained[] = [];
   for (let round = 1; round <= rounds; round++) {
     const { since } = access.user('anna');
     for (let n = 0; n < count / rounds; n++)
@@ -176,20 +179,25 @@ test('memory stays flat while tokens come and go', deep, async (context) => {
     else access.changePassword('anna', '');
     tokens.deleteEnded(access);
     collectAll();
-    bytes.push(process.memoryUsage().heapUsed);
+    const { heapUsed, external } = process.memoryUsage();
+    bytes.push([heapUsed, external]);
   }
   assertFlat(context, 'tokens', [bytes]);
 });
 
-/** @param retained for each process, its bytes after each round */
-function assertFlat(context: TestContext, name: string, retained: readonly number[][]): void {
-  for (const bytes of retained) {
-    context.diagnostic(
-      `${count} ${name}, MB: ${bytes.map((each) => (each / 1e6).toFixed(1)).join(' ')}`,
-    );
+/**
+ * Buffers are only printed. Each new key fills the engine's memtables and cache, up to their own limits.
+ *
+ * @param retained for each process, its memory after each round
+ */
+function assertFlat(context: TestContext, name: string, retained: readonly Retained[][]): void {
+  for (const samples of retained) {
+    const texts = samples.map((parts) => parts.map((bytes) => (bytes / 1e6).toFixed(1)).join('+'));
+    context.diagnostic(`${count} ${name}, MB of heap+buffers: ${texts.join(' ')}`);
   }
-  for (const bytes of retained) {
-    const growth = Math.min(...bytes.slice(-3)) - Math.max(...bytes.slice(0, 3));
-    assert.ok(growth < noiseBytes, `it has grown by ${growth} bytes`);
+  for (const samples of retained) {
+    const heaps = samples.map(([heap]) => heap);
+    const growth = Math.min(...heaps.slice(-3)) - Math.max(...heaps.slice(0, 3));
+    assert.ok(growth < noiseBytes, `the heap has grown by ${growth} bytes`);
   }
 }

@@ -2,19 +2,19 @@
  * Tests load this into the process of a member, with `--import`. It obeys the lines of stdin, and answers each with a
  * line on stdout:
  *
- * - `memory`: collects garbage, and answers with the bytes that stay.
+ * - `memory`: collects garbage, and answers with the bytes that stay in the heap and in buffers, as a JSON array.
  * - `throw CODE`, `reject CODE`: a timer or a promise fails with this code of a system call, or with `-` for none.
  */
 
 import { createInterface } from 'node:readline';
 import { collectAll } from '../../retained.ts';
 
-function retainedBytes(): number {
+function retainedBytes(): string {
   // Buffers are freed by the collection after the one that finds them.
   collectAll();
   collectAll();
   const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external;
+  return JSON.stringify([heapUsed, external]);
 }
 
 createInterface({ input: process.stdin }).on('line', (line) => {

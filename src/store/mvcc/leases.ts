@@ -14,6 +14,10 @@ export interface Lease {
   readonly keys: ReadonlySet<string>;
 }
 
+/** About how much memory a lease takes with its timer, and a key of it besides its name; in bytes. */
+const leaseBytes = 500;
+const keyBytes = 60;
+
 export class Leases {
   readonly #leases = new Map<
     bigint,
@@ -25,6 +29,13 @@ export class Leases {
   onMoved: (key: string, before: bigint, after: bigint) => void = () => {};
   /** Called when a lease has ended. */
   onRemoved: (lease: Lease) => void = () => {};
+
+  #keysBytes = 0;
+
+  /** About how much memory they take, also when the keys are on disk. */
+  get bytes(): number {
+    return leaseBytes * this.#leases.size + this.#keysBytes;
+  }
 
   get size(): number {
     return this.#leases.size;
@@ -55,13 +66,16 @@ export class Leases {
   /** Moves a key from one lease to another. 0 means no lease. */
   move(key: string, before: bigint, after: bigint): void {
     if (before === after) return;
-    this.#leases.get(before)?.keys.delete(key);
-    this.#leases.get(after)?.keys.add(key);
+    if (this.#leases.get(before)?.keys.delete(key)) this.#keysBytes -= keyBytes + key.length;
+    this.restoreKey(key, after);
     this.onMoved(key, before, after);
   }
 
   /** Attaches a restored key to its lease. */
   restoreKey(key: string, lease: bigint): void {
-    this.#leases.get(lease)?.keys.add(key);
+    const keys = this.#leases.get(lease)?.keys;
+    if (keys === undefined || keys.has(key)) return;
+    keys.add(key);
+    this.#keysBytes += keyBytes + key.length;
   }
 }

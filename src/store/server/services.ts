@@ -23,6 +23,7 @@ import { rangeStream } from './kv/range-stream.ts';
 import { Reads } from './kv/reads.ts';
 import { SampleFile } from './kv/sample-file.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
+import { leaseRoom } from './leases/lease-room.ts';
 import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
@@ -181,9 +182,11 @@ export class Services {
     };
     clock.every(1000, () => tokens.deleteEnded(machine.access));
     const isolation = new Isolation(member, clock);
+    const leases = () => machine.keyspace.leases;
+    const limits = { checkLeases: leaseRoom(leases, flags.memory.leasesBytes, problems), ...flags };
     const reads = new Reads(flags.memory.answersBytes, clock);
     const methods = [
-      ...kvService(member, reads, flags),
+      ...kvService(member, reads, limits),
       rangeStream(member, reads),
       ...watchService(member, {
         hub,
@@ -191,7 +194,7 @@ export class Services {
         maxFragmentBytes: maxMessageBytes,
         progressIntervalMs: flags.progressIntervalMs,
       }),
-      ...leaseService(member, times, flags),
+      ...leaseService(member, times, limits),
       ...concurrencyServices(member, new Locks({ member, hub, times, clock })),
       snapshotService(member, clock),
       ...browseService(member, clock),

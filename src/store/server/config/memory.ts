@@ -15,7 +15,7 @@ export function availableMemoryBytes(): number {
   return Math.min(totalmem(), constrained, getHeapStatistics().heap_size_limit);
 }
 
-/** All in bytes. Together they are about half of the budget. The rest is for Node.js and for garbage. */
+/** All in bytes. Few of them are full at the same time. The rest of the budget is for Node.js and for garbage. */
 export interface MemoryLimits {
   readonly budgetBytes: number;
   /** Keys are in memory up to this size. A larger state is on disk, and has memtables and a cache instead. */
@@ -37,6 +37,8 @@ export interface MemoryLimits {
   readonly answersBytes: number;
   /** The events of one revision, while they are read for watches. */
   readonly revisionBytes: number;
+  /** Leases, and the names of their keys. */
+  readonly leasesBytes: number;
 }
 
 export function memoryLimits(budgetBytes: number): MemoryLimits {
@@ -57,6 +59,7 @@ export function memoryLimits(budgetBytes: number): MemoryLimits {
     requestsBytes: part(16),
     answersBytes: part(12),
     revisionBytes: part(12),
+    leasesBytes: part(6),
   };
 }
 

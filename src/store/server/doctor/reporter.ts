@@ -125,7 +125,7 @@ export class Reporter {
 function reported(open: readonly OpenProblem[]): ReportedProblem[] {
   const counts = new Map<string, number>();
   return open.flatMap(({ key, peer = '', what, cause, remedy }) => {
-    const [kind = ''] = key.split(/[: ]/);
+    const [kind = ''] = key.split(':');
     const count = counts.get(kind) ?? 0;
     counts.set(kind, count + 1);
     if (count >= maxOfKind) return [];

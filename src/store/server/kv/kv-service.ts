@@ -5,6 +5,7 @@ import { apiError } from '../../api/errors.ts';
 import {
   compactionRequest,
   deleteRangeRequest,
+  type PutRequest,
   putRequest,
   type RequestOp,
   rangeRequest,
@@ -25,6 +26,8 @@ export interface KvLimits {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly quotaBytes: number;
+  /** Throws if there is no room for another lease, or key with a lease. */
+  readonly checkLeases: () => void;
 }
 
 /** The size that a request has in the log besides its own bytes, as etcd counts it. */
@@ -83,6 +86,7 @@ export function kvService(
         const requestPut = putRequest.decode(bytes);
         checkPut(requestPut);
         member.checkSpace(limits.quotaBytes);
+        if (requestPut.lease !== 0n) limits.checkLeases();
         write(commandKinds.put, bytes, call, { requestPut });
       }),
     ],
@@ -100,7 +104,8 @@ export function kvService(
         const request = txnRequest.decode(bytes);
         checkTxn(request, limits.maxTxnOps);
         if (!isReadOnly(request)) {
-          if (hasPut(request)) member.checkSpace(limits.quotaBytes);
+          if (hasPut(request, () => true)) member.checkSpace(limits.quotaBytes);
+          if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
           return write(commandKinds.txn, bytes, call, { requestTxn: request });
         }
         read(bytes, call, isSerializable(request), () =>
@@ -122,11 +127,11 @@ export function kvService(
   ];
 }
 
-function hasPut({ success, failure }: TxnRequest): boolean {
-  return [...success, ...failure].some(
-    ({ requestPut, requestTxn }) =>
-      requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),
-  );
+function hasPut({ success, failure }: TxnRequest, isMeant: (put: PutRequest) => boolean): boolean {
+  const has = ({ requestPut, requestTxn }: RequestOp): boolean =>
+    (requestPut !== undefined && isMeant(requestPut)) ||
+    (requestTxn !== undefined && hasPut(requestTxn, isMeant));
+  return success.some(has) || failure.some(has);
 }
 
 function isReadOnly({ success, failure }: TxnRequest): boolean {

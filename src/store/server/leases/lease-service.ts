@@ -1,6 +1,6 @@
 /** etcd's lease service. */
 
-import type { MessageReceiver, Method, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
   leaseGrantRequest,
@@ -10,6 +10,7 @@ import {
   leaseTimeToLiveRequest,
   leaseTimeToLiveResponse,
 } from '../../api/lease.ts';
+import type { KvLimits } from '../kv/kv-service.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, unary } from '../net/unary.ts';
@@ -24,7 +25,7 @@ const maxOpenRenewals = 100_000;
 export function leaseService(
   member: Member,
   times: LeaseTimes,
-  { quotaBytes }: { readonly quotaBytes: number },
+  { quotaBytes, checkLeases }: Pick<KvLimits, 'quotaBytes' | 'checkLeases'>,
 ): [path: string, method: Method][] {
   return [
     [
@@ -32,6 +33,7 @@ export function leaseService(
       unary((bytes, call) => {
         const { TTL, ID } = leaseGrantRequest.decode(bytes);
         member.checkSpace(quotaBytes);
+        checkLeases();
         if (TTL > ttls.most) throw apiError('ttlTooLarge');
         const request = { TTL: Math.max(TTL, ttls.least), ID: ID || newLeaseId() };
         member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
@@ -62,7 +64,7 @@ export function leaseService(
             ...(keys && { keys: [...(lease?.keys ?? [])] }),
           };
           const response = { ID, TTL: isThere ? remaining : -1, ...(isThere && known) };
-          call.reply(member.header(), leaseTimeToLiveResponse.encode(response));
+          replyIfRoom(call, member.header(), leaseTimeToLiveResponse.encode(response));
         };
         // Read linearizably, so that this member knows the lease that the leader has reported.
         const read = (remaining: number): void => member.query(() => reply(remaining), call);
@@ -76,11 +78,17 @@ export function leaseService(
           const rights = member.rightsOf(call);
           const leases = [...member.machine.keyspace.leases.all()].map(({ id }) => ({ ID: id }));
           for (const { ID } of leases) rights?.readLease(ID);
-          call.reply(member.header(), leaseLeasesResponse.encode({ leases }));
+          replyIfRoom(call, member.header(), leaseLeasesResponse.encode({ leases }));
         }, call),
       ),
     ],
   ];
+}
+
+/** For lists, which may be long. */
+function replyIfRoom(call: UnaryCall, header: Uint8Array, body: Uint8Array): void {
+  if (!call.account.answers.hasRoom(body.length)) throw call.account.refuse();
+  call.reply(header, body);
 }
 
 /** Answers renewals in the order in which they came. */

@@ -5,6 +5,7 @@
  */
 
 import { messageOf } from '../../../common/message-of.ts';
+import { systemRemedy } from '../../../common/system-remedy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';
 
@@ -34,7 +35,7 @@ export function surviving(clock: Clock, problems: Pick<Problems, 'note'>): Clock
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;
-  problems.note(`task ${code ?? 'error'}`, {
+  problems.note(`task:${code ?? 'error'}`, {
     what: 'a background task has failed',
     cause: messageOf(error),
     remedy: remedyFor(error),
@@ -51,25 +52,8 @@ export function systemCodeOf(error: unknown): string | null {
 
 /** What a person can do about an error. */
 export function remedyFor(error: unknown): string {
-  switch (systemCodeOf(error)) {
-    case null:
-      return 'if it happens again, restart the member, and report this line as a bug';
-    case 'EMFILE':
-    case 'ENFILE':
-      return 'raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)';
-    case 'ENOSPC':
-    case 'EDQUOT':
-      return 'make room on the disk';
-    case 'EACCES':
-    case 'EPERM':
-      return "give the member's user access to the file and its directories";
-    case 'ENOMEM':
-    case 'ENOBUFS':
-      return 'give the member more memory';
-    case 'EIO':
-    case 'EROFS':
-      return "check the disk, and the kernel's log (dmesg)";
-    default:
-      return 'check the file or address that the cause names';
-  }
+  const code = systemCodeOf(error);
+  if (code === null)
+    return 'if it happens again, restart the member, and report this line as a bug';
+  return systemRemedy(code) ?? 'check the file or address that the cause names';
 }

@@ -172,7 +172,11 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   });
   await new Promise<void>((resolve, reject) => {
     tcp.once('error', reject);
-    tcp.listen(port, host, resolve);
+    tcp.listen(port, host, () => {
+      // Later errors are those of `accept`, which the process logs and survives.
+      tcp.off('error', reject);
+      resolve();
+    });
   });
   return {
     port: (tcp.address() as { readonly port: number }).port,

@@ -54,7 +54,7 @@ class Service {
       }),
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
-    const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9 };
+    const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9, checkLeases() {} };
     const reads = new Reads(2 ** 24, realClock);
     const methods = kvService(member, reads, limits);
     this.#methods = new Map([...methods, rangeStream(member, reads)]);

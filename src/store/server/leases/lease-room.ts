@@ -1,0 +1,24 @@
+/** Leases and the names of their keys are always in memory, so the budget limits them, and not the quota. */
+
+import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Leases } from '../../mvcc/leases.ts';
+import type { Problems } from '../log/problems.ts';
+
+/** Returns a check for requests that add a lease, or a key with a lease. It throws if there is no room. */
+export function leaseRoom(
+  leases: () => Pick<Leases, 'bytes' | 'size'>,
+  maxBytes: number,
+  problems: Pick<Problems, 'note'>,
+): () => void {
+  return () => {
+    const { bytes, size } = leases();
+    if (bytes <= maxBytes) return;
+    problems.note('leases', {
+      what: 'new leases are refused, because there are too many',
+      cause: `${size} leases and the names of their keys take all ${maxBytes} bytes that the memory budget has for them`,
+      remedy:
+        'let clients revoke their leases or choose shorter ones, or give all members more memory',
+    });
+    throw new GrpcError(codes.resourceExhausted, 'too many leases, or keys with a lease');
+  };
+}

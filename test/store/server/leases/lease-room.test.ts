@@ -1,0 +1,25 @@
+/** The memory of leases. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { atOnce } from '../../../../src/store/mvcc/steps.ts';
+import { leaseRoom } from '../../../../src/store/server/leases/lease-room.ts';
+import { putOf } from '../../mvcc/requests.ts';
+
+test('leases and their keys are refused beyond their memory, until some have ended', () => {
+  const keyspace = new Keyspace();
+  const noted: string[] = [];
+  const check = leaseRoom(() => keyspace.leases, 2000, { note: (key) => noted.push(key) });
+  const put = (key: string, lease: bigint): unknown => keyspace.put({ ...putOf(key, ''), lease });
+  for (const id of [1n, 2n]) keyspace.leases.grant(id, 60);
+  for (const lease of [1n, 1n, 2n, 1n]) put('a'.repeat(600), lease);
+  check();
+  put('b'.repeat(600), 2n);
+  assert.throws(check, { code: 8, message: /too many leases/ });
+  assert.deepEqual(noted, ['leases']);
+  atOnce(keyspace.revokeInSteps(1n));
+  check();
+  atOnce(keyspace.revokeInSteps(2n));
+  assert.equal(keyspace.leases.bytes, 0);
+});

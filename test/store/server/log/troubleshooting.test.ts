@@ -10,9 +10,12 @@ test('docs/troubleshooting.md has each warning of a member', () => {
     // The doctor's findings are not logged.
     .filter((file) => file.endsWith('.ts') && !file.startsWith('doctor'))
     .map((file) => join(folder, file));
-  const warnings = [...files, repositoryFile('src/cli/serve-command.ts')].flatMap((file) =>
+  const warnings = [
+    ...files,
+    ...['serve-command', 'staying-up'].map((name) => repositoryFile(`src/cli/${name}.ts`)),
+  ].flatMap((file) =>
     Array.from(
-      readFileSync(file, 'utf8').matchAll(/(?:\bwhat:|\('warn',)\s+(['"])(.+?)\1/g),
+      readFileSync(file, 'utf8').matchAll(/(?:\bwhat(?::| =)|\('warn',)\s+(['"])(.+?)\1/g),
       ([, , warning]) => warning,
     ),
   );

@@ -1,15 +1,18 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
 import { withRemedy } from '../common/system-remedy.ts';
+import { messageOf } from '../common/message-of.ts';
 import { timeOfDayMs } from '../common/time-of-day.ts';
+import { EngineFault } from '../lsm/index.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import { RestoreFault } from '../store/server/backup/read-backup.ts';
 import { type RestoreReport, restore } from '../store/server/backup/restore.ts';
+import { RestoreFault } from '../store/server/backup/restoring.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { fallbackBump, revisionAt } from '../store/server/machine/restored-revision.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
+import { withProgress } from './progress.ts';
 
 const help = `Usage: raftwright restore FILE [flags]
 
@@ -50,15 +53,19 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
   process.umask(0o077);
   try {
-    const report = await restore({ source, skipHashCheck, bumpRevision }, flags);
+    const report = await withProgress((onProgress) =>
+      restore({ source, skipHashCheck, bumpRevision, onProgress }, flags),
+    );
     process.stdout.write(summary(flags, report, bumpRevision));
     return exitStatus.valid;
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
-    if (!isOfFileSystem && !(error instanceof RestoreFault || error instanceof StoreRefusal)) {
-      throw error;
-    }
-    process.stderr.write(`raftwright restore: ${withRemedy((error as Error).message)}\n`);
+    const isKnown = [RestoreFault, StoreRefusal, EngineFault].some((kind) => error instanceof kind);
+    if (!isOfFileSystem && !isKnown) throw error;
+    // The advice in a failure of the disk is for a running member.
+    const isOfDisk = error instanceof EngineFault && error.problem === 'failed';
+    const cause = isOfDisk ? (error.cause ?? error) : error;
+    process.stderr.write(`raftwright restore: ${withRemedy(messageOf(cause))}\n`);
     return exitStatus.invalid;
   }
 }

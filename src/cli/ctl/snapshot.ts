@@ -1,11 +1,18 @@
-/** `raftwright ctl snapshot save`. */
+/** `raftwright ctl snapshot save` and `snapshot status`. */
 
 import { createHash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { sizeText } from '../../common/size-text.ts';
+import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
+import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
+import type { OnProgress } from '../../store/server/backup/restoring.ts';
+import { pauses } from '../../store/server/state/pauses.ts';
+import { withProgress } from '../progress.ts';
 import type { CtlCommand } from './commands.ts';
-import { print, printJson } from './output.ts';
+import { print, printJson, printTable } from './output.ts';
 import type { Session } from './session.ts';
 
 export const snapshotCommands: readonly CtlCommand[] = [
@@ -15,32 +22,82 @@ export const snapshotCommands: readonly CtlCommand[] = [
     flags: [],
     about: 'take a backup, for raftwright restore or etcdutl',
     async run(session, [file = ''], { json }) {
-      const bytes = await save(session, file);
+      const bytes = await withProgress((onProgress, signal) =>
+        save(session, file, onProgress, signal),
+      );
       if (json) printJson({ file, bytes });
       else print(`Saved ${sizeText(bytes)} to ${file}\n`);
     },
   },
+  {
+    name: 'snapshot status',
+    usage: 'FILE',
+    flags: [],
+    about: 'check a backup, and say what it has',
+    async run(_, [file = ''], { json }) {
+      const status = await withProgress((onProgress) =>
+        readBackup(file, { onProgress }, (backup) => statusOf(backup, onProgress)),
+      );
+      if (json) return printJson({ file, ...status });
+      const { revision, versions, leases, users, bytes, sha256 } = status;
+      printTable(
+        ['REVISION', 'VERSIONS', 'LEASES', 'USERS', 'SIZE', 'SHA-256'],
+        [
+          [
+            ...[revision, versions, leases, users].map(String),
+            sizeText(bytes),
+            sha256.slice(0, 12),
+          ],
+        ],
+      );
+    },
+  },
 ];
 
+/** Reads all that a restore would read. */
+async function statusOf(backup: Backup, onProgress: OnProgress) {
+  const { access, sha256 } = backup;
+  const { bytes } = backup.file;
+  const pause = pauses();
+  let [versions, leases] = [0, 0];
+  for (const { readBytes } of backup.events()) {
+    versions++;
+    onProgress('reading the keys', readBytes, bytes);
+    const waiting = pause();
+    if (waiting !== null) await waiting;
+  }
+  for (const _ of backup.leases()) leases++;
+  return { revision: backup.revision, versions, leases, users: access.users.length, bytes, sha256 };
+}
+
 /** The file has its name only when it is complete and on disk. Returns its size. */
-async function save(session: Session, path: string): Promise<number> {
+async function save(
+  session: Session,
+  path: string,
+  onProgress: OnProgress,
+  signal: AbortSignal,
+): Promise<number> {
   const draft = `${path}.part`;
   const file = await open(draft, 'w', 0o600);
   try {
     const hash = createHash('sha256');
     let last: Buffer = Buffer.alloc(0);
     let bytes = 0;
-    for await (const blob of blobsOf(session)) {
+    onProgress('waiting for the member', 0, 0);
+    await receive(session, signal, (blob, remainingBytes) => {
       hash.update(last);
       last = blob;
-      await file.writeFile(blob);
+      // Nothing is received while this blocks. So a slow disk slows the member down, and no blobs pile up here.
+      writeFileSync(file.fd, blob);
       bytes += blob.length;
-    }
+      onProgress(`saving ${sizeText(bytes + remainingBytes)}`, bytes, bytes + remainingBytes);
+    });
     if (!hash.digest().equals(last))
       throw new Error('the backup was damaged on its way: try again');
     await file.sync();
     await file.close();
     await rename(draft, path);
+    await nodeDisk(dirname(path)).syncNames();
     return bytes;
   } catch (error) {
     await file.close().catch(() => {});
@@ -49,35 +106,35 @@ async function save(session: Session, path: string): Promise<number> {
   }
 }
 
-async function* blobsOf(session: Session): AsyncIterable<Buffer> {
+/** Calls `take` for each blob. An exception in it, or the signal, ends the call. */
+function receive(
+  session: Session,
+  signal: AbortSignal,
+  take: (blob: Buffer, remainingBytes: number) => void,
+): Promise<void> {
   const channel = session.channel();
-  const client = await channel.connected();
-  const waiting: Buffer[] = [];
-  let end: Error | 'complete' | null = null;
-  let wake = (): void => {};
-  const receiver = {
-    onMessage(bytes: Buffer) {
-      waiting.push(Buffer.from(snapshotResponse.decode(bytes).blob, 'latin1'));
-      wake();
-    },
-    onEnd(error: Error | null) {
-      end = error ?? 'complete';
-      wake();
-    },
-  };
-  const metadata = await channel.metadata();
-  const stream = client.stream('/etcdserverpb.Maintenance/Snapshot', { metadata }, receiver);
-  stream.send(Buffer.alloc(0));
-  stream.end();
-  for (;;) {
-    const blob = waiting.shift();
-    if (blob !== undefined) yield blob;
-    else if (end !== null) break;
-    else {
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-      });
-    }
-  }
-  if (end !== 'complete') throw end as Error;
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    signal.addEventListener('abort', () => reject(signal.reason));
+    const call = async (): Promise<void> => {
+      const client = await channel.connected();
+      const metadata = await channel.metadata();
+      const receiver = {
+        onMessage(bytes: Buffer) {
+          try {
+            const { blob, remainingBytes } = snapshotResponse.decode(bytes);
+            take(Buffer.from(blob, 'latin1'), Number(remainingBytes));
+          } catch (error) {
+            reject(error);
+            stream.cancel();
+          }
+        },
+        onEnd: (error: Error | null) => (error === null ? resolve() : reject(error)),
+      };
+      const stream = client.stream('/etcdserverpb.Maintenance/Snapshot', { metadata }, receiver);
+      stream.send(Buffer.alloc(0));
+      stream.end();
+    };
+    call().catch(reject);
+  });
 }

@@ -3,7 +3,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { createRandom, nextInteger } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
-import { readBackup } from '../../store/server/backup/read-backup.ts';
+import type { KeyValue } from '../../store/mvcc/requests.ts';
+import { type Backup as BackupFile, readBackup } from '../../store/server/backup/read-backup.ts';
 import { backUp, compact, listMembers } from './gateway.ts';
 import type { Backup } from './judge.ts';
 import { rotated } from './load.ts';
@@ -110,10 +111,8 @@ export class Upkeep {
     if (bytes === null) return;
     writeFileSync(file, bytes);
     try {
-      const { keyspace, access } = readBackup(file, { skipHashCheck: false, newestOnly: false });
-      const { kvs } = keyspace.range({ ...everything, key: '\0', rangeEnd: '\0' });
-      this.backups.push({ revision: keyspace.revision, pairs: kvs });
-      const left = keyspace.leases.size;
+      const { revision, pairs, left, access } = await readBackup(file, {}, newestState);
+      this.backups.push({ revision, pairs });
       if (isLast) {
         const names = access.users.map(({ name }) => name);
         this.faults.push(...this.#options.users.judge(endpoint, names));
@@ -129,7 +128,13 @@ export class Upkeep {
   }
 }
 
-const everything = {
-  ...{ limit: 0, revision: 0, sortOrder: 0, sortTarget: 0, keysOnly: false, countOnly: false },
-  ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
-};
+function newestState(backup: BackupFile) {
+  const newest = new Map<string, KeyValue>();
+  for (const { key, kv, isDeletion } of backup.events()) {
+    if (isDeletion) newest.delete(key);
+    else newest.set(key, kv);
+  }
+  const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const { revision, access } = backup;
+  return { revision, pairs, left: [...backup.leases()].length, access };
+}

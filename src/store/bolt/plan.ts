@@ -1,6 +1,9 @@
 /**
  * Decides where everything stands in a bbolt file, before it is written. The first pages refer to
  * all others, so a file that is written from its beginning to its end needs this.
+ *
+ * A branch page stands among the leaves, where it became full. So only one open page of each level is in
+ * memory, however large the file is.
  */
 
 import { elementBytes, pageHeaderBytes } from './format.ts';
@@ -12,15 +15,7 @@ export const firstPages = 4;
 
 export interface BucketPlan {
   readonly name: string;
-  readonly firstPage: number;
   readonly rootPage: number;
-  /** The branch pages, level by level. They stand behind all leaves; the last one is the root. */
-  readonly branches: readonly Branch[];
-}
-
-export interface Branch {
-  readonly page: number;
-  readonly children: readonly Child[];
 }
 
 /** A page, and the first key below it. */
@@ -34,36 +29,49 @@ export interface FilePlan {
   readonly pages: number;
 }
 
+/** Is told of each page when it is complete, in the order of the file. */
+export interface PageObserver {
+  /** It has the entries since the last leaf, without the one that is being added. */
+  onLeaf(page: number): void;
+  onBranch(page: number, children: readonly Child[]): void;
+}
+
 export const pagesOf = (bytes: number): number => Math.ceil(bytes / pageBytes);
 
 export const entryBytes = (key: string, valueBytes: number): number =>
   elementBytes + key.length + valueBytes;
 
-/** Whether an entry begins a new leaf, because it does not fit behind `leafBytes`. */
-export const beginsLeaf = (leafBytes: number, entry: number): boolean =>
-  leafBytes > pageHeaderBytes && leafBytes + entry > pageBytes;
+export function branchBytes(children: readonly Child[]): number {
+  return children.reduce((sum, { key }) => sum + entryBytes(key, 0), pageHeaderBytes);
+}
+
+/** bbolt needs this many children in each branch. */
+const leastChildren = 2;
 
 /** Call `bucket` for each bucket, and then `entry` for each of its entries, all in order. */
 export class Planner {
+  readonly #observer: PageObserver | undefined;
   readonly #buckets: BucketPlan[] = [];
-  #open: { readonly name: string; readonly firstPage: number } | null = null;
+  #name: string | null = null;
   #nextPage = firstPages;
-  #leaves: Child[] = [];
-  #leafBytes = 0;
+  #firstKey = '';
+  #leafBytes = pageHeaderBytes;
+  /** The pages that are in no branch yet, level by level. The leaves come first. */
+  #levels: Child[][] = [];
+
+  constructor(observer?: PageObserver) {
+    this.#observer = observer;
+  }
 
   bucket(name: string): void {
     this.#endBucket();
-    this.#open = { name, firstPage: this.#nextPage };
-    this.#leaves = [{ page: this.#nextPage, key: '' }];
-    this.#leafBytes = pageHeaderBytes;
+    this.#name = name;
   }
 
   entry(key: string, valueBytes: number): void {
     const bytes = entryBytes(key, valueBytes);
-    if (beginsLeaf(this.#leafBytes, bytes)) {
-      this.#endLeaf();
-      this.#leaves.push({ page: this.#nextPage, key });
-    } else if (this.#leafBytes === pageHeaderBytes) this.#leaves = [{ page: this.#nextPage, key }];
+    if (this.#leafBytes > pageHeaderBytes && this.#leafBytes + bytes > pageBytes) this.#endLeaf();
+    if (this.#leafBytes === pageHeaderBytes) this.#firstKey = key;
     this.#leafBytes += bytes;
   }
 
@@ -73,43 +81,38 @@ export class Planner {
   }
 
   #endLeaf(): void {
+    const page = this.#nextPage;
     this.#nextPage += pagesOf(this.#leafBytes);
     this.#leafBytes = pageHeaderBytes;
+    this.#observer?.onLeaf(page);
+    this.#addChild(0, { page, key: this.#firstKey });
+  }
+
+  #addChild(level: number, child: Child): void {
+    const children = this.#levels[level] ?? [];
+    this.#levels[level] = children;
+    children.push(child);
+    if (children.length < 2 * leastChildren || branchBytes(children) <= pageBytes) return;
+    // The next branch may get no more children than those that stay.
+    this.#endBranch(level, children.splice(0, children.length - leastChildren));
+  }
+
+  #endBranch(level: number, children: readonly Child[]): void {
+    const page = this.#nextPage;
+    this.#nextPage += pagesOf(branchBytes(children));
+    this.#observer?.onBranch(page, children);
+    this.#addChild(level + 1, { page, key: children[0]?.key ?? '' });
   }
 
   #endBucket(): void {
-    if (this.#open === null) return;
+    if (this.#name === null) return;
     this.#endLeaf();
-    const branches: Branch[] = [];
-    for (let level = this.#leaves; level.length > 1; ) {
-      const above: Child[] = [];
-      for (const children of grouped(level)) {
-        const page = this.#nextPage;
-        branches.push({ page, children });
-        above.push({ page, key: children[0]?.key ?? '' });
-        this.#nextPage += pagesOf(branchBytes(children));
-      }
-      level = above;
+    // This adds levels, until one has a single page.
+    for (const [level, children] of this.#levels.entries()) {
+      if (children.length > 1) this.#endBranch(level, children);
+      else this.#buckets.push({ name: this.#name, rootPage: children[0]?.page ?? 0 });
     }
-    const rootPage = branches.at(-1)?.page ?? this.#open.firstPage;
-    this.#buckets.push({ ...this.#open, rootPage, branches });
-    this.#open = null;
+    this.#levels = [];
+    this.#name = null;
   }
-}
-
-export function branchBytes(children: readonly Child[]): number {
-  return children.reduce((sum, { key }) => sum + elementBytes + key.length, pageHeaderBytes);
-}
-
-/** Distributes pages evenly among as many branches as they need. Each has at least two. */
-function grouped(level: readonly Child[]): (readonly Child[])[] {
-  const longest = level.reduce((most, { key }) => Math.max(most, key.length), 0);
-  const most = Math.max(4, Math.floor((pageBytes - pageHeaderBytes) / (elementBytes + longest)));
-  const count = Math.ceil(level.length / most);
-  return Array.from({ length: count }, (_, at) =>
-    level.slice(
-      Math.floor((at * level.length) / count),
-      Math.floor(((at + 1) * level.length) / count),
-    ),
-  );
 }

@@ -36,14 +36,22 @@ interface Page {
   /** For messages. */
   readonly name: string;
   readonly data: Buffer;
+  /** Where the data begins in the file. */
+  readonly offset: number;
   readonly kind: number;
   readonly elements: number;
 }
 
-interface Element {
-  readonly flags: number;
+/** An entry, and its place. */
+export interface PlacedEntry {
   readonly key: string;
   readonly value: Buffer;
+  /** Where the value begins in the file. */
+  readonly offset: number;
+}
+
+interface Element extends PlacedEntry {
+  readonly flags: number;
   /** Of a branch. */
   readonly page: number;
 }
@@ -54,7 +62,7 @@ const pageSizes = { least: 1024, most: 65_536 };
 export class BoltReader {
   readonly #source: BoltSource;
   readonly #meta: Meta;
-  readonly #buckets: ReadonlyMap<string, Buffer>;
+  readonly #buckets: ReadonlyMap<string, PlacedEntry>;
   /** The pages that were read, because none belongs to two places. */
   readonly #seen: Uint8Array;
 
@@ -68,12 +76,12 @@ export class BoltReader {
       throw new BoltFault(`it is cut off: it has ${source.bytes} bytes, and ${bytes} belong to it`);
     }
     this.#seen = new Uint8Array(pagesInUse);
-    const buckets = new Map<string, Buffer>();
-    for (const { flags, key, value } of this.#walk(this.#page(rootPage))) {
+    const buckets = new Map<string, PlacedEntry>();
+    for (const { flags, key, value, offset } of this.#walk(this.#page(rootPage))) {
       if (flags !== bucketFlag || value.length < bucketBytes) {
         throw new BoltFault(`page ${rootPage} has something else than buckets`);
       }
-      buckets.set(key, value);
+      buckets.set(key, { key, value, offset });
     }
     this.#buckets = buckets;
   }
@@ -89,12 +97,18 @@ export class BoltReader {
    * @throws BoltFault
    */
   *entries(bucket: string): Iterable<readonly [key: string, value: Buffer]> {
+    for (const { key, value } of this.placedEntries(bucket)) yield [key, value];
+  }
+
+  /** Like `entries`, for a caller that will read values again from the file. */
+  placedEntries(bucket: string): Iterable<PlacedEntry> {
     const header = this.#buckets.get(bucket);
-    if (header === undefined) return;
-    const rootPage = pageNumber(header, 0);
+    if (header === undefined) return [];
+    const { value, offset } = header;
+    const rootPage = pageNumber(value, 0);
+    if (rootPage !== 0) return this.#walk(this.#page(rootPage));
     const name = `the page in the bucket ${bucket}`;
-    const root = rootPage === 0 ? parsed(header.subarray(bucketBytes), name) : this.#page(rootPage);
-    for (const { key, value } of this.#walk(root)) yield [key, value];
+    return this.#walk(parsed(value.subarray(bucketBytes), offset + bucketBytes, name));
   }
 
   *#walk(root: Page): Iterable<Element> {
@@ -134,8 +148,9 @@ export class BoltReader {
     if (pageNumber(first, 0) !== number || number + further >= pagesInUse) {
       throw new BoltFault(`${name} is damaged: its header is wrong`);
     }
-    const bytes = (1 + further) * pageSize;
-    return parsed(further === 0 ? first : this.#source.read(number * pageSize, bytes), name);
+    const offset = number * pageSize;
+    const data = further === 0 ? first : this.#source.read(offset, (1 + further) * pageSize);
+    return parsed(data, offset, name);
   }
 }
 
@@ -178,7 +193,7 @@ function pageNumber(data: Buffer, offset: number): number {
   return Number(data.readBigUInt64LE(offset));
 }
 
-function parsed(data: Buffer, name: string): Page {
+function parsed(data: Buffer, offset: number, name: string): Page {
   const kind = data.length < pageHeaderBytes ? 0 : data.readUInt16LE(8);
   if (kind !== pageKinds.leaf && kind !== pageKinds.branch) {
     throw new BoltFault(`${name} is damaged: it is neither a branch nor a leaf`);
@@ -187,10 +202,10 @@ function parsed(data: Buffer, name: string): Page {
   if (pageHeaderBytes + elements * elementBytes > data.length) {
     throw new BoltFault(`${name} is damaged: it is too short for ${elements} elements`);
   }
-  return { name, data, kind, elements };
+  return { name, data, offset, kind, elements };
 }
 
-function* elementsOf({ name, data, kind, elements }: Page): Generator<Element> {
+function* elementsOf({ name, data, offset: pageOffset, kind, elements }: Page): Generator<Element> {
   const isLeaf = kind === pageKinds.leaf;
   for (let at = 0; at < elements; at++) {
     const start = pageHeaderBytes + at * elementBytes;
@@ -204,6 +219,7 @@ function* elementsOf({ name, data, kind, elements }: Page): Generator<Element> {
       flags: isLeaf ? data.readUInt32LE(start) : 0,
       key: data.toString('latin1', offset, keyEnd),
       value: data.subarray(keyEnd, end),
+      offset: pageOffset + keyEnd,
       page: isLeaf ? 0 : pageNumber(data, start + 8),
     };
   }

@@ -12,13 +12,11 @@ import {
   version,
 } from './format.ts';
 import {
-  type Branch,
-  type BucketPlan,
-  beginsLeaf,
   branchBytes,
+  type Child,
   entryBytes,
   type FilePlan,
-  firstPages,
+  Planner,
   pageBytes,
   pagesOf,
 } from './plan.ts';
@@ -35,15 +33,16 @@ export interface Entry {
  */
 export class BoltWriter {
   readonly #plan: FilePlan;
-  readonly #buckets: Iterator<BucketPlan>;
-  #bucket: BucketPlan | null = null;
-  #nextPage = firstPages;
-  #leaf: Entry[] = [];
-  #leafBytes = pageHeaderBytes;
+  /** It makes the same decisions as that of the plan. */
+  readonly #planner = new Planner({
+    onLeaf: (page) => this.#complete.push(leafPage(page, this.#leaf.splice(0), 0)),
+    onBranch: (page, children) => this.#complete.push(branchPage(page, children)),
+  });
+  readonly #leaf: Entry[] = [];
+  readonly #complete: Buffer[] = [];
 
   constructor(plan: FilePlan) {
     this.#plan = plan;
-    this.#buckets = plan.buckets[Symbol.iterator]();
   }
 
   /** The size of the whole file. */
@@ -81,48 +80,26 @@ export class BoltWriter {
 
   /** Begins the next bucket of the plan. */
   bucket(name: string): Uint8Array {
-    const end = this.#endBucket();
-    this.#bucket = this.#buckets.next().value ?? null;
-    if (this.#bucket?.name !== name || this.#bucket.firstPage !== this.#nextPage) this.#differs();
-    return end;
+    this.#planner.bucket(name);
+    return this.#takePages();
   }
 
   entry(entry: Entry): Uint8Array | null {
-    const bytes = entryBytes(entry.key, entry.value.length);
-    const page = beginsLeaf(this.#leafBytes, bytes) ? this.#endLeaf() : null;
+    this.#planner.entry(entry.key, entry.value.length);
     this.#leaf.push(entry);
-    this.#leafBytes += bytes;
-    return page;
+    return this.#complete.length === 0 ? null : this.#takePages();
   }
 
   finish(): Uint8Array {
-    const end = this.#endBucket();
-    if (this.#nextPage !== this.#plan.pages) this.#differs();
-    return end;
+    if (JSON.stringify(this.#planner.finish()) !== JSON.stringify(this.#plan)) {
+      throw new Error('the contents of a bbolt file differ from its plan');
+    }
+    return this.#takePages();
   }
 
-  #endBucket(): Uint8Array {
-    if (this.#bucket === null) return Buffer.alloc(0);
-    const last = this.#endLeaf();
-    const branches = this.#bucket.branches.map((branch) => {
-      if (branch.page !== this.#nextPage) this.#differs();
-      const page = branchPage(branch);
-      this.#nextPage += page.length / pageBytes;
-      return page;
-    });
-    return Buffer.concat([last, ...branches]);
-  }
-
-  #endLeaf(): Uint8Array {
-    const page = leafPage(this.#nextPage, this.#leaf, 0);
-    this.#nextPage += page.length / pageBytes;
-    this.#leaf = [];
-    this.#leafBytes = pageHeaderBytes;
-    return page;
-  }
-
-  #differs(): never {
-    throw new Error(`the contents of a bbolt file differ from its plan at page ${this.#nextPage}`);
+  #takePages(): Uint8Array {
+    const pages = this.#complete.splice(0);
+    return pages.length === 1 ? (pages[0] as Buffer) : Buffer.concat(pages);
   }
 }
 
@@ -155,7 +132,7 @@ function leafPage(number: number, entries: readonly Entry[], flags: number): Buf
   return page;
 }
 
-function branchPage({ page: number, children }: Branch): Buffer {
+function branchPage(number: number, children: readonly Child[]): Buffer {
   const page = Buffer.alloc(pagesOf(branchBytes(children)) * pageBytes);
   writeHeader(page, number, pageKinds.branch, children.length);
   let element = pageHeaderBytes;

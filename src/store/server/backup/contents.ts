@@ -1,19 +1,16 @@
 /** The contents of a backup, bucket by bucket, as etcd would have them in its database. */
 
-import { keyValue } from '../../api/kv.ts';
 import type { Member as MemberMessage } from '../../api/maintenance.ts';
 import type { Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
-import { oldestVersions, versionsOf } from '../../mvcc/backup.ts';
-import { allEvents, type History, type HistoryState, readHistory } from '../../mvcc/history.ts';
+import type { HistoryState } from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
-import { sortSteps } from '../../mvcc/sorting.ts';
-import { type Steps, stepByStep } from '../../mvcc/steps.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+import type { ExternalSort } from './external-sort.ts';
+import { known, sortPairs, type TakeEntry, visitKeyBucket } from './key-bucket.ts';
 import {
   type BucketName,
-  bucketNames,
   metaKeys,
   number64,
   parse64,
@@ -31,52 +28,55 @@ export interface BackupOptions {
   /** The last applied entry of the log, and its term. */
   readonly appliedIndex: number;
   readonly term: number;
-  /** Called between steps; see `stepByStep`. */
-  readonly pause: () => Promise<void> | null;
+  readonly createSort: () => ExternalSort;
 }
 
-export interface EntryOf<Value> {
-  readonly key: string;
-  readonly value: Value | Uint8Array;
-}
-
-export interface BucketEntries<Value> {
-  readonly bucket: BucketName;
-  readonly entries: Iterable<EntryOf<Value>>;
-}
-
-/** How many pairs are read in one step. */
-const stepPairs = 200;
+/** How many leases are handled in one step. */
+const stepLeases = 200;
 
 /** The state at the time of its creation. Later writes do not change it. */
 export class BackupContents {
   readonly #options: Omit<BackupOptions, 'keyspace'>;
   readonly #state: HistoryState;
-  readonly #leases: readonly Lease[];
+  readonly #leases: Lease[];
   readonly #users: ReturnType<typeof userEntries>;
-  /** The versions that the first pass has found. */
-  #found: readonly (readonly KeyValue[])[] | null = null;
+  readonly #sortedPairs: ExternalSort;
+  readonly #sortedLeases: ExternalSort;
 
   constructor({ keyspace, ...options }: BackupOptions) {
     this.#options = options;
     this.#state = keyspace.historyView();
     this.#users = userEntries(options.access);
     this.#leases = [...keyspace.leases.all()];
+    this.#sortedPairs = options.createSort();
+    this.#sortedLeases = options.createSort();
   }
 
-  /**
-   * All entries in their order, a few at a time, made when they are read. Each call gives the same.
-   *
-   * @param encode makes the value of an entry from a version; `sizeOf` if only sizes are wanted
-   */
-  async *entries<Value>(encode: (kv: KeyValue) => Value): AsyncIterable<BucketEntries<Value>> {
-    for (const bucket of bucketNames) {
-      yield { bucket, entries: this.#small(bucket) };
-      if (bucket === 'lease') {
-        for await (const entries of this.#storedLeases()) yield { bucket, entries };
+  /** Call it once, before `visit`. @param copiedBytes see `sortPairs` */
+  *sort(copiedBytes: number): Steps<void> {
+    while (this.#leases.length > 0) {
+      for (const { id, ttl } of this.#leases.splice(-stepLeases)) {
+        yield* this.#sortedLeases.add(number64(id), number64(ttl));
       }
-      if (bucket === 'key') {
-        for await (const entries of this.#changes(encode)) yield { bucket, entries };
+      yield;
+    }
+    yield* this.#sortedLeases.finish();
+    yield* sortPairs(this.#state, this.#sortedPairs, copiedBytes);
+  }
+
+  /** Hands over the entries of a bucket. Each call gives the same. */
+  *visit(bucket: BucketName, take: TakeEntry): Steps<void> {
+    if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, take);
+    if (bucket === 'lease') return yield* this.#visitLeases(take);
+    for (const { key, value } of this.#small(bucket)) yield* take(key, known(value));
+  }
+
+  *#visitLeases(take: TakeEntry): Steps<void> {
+    const read = this.#sortedLeases.reader();
+    for (let texts = yield* read(); texts.length > 0; texts = yield* read()) {
+      for (const text of texts) {
+        const lease = { ID: parse64(text, 0), TTL: Number(parse64(text, 8)) };
+        yield* take(text.slice(0, 8), known(storedLease.encode(lease)));
       }
     }
   }
@@ -109,62 +109,9 @@ export class BackupContents {
     ]);
   }
 
-  async *#storedLeases(): AsyncIterable<readonly Entry[]> {
-    const texts: string[] = [];
-    for (const { id, ttl } of this.#leases) {
-      texts.push(number64(id) + number64(ttl));
-      if (texts.length % stepPairs === 0) await this.#options.pause();
-    }
-    const inOrder = await stepByStep(sortSteps(texts), this.#options.pause);
-    for (let at = 0; at < inOrder.length; at += stepPairs) {
-      yield inOrder.slice(at, at + stepPairs).map((text) => {
-        const lease = { ID: parse64(text, 0), TTL: Number(parse64(text, 8)) };
-        return { key: text.slice(0, 8), value: storedLease.encode(lease) };
-      });
-    }
-  }
-
-  /** All versions of keys that are known, a few at a time. Those of deletions have the version 0. */
-  async *#versions(): AsyncIterable<readonly KeyValue[]> {
-    const run = <Result>(steps: Steps<Result>): Promise<Result> =>
-      stepByStep(steps, this.#options.pause);
-    const groups = await run(oldestVersions(this.#state));
-    for (const group of groups) yield await run(versionsOf(this.#state, group));
-    for (let next: number | null = this.#state.compactRevision; next !== null; ) {
-      const read: History = await run(
-        readHistory(this.#state, next, { ...allEvents, wants: () => 'event' }),
-      );
-      yield read.revisions.flatMap(({ events }) => events.map(({ kv }) => kv));
-      next = read.next;
-    }
-  }
-
-  async *#changes<Value>(encode: (kv: KeyValue) => Value): AsyncIterable<Iterable<EntryOf<Value>>> {
-    // If the versions are in memory anyway, keep the result for the second pass.
-    const isInMemory = this.#state.live.get !== undefined;
-    const found = this.#found ?? this.#versions();
-    const kept: (readonly KeyValue[])[] = [];
-    const last = { main: 0, sub: 0 };
-    for await (const versions of found) {
-      if (isInMemory) kept.push(versions);
-      yield changeEntries(versions, last, encode);
-    }
-    if (isInMemory) this.#found = kept;
-  }
-}
-
-/** @param last the revision and position of the version before these */
-function* changeEntries<Value>(
-  versions: readonly KeyValue[],
-  last: { main: number; sub: number },
-  encode: (kv: KeyValue) => Value,
-): Iterable<EntryOf<Value>> {
-  for (const kv of versions) {
-    last.sub = kv.modRevision === last.main ? last.sub + 1 : 0;
-    last.main = kv.modRevision;
-    const isDeletion = kv.version === 0;
-    const value = encode(isDeletion ? keyValue.create({ key: kv.key }) : kv);
-    yield { key: revisionKey({ ...last, isDeletion }), value };
+  /** Frees the temporary files. */
+  async close(): Promise<void> {
+    await Promise.allSettled([this.#sortedPairs.close(), this.#sortedLeases.close()]);
   }
 }
 

@@ -6,25 +6,19 @@
  * begin with an empty keyspace.
  */
 
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { finished } from '../../../common/finished.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
+import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
+import { createDirectory } from '../../../storage/node-disk.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
-import type { StoreMachine } from '../machine/store-machine.ts';
-import { RestoreFault } from './read-backup.ts';
-
-export interface NewDirectory {
-  readonly path: string;
-  /** Its first members are those of the new cluster. */
-  readonly bootstrap: Bootstrap;
-  readonly machine: StoreMachine;
-}
-
-const barrier = 'restore-was-interrupted.snapshot';
+import { leaseParts } from '../machine/snapshot-format.ts';
+import { barrier, checkNotInterrupted } from './interrupted.ts';
+import { type RestoredState, RestoreFault } from './restoring.ts';
 
 /** @throws RestoreFault when there is something in the directory */
 export function checkIsNew(path: string): void {
@@ -35,41 +29,57 @@ export function checkIsNew(path: string): void {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
   if (names.length === 0) return;
+  checkNotInterrupted(path);
   throw new RestoreFault(
     `${path} is not empty, and nothing is ever overwritten: name another directory by --data-dir, ` +
       'or move this one away',
   );
 }
 
-export async function writeNewDirectory(directory: NewDirectory): Promise<void> {
-  const { path } = directory;
+/**
+ * @param fill writes the files to the directory that it gets
+ * @throws what `fill` or the disk throws. Then the directory is empty again, or gone if it was created here
+ */
+export async function writeNewDirectory<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
   checkIsNew(path);
-  const parts = join(path, 'restoring');
-  mkdirSync(path, { recursive: true });
-  writeFileSync(join(path, barrier), '');
+  const created: string[] = [];
+  for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
+  await createDirectory(resolve(path));
+  // Of two restores into one directory, only one passes this.
+  writeFileSync(join(path, barrier), '', { flag: 'wx' });
+  const [disk, parts] = [nodeDisk(path), join(path, 'restoring')];
   const moved: string[] = [];
+  const remove = (name: string): void => rmSync(join(path, name), { recursive: true, force: true });
   try {
-    await writeLogStore({ ...directory, path: parts });
-    const disk = nodeDisk(path);
+    await disk.syncNames();
+    const result = await fill(parts);
     const names = readdirSync(parts).filter((name) => name !== identityFile);
     for (const name of [...names, identityFile]) {
       // The directory may become a log store only when all other files are durable.
       if (name === identityFile) await disk.syncNames();
       renameSync(join(parts, name), join(path, name));
-      moved.push(name);
+      moved.unshift(name);
     }
     await disk.syncNames();
+    for (const name of ['restoring', barrier]) remove(name);
+    return result;
   } catch (error) {
-    for (const name of moved) rmSync(join(path, name), { force: true });
+    // The identity goes first, and the marker last.
+    for (const name of [...moved, 'restoring', barrier]) remove(name);
+    for (const directory of created) if (readdirSync(directory).length === 0) rmdirSync(directory);
     throw error;
-  } finally {
-    rmSync(parts, { recursive: true, force: true });
-    rmSync(join(path, barrier), { force: true });
   }
 }
 
 /** The state is a snapshot that ends with the first entry of the log, the same on every member. */
-async function writeLogStore({ path, bootstrap, machine }: NewDirectory): Promise<void> {
+export async function writeLogStore(
+  path: string,
+  bootstrap: Bootstrap,
+  { machine, files, leases }: Pick<RestoredState, 'machine' | 'files' | 'leases'>,
+): Promise<void> {
   const { node, cluster, first } = bootstrap;
   const disk = nodeDisk(path);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
@@ -89,8 +99,12 @@ async function writeLogStore({ path, bootstrap, machine }: NewDirectory): Promis
     );
     const membership = { index: asLogIndex(0), membership: membershipOf(first.map(asNodeId)) };
     const meta = { index, term, membership };
-    const parts = withSessions(machine).snapshotParts();
-    await finished((done) => logStore.saveSnapshotParts(meta, parts, done));
+    const parts = function* (): Iterable<Uint8Array> {
+      yield* withSessions(machine).snapshotParts();
+      yield* leaseParts(leases);
+    };
+    const withFiles = new StoreWithFiles(logStore, files);
+    await finished((done) => withFiles.saveSnapshotParts(meta, parts(), done));
   } finally {
     await logStore.close();
   }

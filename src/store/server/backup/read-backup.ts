@@ -1,50 +1,59 @@
-/** Reads a backup in etcd's format, of this store or of etcd. */
+/** Reads a backup in etcd's format, of this store or of etcd, a page at a time. */
 
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { keyValue } from '../../api/kv.ts';
-import { BoltFault, BoltReader, type BoltSource } from '../../bolt/index.ts';
+import {
+  BoltFault,
+  BoltReader,
+  type BoltSource,
+  entryBytes,
+  type PlacedEntry,
+} from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
-import { HistoryLoader } from '../../mvcc/backup.ts';
-import { deleted } from '../../mvcc/history.ts';
-import { Keyspace } from '../../mvcc/keyspace.ts';
-import { metaKeys, parseRevisionKey, storedLease } from './schema.ts';
+import type { BackupEvent } from '../../mvcc/backup.ts';
+import type { Lease } from '../../mvcc/leases.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
+import { pauses } from '../state/pauses.ts';
+import { type OnProgress, RestoreFault } from './restoring.ts';
+import { metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
 import { readUsers } from './users.ts';
-
-/** Why nothing was restored. The message names the cause and what to do. */
-export class RestoreFault extends Error {
-  override readonly name: string = 'RestoreFault';
-}
-
-export interface Restored {
-  readonly keyspace: Keyspace;
-  readonly access: AccessState;
-  /** Identifies the source of the state, the same on every machine. */
-  readonly source: string;
-}
 
 export interface BackupReading {
   /** Read a file without a SHA-256, such as a copy of etcd's database. */
-  readonly skipHashCheck: boolean;
-  /** Whether only the newest state is wanted, without its history. */
-  readonly newestOnly: boolean;
+  readonly skipHashCheck?: boolean;
+  readonly onProgress?: OnProgress;
+}
+
+/** An event, with its encoded pair. */
+export interface ReadEvent extends BackupEvent {
+  /** Of a deletion, only the key. */
+  readonly kv: KeyValue;
+  readonly entry: PlacedEntry;
+  /** About how many bytes of the file this event and those before it take. */
+  readonly readBytes: number;
 }
 
 const hashBytes = 32;
 const partBytes = 1024 * 1024;
 
-/** @throws RestoreFault */
-export function readBackup(path: string, reading: BackupReading): Restored {
+/**
+ * Checks a backup, and keeps it open while `use` runs.
+ *
+ * @throws RestoreFault, also for damage that `use` finds
+ */
+export async function readBackup<Result>(
+  path: string,
+  reading: BackupReading,
+  use: (backup: Backup) => Result | Promise<Result>,
+): Promise<Result> {
   const file = openSync(path, 'r');
   try {
-    return read(new OpenFile(file), reading);
+    return await use(await checked(path, new OpenFile(file), reading));
   } catch (error) {
-    if (error instanceof BoltFault || error instanceof ProtobufFault) {
-      throw new RestoreFault(`${path} cannot be restored: ${error.message}`);
-    }
-    if (error instanceof RestoreFault) throw new RestoreFault(`${path} ${error.message}`);
-    throw error;
+    if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
+    throw new RestoreFault(`${path} cannot be restored: ${error.message}`);
   } finally {
     closeSync(file);
   }
@@ -59,72 +68,104 @@ class OpenFile implements BoltSource {
     this.bytes = fstatSync(file).size;
   }
 
-  read(offset: number, bytes: number): Buffer {
-    const data = Buffer.allocUnsafe(bytes);
+  read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
     for (let at = 0; at < bytes; ) {
-      const count = readSync(this.#file, data, at, bytes - at, offset + at);
+      const count = readSync(this.#file, memory, at, bytes - at, offset + at);
       if (count === 0) throw new BoltFault('it became shorter while it was read');
       at += count;
     }
-    return data;
+    return memory.subarray(0, bytes);
   }
 }
 
-function read(file: OpenFile, { skipHashCheck, newestOnly }: BackupReading): Restored {
+async function checked(
+  path: string,
+  file: OpenFile,
+  { skipHashCheck = false, onProgress }: BackupReading,
+): Promise<Backup> {
   // Pages have a multiple of 512 bytes.
   const hasHash = file.bytes % 512 === hashBytes;
   const bytes = hasHash ? file.bytes - hashBytes : file.bytes;
   const hash = createHash('sha256');
+  const [memory, pause] = [Buffer.alloc(partBytes), pauses()];
   for (let at = 0; at < bytes; at += partBytes) {
-    hash.update(file.read(at, Math.min(partBytes, bytes - at)));
+    onProgress?.('checking the backup', at, bytes);
+    hash.update(file.read(at, Math.min(partBytes, bytes - at), memory));
+    await pause();
   }
   const sha256 = hash.digest();
   if (hasHash && !skipHashCheck && !sha256.equals(file.read(bytes, hashBytes))) {
     throw new RestoreFault(
-      'is damaged or cut off: its contents do not match the SHA-256 at its end. Use another backup',
+      `${path} is damaged or cut off: its contents do not match the SHA-256 at its end. Use another backup`,
     );
   }
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
   if (!reader.buckets.includes('key')) {
-    throw new RestoreFault('is a bbolt file, but no backup of etcd: it has no bucket named key');
+    throw new RestoreFault(
+      `${path} is a bbolt file, but no backup of etcd: it has no bucket named key`,
+    );
   }
   if (!hasHash && !skipHashCheck) {
     throw new RestoreFault(
-      'has no SHA-256 at its end, so it was not made by `etcdctl snapshot save`. If it is a copy ' +
-        'of the database of an etcd that was stopped, add --skip-hash-check',
+      `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\`. If it is a ` +
+        'copy of the database of an etcd that was stopped, restore it with --skip-hash-check',
     );
   }
-  const keyspace = storeFrom(reader, newestOnly);
-  return { keyspace, access: readUsers(reader), source: sha256.toString('hex', 0, 6) };
+  return new Backup(file, reader, sha256.toString('hex'));
 }
 
-function storeFrom(reader: BoltReader, newestOnly: boolean): Keyspace {
-  const keyspace = new Keyspace();
-  const meta = new Map(reader.entries('meta'));
-  const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map((key) => {
-    const parsed = parseRevisionKey(meta.get(key)?.toString('latin1') ?? '');
-    return parsed?.main ?? 0;
-  });
-  const compactRevision = Math.max(...compactions);
-  for (const [, value] of reader.entries('lease')) {
-    const { ID, TTL } = storedLease.decode(value);
-    keyspace.leases.grant(ID, TTL);
+/** An open backup. Its events and its leases can be read once. */
+export class Backup {
+  readonly file: BoltSource;
+  readonly sha256: string;
+  readonly access: AccessState;
+  readonly compactRevision: number;
+  readonly #reader: BoltReader;
+  #lastRevision = 1;
+
+  constructor(file: BoltSource, reader: BoltReader, sha256: string) {
+    this.file = file;
+    this.sha256 = sha256;
+    this.access = readUsers(reader);
+    const meta = new Map(reader.entries('meta'));
+    const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map(
+      (key) => parseRevisionKey(meta.get(key)?.toString('latin1') ?? '')?.main ?? 0,
+    );
+    this.compactRevision = Math.max(...compactions);
+    this.#reader = reader;
   }
-  const loader = new HistoryLoader(
-    keyspace,
-    newestOnly ? Number.POSITIVE_INFINITY : compactRevision,
-  );
-  let revision = 1;
-  for (const [at, value] of reader.entries('key')) {
-    const parsed = parseRevisionKey(at);
-    if (parsed === null) throw new BoltFault('its bucket named key has a key that is no revision');
-    revision = parsed.main;
-    const kv = keyValue.decode(value);
-    // `etcdutl snapshot restore --bump-revision` marks the revision with a pair without a key.
-    if (kv.key === '') continue;
-    const { isDeletion } = parsed;
-    loader.add({ isDeletion, kv: isDeletion ? deleted(kv.key, revision) : kv });
+
+  /** The newest revision. It is known when all events have been read. */
+  get revision(): number {
+    return Math.max(this.#lastRevision, this.compactRevision);
   }
-  keyspace.restore(Math.max(revision, compactRevision), compactRevision);
-  return keyspace;
+
+  /** The puts and deletions, in the order in which they happened. */
+  *events(): Iterable<ReadEvent> {
+    let readBytes = 0;
+    for (const entry of this.#reader.placedEntries('key')) {
+      const parsed = parseRevisionKey(entry.key);
+      if (parsed === null)
+        throw new BoltFault('its bucket named key has a key that is no revision');
+      const { main: revision, isDeletion } = parsed;
+      this.#lastRevision = revision;
+      const kv = keyValue.decode(entry.value);
+      // `etcdutl snapshot restore --bump-revision` marks the revision with a pair without a key.
+      if (kv.key === '') continue;
+      if (!isDeletion && kv.modRevision !== revision) {
+        throw new BoltFault(`a pair of revision ${kv.modRevision} stands at revision ${revision}`);
+      }
+      readBytes += entryBytes(entry.key, entry.value.length);
+      yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };
+    }
+  }
+
+  *leases(): Iterable<Pick<Lease, 'id' | 'ttl'>> {
+    for (const [key, value] of this.#reader.entries('lease')) {
+      const { ID, TTL } = storedLease.decode(value);
+      // The keys differ. A member could not start with two leases of one id.
+      if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} stands under another id`);
+      yield { id: ID, ttl: TTL };
+    }
+  }
 }

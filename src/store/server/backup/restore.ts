@@ -1,15 +1,18 @@
 /** Makes the data directory of a member of a new cluster from a backup. */
 
 import { statSync } from 'node:fs';
-import { atOnce } from '../../mvcc/steps.ts';
+import { join } from 'node:path';
 import { canCheck } from '../auth/passwords.ts';
 import { statedAddresses } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { StoreMachine } from '../machine/store-machine.ts';
+import { stateDirectory } from '../state/state-directory.ts';
 import { restoredCluster } from './cluster-name.ts';
-import { checkIsNew, writeNewDirectory } from './new-directory.ts';
+import { sortBytesOf } from './limits.ts';
+import { loadBackup } from './load-backup.ts';
+import { checkIsNew, writeLogStore, writeNewDirectory } from './new-directory.ts';
 import { readBackup } from './read-backup.ts';
-import { readDirectory } from './read-directory.ts';
+import { checkIsDataDirectory, readDirectory } from './read-directory.ts';
+import type { OnProgress, RestoredState } from './restoring.ts';
 
 export interface RestoreOptions {
   /** A backup, or the data directory of a stopped member. */
@@ -20,6 +23,7 @@ export interface RestoreOptions {
    * first start takes the revision from the time of day.
    */
   readonly bumpRevision: number | null;
+  readonly onProgress: OnProgress;
 }
 
 export interface RestoreReport {
@@ -31,35 +35,45 @@ export interface RestoreReport {
   readonly lockedOut: readonly string[];
 }
 
-/** @throws RestoreFault, and then nothing was written */
-export async function restore(
-  { source: path, skipHashCheck, bumpRevision }: RestoreOptions,
-  { name, dataDir, initialCluster, clusterToken }: MemberFlags,
+/** @throws RestoreFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
+export async function restore(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
+  const { source, bumpRevision, onProgress } = options;
+  const write = (read: (directory: string) => Promise<RestoredState>): Promise<RestoreReport> =>
+    writeNewDirectory(flags.dataDir, async (path) => {
+      const state = await read(join(path, stateDirectory));
+      return found(path, state, bumpRevision, flags).finally(() => state.files.close());
+    });
+  checkIsNew(flags.dataDir);
+  if (statSync(source).isDirectory()) {
+    await checkIsDataDirectory(source);
+    return write((directory) => readDirectory(source, directory, onProgress));
+  }
+  const newestOnly = bumpRevision !== 0;
+  const sortBytes = sortBytesOf(flags.memory.budgetBytes);
+  return readBackup(source, options, (backup) =>
+    write((directory) => loadBackup(backup, { directory, newestOnly, sortBytes, onProgress })),
+  );
+}
+
+/** Makes a state the first one of a new cluster. */
+async function found(
+  path: string,
+  state: RestoredState,
+  bumpRevision: number | null,
+  { name, initialCluster, clusterToken }: MemberFlags,
 ): Promise<RestoreReport> {
-  checkIsNew(dataDir);
-  const { keyspace, access, source } = statSync(path).isDirectory()
-    ? await readDirectory(path)
-    : readBackup(path, { skipHashCheck, newestOnly: bumpRevision !== 0 });
-  // The terms of the new cluster begin again.
-  keyspace.leases.term = 0;
-  const from = keyspace.revision;
+  const { machine, access, source, keyCount } = state;
+  const from = machine.keyspace.revision;
   const to = from + (bumpRevision ?? 0);
-  if (bumpRevision !== 0) keyspace.restore(to, to);
-  while (atOnce(keyspace.collectInSteps()));
-  // Members publish their addresses again.
-  const machine = new StoreMachine(() => keyspace);
+  // If there is a history, the member's garbage collection deletes it.
+  if (bumpRevision !== 0) machine.keyspace.restore(to, to);
   const pending = { raisesRevision: bumpRevision === null };
   machine.beginRestore(access, pending);
   // A member that was restored with other options would have a different state at the same log index.
   const names = [...initialCluster.keys()].sort();
   const cluster = restoredCluster(clusterToken, [source, bumpRevision, names, pending]);
-  const bootstrap = {
-    cluster,
-    node: name,
-    first: names,
-    addresses: statedAddresses(initialCluster),
-  };
-  await writeNewDirectory({ path: dataDir, bootstrap, machine });
+  const addresses = statedAddresses(initialCluster);
+  await writeLogStore(path, { cluster, node: name, first: names, addresses }, state);
   const lockedOut = access.users.filter(({ password }) => password !== '' && !canCheck(password));
-  return { keys: keyspace.keyCount, from, cluster, lockedOut: lockedOut.map((user) => user.name) };
+  return { keys: keyCount, from, cluster, lockedOut: lockedOut.map((user) => user.name) };
 }

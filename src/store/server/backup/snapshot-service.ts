@@ -1,24 +1,28 @@
 /**
  * `Maintenance/Snapshot`: a backup in etcd's format. It is the state at one revision. It is read and
  * written in steps, while writes go on, and no faster than the client takes it.
+ *
+ * A backup holds memory, and keeps the engine's files of its revision. So only a few run at once, others wait their
+ * turn, and a client that stops reading loses its turn.
  */
 
-import { createHash } from 'node:crypto';
+import { join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
 import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { keyValue } from '../../api/kv.ts';
-import { snapshotResponse } from '../../api/maintenance.ts';
-import { BoltWriter, Planner } from '../../bolt/index.ts';
+import { apiError } from '../../api/errors.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
 import { membersOf } from '../cluster/cluster-service.ts';
+import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { pauses, untilRead } from '../state/pauses.ts';
-import { BackupContents, type BucketEntries, type EntryOf } from './contents.ts';
-import { sizeOf, storageVersion } from './schema.ts';
-
-/** The size of a message, as in etcd. */
-const blobBytes = 32 * 1024;
+import { sharedPauses, wait } from '../state/pauses.ts';
+import { stateDirectory } from '../state/state-directory.ts';
+import { BackupContents } from './contents.ts';
+import { ExternalSort } from './external-sort.ts';
+import { backupsAtOnce, copiedBytes, sortBytesOf } from './limits.ts';
+import { freeBytes, memberScratch, reserveBytes, ScratchFault } from './scratch.ts';
+import { sendFile } from './send-file.ts';
 
 export const snapshotPath = '/etcdserverpb.Maintenance/Snapshot';
 
@@ -33,148 +37,145 @@ export const noOwnCopy: string =
   'this member has not reached a majority since its start, so a backup would be incomplete. ' +
   'If the majority is lost, stop the member and run "raftwright restore" on its data directory';
 
-export function snapshotService(member: Member, clock: Clock): [path: string, method: Method] {
-  const send = (call: StreamCall): void => {
-    if (!hasOwnCopy(member)) return call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
+export interface SnapshotOptions {
+  readonly clock: Clock;
+  readonly problems: Pick<Problems, 'note'>;
+  readonly dataDir: string;
+  /** The memory that the member may use. */
+  readonly budgetBytes: number;
+}
+
+/** The most backups that wait for their turn. */
+const maxWaiting = 8;
+
+/** How many bytes may be queued for a client. */
+const maxQueuedBytes = 256 * 1024;
+
+/** For how long a client may read nothing, and for how long if another backup waits. In milliseconds. */
+const patienceMs = { alone: 300_000, withOthers: 10_000 } as const;
+
+export function snapshotService(
+  member: Member,
+  options: SnapshotOptions,
+): [path: string, method: Method] {
+  const backups = new Backups(member, options);
+  const handle = (call: StreamCall) => {
+    let hasAsked = false;
+    return {
+      onMessage() {
+        if (hasAsked) return;
+        hasAsked = true;
+        const begin = (): void => backups.add(call);
+        // Without a leader, this member's copy is the only one available, and may have to be saved.
+        if (member.replica.leader === null) begin();
+        else member.query(begin, { timeoutMs: call.timeoutMs, fail: begin });
+      },
+      onEnd() {},
+    };
+  };
+  return [snapshotPath, { kind: 'stream', handle }];
+}
+
+class Backups {
+  readonly #member: Member;
+  readonly #options: SnapshotOptions;
+  #freeTurns: number;
+  #waiting: StreamCall[] = [];
+
+  constructor(member: Member, options: SnapshotOptions) {
+    this.#member = member;
+    this.#options = options;
+    this.#freeTurns = backupsAtOnce(options.budgetBytes);
+  }
+
+  /** The calls that wait, and whose clients are still there. */
+  get #queue(): StreamCall[] {
+    this.#waiting = this.#waiting.filter(({ isOver }) => !isOver);
+    return this.#waiting;
+  }
+
+  add(call: StreamCall): void {
+    if (!hasOwnCopy(this.#member)) call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
+    else if (this.#freeTurns > 0) void this.#sendAll(call);
+    else if (this.#queue.length < maxWaiting) this.#queue.push(call);
+    else call.fail(apiError('tooManyRequests'));
+  }
+
+  async #sendAll(first: StreamCall): Promise<void> {
+    this.#freeTurns--;
+    for (let call: StreamCall | undefined = first; call !== undefined; call = this.#queue.shift()) {
+      try {
+        await this.#send(call);
+        call.end();
+      } catch (error) {
+        call.fail(error instanceof ScratchFault ? this.#noRoom(error) : grpcErrorOf(error));
+      }
+    }
+    this.#freeTurns++;
+  }
+
+  async #send(call: StreamCall): Promise<void> {
+    const member = this.#member;
+    const { keyspace, access } = member.machine;
     const { appliedIndex, currentTerm: term } = member.replica.status();
+    const directory = join(this.#options.dataDir, stateDirectory);
     const contents = new BackupContents({
-      keyspace: member.machine.keyspace,
-      access: member.machine.access.save(),
+      keyspace,
+      access: access.save(),
       members: membersOf(member),
       appliedIndex,
       term,
-      pause: pauses(),
+      createSort: () =>
+        new ExternalSort(memberScratch(directory), sortBytesOf(this.#options.budgetBytes)),
     });
-    sendFile(contents, new Blobs(call, clock)).then(
-      () => call.end(),
-      (error: unknown) => call.fail(grpcErrorOf(error)),
-    );
-  };
-  return [
-    snapshotPath,
-    {
-      kind: 'stream',
-      handle: (call) => ({
-        onMessage() {
-          // Without a leader, this member's copy is the only one available, and may have to be saved.
-          const isAlone = member.replica.leader === null;
-          if (isAlone) send(call);
-          else
-            member.query(() => send(call), { timeoutMs: call.timeoutMs, fail: () => send(call) });
-        },
-        onEnd() {},
-      }),
-    },
-  ];
-}
-
-async function sendFile(contents: BackupContents, blobs: Blobs): Promise<void> {
-  const planner = new Planner();
-  await forEachEntry(contents.entries(sizeOf), blobs, {
-    bucket(name) {
-      planner.bucket(name);
-      return null;
-    },
-    entry({ key, value }) {
-      planner.entry(key, value.length);
-      return null;
-    },
-  });
-  const writer = new BoltWriter(planner.finish());
-  blobs.begin(writer.bytes);
-  await blobs.add(writer.beginning());
-  await forEachEntry(
-    contents.entries((kv) => keyValue.encode(kv)),
-    blobs,
-    writer,
-  );
-  await blobs.add(writer.finish());
-  blobs.finish();
-}
-
-interface Visitor<Value> {
-  /** Called before the entries of a bucket. May return a part of the file, as `entry` may. */
-  bucket(name: string): Uint8Array | null;
-  entry(entry: EntryOf<Value>): Uint8Array | null;
-}
-
-async function forEachEntry<Value>(
-  contents: AsyncIterable<BucketEntries<Value>>,
-  blobs: Blobs,
-  visitor: Visitor<Value>,
-): Promise<void> {
-  const pause = pauses();
-  let open = '';
-  for await (const { bucket, entries } of contents) {
-    if (bucket !== open) {
-      const pages = visitor.bucket(bucket);
-      if (pages) await blobs.add(pages);
+    const pause = sharedPauses();
+    const pauseOrEnd = (): Promise<void> | null => {
+      if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
+      return pause();
+    };
+    try {
+      // Copies of pairs only save time, and only if the pairs are on disk.
+      const neededBytes = reserveBytes + 2 * keyspace.bytes;
+      const hasRoom =
+        keyspace.isOnDisk && (await freeBytes(directory).catch(() => 0)) > neededBytes;
+      await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pauseOrEnd);
+      const send = (message: Uint8Array): Promise<void> | null => {
+        call.send(message);
+        return call.waitingBytes > maxQueuedBytes ? this.#untilRead(call) : null;
+      };
+      await stepByStep(sendFile(contents, send), pauseOrEnd);
+    } finally {
+      await contents.close();
     }
-    open = bucket;
-    for (const entry of entries) {
-      const pages = visitor.entry(entry);
-      if (pages) await blobs.add(pages);
-      const waiting = pause();
-      if (waiting !== null) await waiting;
+  }
+
+  /** @throws GrpcError when the client reads nothing for too long */
+  async #untilRead(call: StreamCall): Promise<void> {
+    const { clock, problems } = this.#options;
+    let [leastBytes, sinceMs] = [call.waitingBytes, clock.now()];
+    while (call.waitingBytes > maxQueuedBytes && !call.isOver) {
+      if (call.waitingBytes < leastBytes) [leastBytes, sinceMs] = [call.waitingBytes, clock.now()];
+      const idleMs = clock.now() - sinceMs;
+      const limitMs = this.#queue.length > 0 ? patienceMs.withOthers : patienceMs.alone;
+      if (idleMs > limitMs) {
+        const cause = `the client has read nothing for ${Math.round(idleMs / 1000)} seconds`;
+        problems.note('backup-unread', {
+          what: 'a backup was ended before it was complete',
+          cause,
+          remedy:
+            'check the program that takes backups, its disk and its network, and take the backup again',
+          details: { user: call.identity?.user },
+        });
+        throw new GrpcError(codes.aborted, `the backup was ended: ${cause}`);
+      }
+      await wait(clock, Math.min(100, 1 + idleMs / 4));
     }
-    if (blobs.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
-  }
-}
-
-/** Sends a file in messages of one size, and then its SHA-256. */
-class Blobs {
-  readonly #call: StreamCall;
-  readonly #clock: Clock;
-  readonly #hash = createHash('sha256');
-  #parts: Uint8Array[] = [];
-  #bytes = 0;
-  #remaining = 0;
-
-  constructor(call: StreamCall, clock: Clock) {
-    this.#call = call;
-    this.#clock = clock;
   }
 
-  get isOver(): boolean {
-    return this.#call.isOver;
-  }
-
-  begin(bytes: number): void {
-    this.#remaining = bytes;
-  }
-
-  async add(part: Uint8Array): Promise<void> {
-    this.#parts.push(part);
-    this.#bytes += part.length;
-    if (this.#bytes < blobBytes) return;
-    const whole = Buffer.concat(this.#parts);
-    let at = 0;
-    for (; at + blobBytes <= whole.length; at += blobBytes) {
-      await this.#send(whole.subarray(at, at + blobBytes));
-    }
-    this.#parts = [whole.subarray(at)];
-    this.#bytes = whole.length - at;
-  }
-
-  finish(): void {
-    if (this.isOver) return;
-    const rest = Buffer.concat(this.#parts);
-    this.#hash.update(rest);
-    this.#remaining = 0;
-    if (rest.length > 0) this.#write(rest);
-    this.#write(this.#hash.digest());
-  }
-
-  async #send(blob: Buffer): Promise<void> {
-    this.#hash.update(blob);
-    this.#remaining -= blob.length;
-    this.#write(blob);
-    await untilRead(this.#call, this.#clock);
-  }
-
-  #write(blob: Buffer): void {
-    const remainingBytes = BigInt(this.#remaining);
-    const response = { remainingBytes, blob: blob.toString('latin1'), version: storageVersion };
-    this.#call.send(snapshotResponse.encode(response));
+  #noRoom({ message: cause }: ScratchFault): GrpcError {
+    const what = 'a backup cannot be taken';
+    const remedy = 'make room on this disk, or take the backup from another member';
+    this.#options.problems.note('backup-room', { what, cause, remedy });
+    return new GrpcError(codes.resourceExhausted, `${what}: ${cause}; ${remedy}`);
   }
 }

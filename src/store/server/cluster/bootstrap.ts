@@ -17,6 +17,7 @@ import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
+import { checkNotInterrupted } from '../backup/interrupted.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
@@ -161,6 +162,7 @@ async function searchCluster(
 /** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
 async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
+  checkNotInterrupted(dataDir);
   const stored = asRestored(readBootstrap(flags), statedAddresses(initialCluster));
   if (stored?.isRemoved)
     throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);

@@ -6,6 +6,7 @@
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
+import type { Lease } from '../../mvcc/leases.ts';
 import {
   type Entries,
   everything,
@@ -38,13 +39,7 @@ const marks = { isDeletion: 1, hasHidden: 2 } as const;
 export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<Uint8Array> {
   const header = headerOf(keyspace, isLevelled);
   // Leases come before their keys.
-  const leases = [
-    ...encoded(keyspace.leases.all(), (writer, { id, ttl }) => {
-      writer.varint(tags.lease);
-      writer.byteString(String(id));
-      writer.varint(ttl);
-    }),
-  ];
+  const leases = [...leaseParts(keyspace.leases.all())];
   const { versions, bytes } = keyspace;
   if (isLevelled && versions.leasedKeys !== undefined) {
     const size = new Writer();
@@ -77,6 +72,15 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
       if (hidden !== undefined) writeKeyValue(writer, hidden);
     });
   })();
+}
+
+/** The entries of leases. If the versions are stored outside the snapshot, they may also follow all its other parts. */
+export function leaseParts(leases: Iterable<Pick<Lease, 'id' | 'ttl'>>): Iterable<Uint8Array> {
+  return encoded(leases, (writer, { id, ttl }) => {
+    writer.varint(tags.lease);
+    writer.byteString(String(id));
+    writer.varint(ttl);
+  });
 }
 
 function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {

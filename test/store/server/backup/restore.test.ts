@@ -12,11 +12,18 @@ import { FileStore, nodeDisk } from '../../../../src/storage/index.ts';
 import type { KeyValue } from '../../../../src/store/api/kv.ts';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
 import { restoredCluster } from '../../../../src/store/server/backup/cluster-name.ts';
-import { writeNewDirectory } from '../../../../src/store/server/backup/new-directory.ts';
-import { findBootstrap, saveBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import {
+  writeLogStore,
+  writeNewDirectory,
+} from '../../../../src/store/server/backup/new-directory.ts';
+import {
+  type Bootstrap,
+  findBootstrap,
+  saveBootstrap,
+} from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { storedFormat } from '../../../../src/store/server/machine/sessions.ts';
-import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
 import { StoreClient, takeBackup, writtenTo } from '../backups.ts';
@@ -29,6 +36,14 @@ function stored(name: string, backup: Uint8Array): string {
   const path = join(directory, name);
   writeFileSync(path, backup);
   return path;
+}
+
+/** Writes the directory of a member without keys. */
+function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
+  return writeNewDirectory(path, (parts) => {
+    const files = new MemberState(nodeDisk(join(parts, 'state')), { memoryBytes: 0 });
+    return writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
+  });
 }
 
 test('three members restore one backup, and clients notice that the revision has risen', async () => {
@@ -210,7 +225,7 @@ test('no member starts with an empty store where a restore was interrupted', asy
   });
   syncBuiltinESMExports();
   const bootstrap = { cluster: 'c', node: 'a', first: ['a'], addresses: {} };
-  await writeNewDirectory({ path, bootstrap, machine: new StoreMachine() });
+  await writeEmpty(path, bootstrap);
   t.mock.restoreAll();
   syncBuiltinESMExports();
   assert.ok(interrupted.length > 2);
@@ -239,7 +254,7 @@ test('a member that joins a restored cluster knows its name after an interrupted
 test('the restore decides who the members are, and the first start where', async () => {
   const path = join(directory, 'last one');
   const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
-  await writeNewDirectory({ path, bootstrap, machine: new StoreMachine() });
+  await writeEmpty(path, bootstrap);
   const flags = ['--data-dir', path, '--name', 'c', '--initial-cluster-token', 'token'];
   const stated = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
   const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realClock);

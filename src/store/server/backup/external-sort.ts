@@ -1,0 +1,154 @@
+/**
+ * Sorts more byte strings than fit into memory. Whenever the memory is full, its strings are sorted, and written to a
+ * file as a run. A reader merges all runs, and keeps one block of each. Few strings never reach the file.
+ */
+
+import { sortSteps } from '../../mvcc/sorting.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+import { delimited } from '../../mvcc/versions.ts';
+
+/** A temporary file. If its methods return no promises, `atOnce` can run the steps of a sort. */
+export interface Scratch {
+  write(bytes: Buffer, offset: number): void | Promise<void>;
+  read(offset: number, length: number): Buffer | Promise<Buffer>;
+  /** Frees its space. */
+  close(): void | Promise<void>;
+}
+
+/** What a string takes in memory besides its characters, in bytes. */
+const overheadBytes = 40;
+
+/** A block is this part of a run. So the blocks of this many runs take as much memory as one run. */
+const blocksInRun = 512;
+
+/** Sorted strings in the file. In a block, each string follows its length, which has four bytes. */
+interface Run {
+  readonly offset: number;
+  readonly blockLengths: readonly number[];
+}
+
+export class ExternalSort {
+  readonly #scratch: Scratch;
+  readonly #runBytes: number;
+  readonly #runs: Run[] = [];
+  #texts: string[] = [];
+  #bytes = 0;
+  #fileBytes = 0;
+
+  /** @param runBytes how much memory the strings may take */
+  constructor(scratch: Scratch, runBytes: number) {
+    this.#scratch = scratch;
+    this.#runBytes = runBytes;
+  }
+
+  /** Adds the string that consists of these parts. */
+  *add(...parts: readonly string[]): Steps<void> {
+    // `+` would keep the parts, and all that they were cut from.
+    const text = parts.join('');
+    this.#texts.push(text);
+    this.#bytes += overheadBytes + text.length;
+    if (this.#bytes >= this.#runBytes) yield* this.#writeRun();
+  }
+
+  /** Call it after the last `add`. */
+  *finish(): Steps<void> {
+    if (this.#runs.length > 0) yield* this.#writeRun();
+    else this.#texts = [...(yield* sortSteps(this.#texts))];
+  }
+
+  *#writeRun(): Steps<void> {
+    const texts = yield* sortSteps(this.#texts);
+    this.#texts = [];
+    this.#bytes = 0;
+    const blockLengths: number[] = [];
+    this.#runs.push({ offset: this.#fileBytes, blockLengths });
+    let parts: string[] = [];
+    let bytes = 0;
+    for (const [at, text] of texts.entries()) {
+      const { length } = text;
+      parts.push(String.fromCharCode(length >>> 24, length >>> 16, length >>> 8, length), text);
+      bytes += overheadBytes + length;
+      if (bytes < this.#runBytes / blocksInRun && at < texts.length - 1) continue;
+      // latin1 takes the low byte of each character.
+      const block = Buffer.from(parts.join(''), 'latin1');
+      yield this.#scratch.write(block, this.#fileBytes);
+      this.#fileBytes += block.length;
+      blockLengths.push(block.length);
+      [parts, bytes] = [[], 0];
+    }
+  }
+
+  /** Begins to read. Each call of the result gives the next strings in their order, and none at the end. */
+  reader(): () => Steps<readonly string[]> {
+    let open = this.#runs.map((run) => new RunReader(this.#scratch, run));
+    let inMemory = this.#texts;
+    return function* () {
+      for (const run of open) if (run.isEmpty) yield* run.readBlock();
+      open = open.filter(({ isEmpty }) => !isEmpty);
+      if (open.length === 0) {
+        const texts = inMemory;
+        inMemory = [];
+        return texts;
+      }
+      // No unread block has a string before the end of the block that ends first.
+      const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
+      const texts: string[] = [];
+      for (const run of open) run.takeUpTo(bound, texts);
+      return yield* sortSteps(texts);
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#texts = [];
+    await this.#scratch.close();
+  }
+}
+
+class RunReader {
+  readonly #scratch: Scratch;
+  readonly #lengths: Iterator<number>;
+  #offset: number;
+  /** What is left of the present block, the last string first. */
+  readonly #texts: string[] = [];
+
+  constructor(scratch: Scratch, { offset, blockLengths }: Run) {
+    this.#scratch = scratch;
+    this.#lengths = blockLengths.values();
+    this.#offset = offset;
+  }
+
+  get isEmpty(): boolean {
+    return this.#texts.length === 0;
+  }
+
+  get last(): string {
+    return this.#texts[0] ?? '';
+  }
+
+  *readBlock(): Steps<void> {
+    const { done, value: length } = this.#lengths.next();
+    if (done === true) return;
+    const block = (yield this.#scratch.read(this.#offset, length)) as Buffer;
+    this.#offset += length;
+    for (let at = 0; at < length; ) {
+      const end = at + 4 + block.readUInt32BE(at);
+      this.#texts.push(block.toString('latin1', at + 4, end));
+      at = end;
+    }
+    this.#texts.reverse();
+  }
+
+  takeUpTo(bound: string, taken: string[]): void {
+    const texts = this.#texts;
+    while (texts.length > 0 && (texts[texts.length - 1] as string) <= bound) {
+      taken.push(texts.pop() as string);
+    }
+  }
+}
+
+/** Reads a key that `delimited` has written, from `start` on. Returns it, and where the rest of the text begins. */
+export function delimitedKeyIn(text: string, start: number): readonly [key: string, end: number] {
+  const end = text.indexOf(delimited(''), start);
+  const key = text.slice(start, end);
+  return [key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key, end + 2];
+}

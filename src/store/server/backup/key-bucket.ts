@@ -1,0 +1,149 @@
+/**
+ * The entries of a backup's bucket `key`: the pairs that survived the last compaction, and then all later events, in
+ * the order of their revisions.
+ *
+ * One scan puts all pairs into a sort. A small pair is copied, because to look up millions of them takes many times as
+ * long. Of a large one, the sort has only the key and the size.
+ */
+
+import { keyValue } from '../../api/kv.ts';
+import { Scan, visitPairs } from '../../mvcc/backup.ts';
+import { type HistoryState, versionAt } from '../../mvcc/history.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+import { delimited, revisionOf, sortable } from '../../mvcc/versions.ts';
+import { delimitedKeyIn, type ExternalSort } from './external-sort.ts';
+import { revisionKey, sizeOf } from './schema.ts';
+
+/** The value of an entry, which is read only if more than its length is needed. */
+export interface LazyValue {
+  readonly length: number;
+  read(): Steps<Uint8Array>;
+}
+
+/** Takes the entries of a bucket in their order. */
+export type TakeEntry = (key: string, value: LazyValue) => Steps<void>;
+
+/** A value that is at hand. */
+export const known = (bytes: Uint8Array): LazyValue => ({
+  length: bytes.length,
+  // biome-ignore lint/correctness/useYield: there is nothing to wait for
+  *read() {
+    return bytes;
+  },
+});
+
+/** In the sort, a pair is its revision, its key, one of these marks, and the encoded pair or its size. */
+const marks = { copied: 'c', large: 'l' } as const;
+
+/** @param copiedBytes pairs up to this size are copied */
+export function* sortPairs(
+  state: HistoryState,
+  sort: ExternalSort,
+  copiedBytes: number,
+): Steps<void> {
+  yield* visitPairs(state, (kv) => {
+    const [revision, key, { length }] = [sortable(kv.modRevision), delimited(kv.key), sizeOf(kv)];
+    if (length > copiedBytes) return sort.add(revision, key, marks.large, sortable(length));
+    const { buffer, byteOffset } = keyValue.encode(kv);
+    const encoded = Buffer.from(buffer, byteOffset, length).toString('latin1');
+    return sort.add(revision, key, marks.copied, encoded);
+  });
+  yield* sort.finish();
+}
+
+/** @param sort what `sortPairs` has filled */
+export function* visitKeyBucket(
+  state: HistoryState,
+  sort: ExternalSort,
+  take: TakeEntry,
+): Steps<void> {
+  const pairs = new SortedPairs(state, sort);
+  let [main, sub] = [0, 0];
+  const takeEvent = (revision: number, isDeletion: boolean, value: LazyValue): Steps<void> => {
+    sub = revision === main ? sub + 1 : 0;
+    main = revision;
+    return take(revisionKey({ main, sub, isDeletion }), value);
+  };
+  for (;;) {
+    const pair = yield* pairs.nextUpTo(state.compactRevision - 1);
+    if (pair === null) break;
+    yield* takeEvent(pair.revision, false, pair);
+  }
+  // Only the changes know the deletions, and the order within a revision.
+  const puts = new Map<string, SortedPair>();
+  const range = { from: sortable(state.compactRevision), to: null };
+  for (const scan = new Scan(state.changes, range); !scan.isAtEnd; ) {
+    for (const [at, { key, isDeletion }] of yield* scan.next()) {
+      const revision = revisionOf(at);
+      if (revision !== main) puts.clear();
+      for (
+        let pair = yield* pairs.nextUpTo(revision);
+        pair !== null;
+        pair = yield* pairs.nextUpTo(revision)
+      ) {
+        if (pair.revision === revision) puts.set(pair.key, pair);
+      }
+      const value = isDeletion
+        ? known(keyValue.encode({ key }))
+        : (puts.get(key) ?? (yield* hiddenPair(state, at, key)));
+      if (value !== null) yield* takeEvent(revision, isDeletion, value);
+    }
+  }
+}
+
+/** The pair of a put that a later change of the same revision has replaced. Only that change has it. */
+function* hiddenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
+  const range = { from: at, to: sortable(revisionOf(at) + 1) };
+  for (const scan = new Scan(state.changes, range); !scan.isAtEnd; ) {
+    for (const [, { hidden }] of yield* scan.next()) {
+      if (hidden?.key === key) return known(keyValue.encode(hidden));
+    }
+  }
+  return null;
+}
+
+class SortedPair implements LazyValue {
+  readonly revision: number;
+  readonly key: string;
+  readonly length: number;
+  readonly #state: HistoryState;
+  readonly #copy: string | null;
+
+  constructor(state: HistoryState, text: string) {
+    const [key, end] = delimitedKeyIn(text, 8);
+    const rest = text.slice(end + 1);
+    this.revision = revisionOf(text);
+    this.key = key;
+    this.#state = state;
+    this.#copy = text[end] === marks.copied ? rest : null;
+    this.length = this.#copy?.length ?? revisionOf(rest);
+  }
+
+  *read(): Steps<Uint8Array> {
+    if (this.#copy !== null) return Buffer.from(this.#copy, 'latin1');
+    const kv = yield* versionAt(this.#state, this.key, this.revision);
+    if (kv === undefined) throw new Error('a version that was found is gone');
+    return keyValue.encode(kv);
+  }
+}
+
+class SortedPairs {
+  readonly #state: HistoryState;
+  readonly #read: () => Steps<readonly string[]>;
+  #texts: readonly string[] = [];
+  #at = 0;
+
+  constructor(state: HistoryState, sort: ExternalSort) {
+    this.#state = state;
+    this.#read = sort.reader();
+  }
+
+  /** The next pair, unless there is none or it is later than this revision. */
+  *nextUpTo(revision: number): Steps<SortedPair | null> {
+    if (this.#at === this.#texts.length) [this.#texts, this.#at] = [yield* this.#read(), 0];
+    const text = this.#texts[this.#at];
+    if (text === undefined || revisionOf(text) > revision) return null;
+    this.#at++;
+    return new SortedPair(this.#state, text);
+  }
+}

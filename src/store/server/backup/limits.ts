@@ -1,0 +1,17 @@
+/** How backups and restores share the memory budget. All sizes are in bytes. */
+
+const mebibyte = 2 ** 20;
+
+const within = (value: number, least: number, most: number): number =>
+  Math.max(least, Math.min(most, Math.floor(value)));
+
+/** The memory of one sort: see `ExternalSort`. */
+export const sortBytesOf = (budgetBytes: number): number =>
+  within(budgetBytes / 32, mebibyte, 32 * mebibyte);
+
+/** Pairs up to this size go through a sort. Larger ones stay where they are, and are read again. */
+export const copiedBytes = 1024;
+
+/** How many backups a member sends at once. */
+export const backupsAtOnce = (budgetBytes: number): number =>
+  within(budgetBytes / (256 * mebibyte), 1, 4);

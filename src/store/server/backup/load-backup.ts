@@ -1,0 +1,252 @@
+/**
+ * Fills an engine with the keys of a backup, in little memory.
+ *
+ * The events are sorted by their keys. Then each map of the engine is written in its own order, straight to tables. So
+ * nothing is looked up, and the tables need not be merged.
+ */
+
+import { type Change, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
+import { keyValue } from '../../api/kv.ts';
+import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
+import { deleted } from '../../mvcc/history.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
+import { atOnce } from '../../mvcc/steps.ts';
+import { changeKey, delimited, oldKey, revisionOf, sortable } from '../../mvcc/versions.ts';
+import { StoreMachine } from '../machine/store-machine.ts';
+import type { EngineMap } from '../state/engine-map.ts';
+import { EngineVersions } from '../state/engine-versions.ts';
+import { pauses } from '../state/pauses.ts';
+import { delimitedKeyIn, ExternalSort } from './external-sort.ts';
+import { copiedBytes } from './limits.ts';
+import type { Backup } from './read-backup.ts';
+import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
+import { number64 } from './schema.ts';
+import { blockingScratch } from './scratch.ts';
+
+export interface Loading {
+  /** Of the new engine. */
+  readonly directory: string;
+  /** Whether only the newest state is wanted, without its history. */
+  readonly newestOnly: boolean;
+  readonly onProgress: OnProgress;
+  /** The memory of a sort, in bytes. */
+  readonly sortBytes: number;
+}
+
+/** @throws BoltFault or ProtobufFault when the backup is damaged, EngineFault, or the file system's error */
+export async function loadBackup(backup: Backup, loading: Loading): Promise<RestoredState> {
+  const files = new MachineEngine(nodeDisk(loading.directory), engineOptions);
+  try {
+    (await files.open(null)).release();
+    const loader = new Loader(backup, new EngineVersions(files.engine), loading);
+    await loader.load();
+    await files.engine.compacted();
+    const { keyspace, keyCount } = loader;
+    const machine = new StoreMachine(() => keyspace);
+    const { access, sha256 } = backup;
+    return {
+      machine,
+      files,
+      leases: backup.leases(),
+      access,
+      keyCount,
+      source: sha256.slice(0, 12),
+    };
+  } catch (error) {
+    await files.close();
+    throw error;
+  }
+}
+
+/**
+ * In the sort, an event is its key, its key in `changes`, and one of these marks. The encoded pair follows, or its
+ * offset and length in the backup.
+ */
+const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
+
+interface SortedEvent extends BackupEvent {
+  /** Its key in `changes`. */
+  readonly at: string;
+  /** The mark, and what follows it. */
+  readonly rest: string;
+}
+
+/** A key of a map, and its encoded value. */
+type Stored = readonly [key: string, value: Uint8Array];
+
+const nothing = new Uint8Array(0);
+
+/** A table ends after this many bytes. */
+const tableBytes = 8 * 2 ** 20;
+
+class Loader {
+  readonly keyspace: Keyspace;
+  keyCount = 0;
+  readonly #backup: Backup;
+  readonly #versions: EngineVersions;
+  readonly #loading: Loading;
+  readonly #events: ExternalSort;
+  /** The entries of the maps whose order is not that of keys. */
+  readonly #changes: ExternalSort;
+  readonly #leased: ExternalSort;
+  readonly #counts = { events: 0, changes: 0, leased: 0 };
+
+  constructor(backup: Backup, versions: EngineVersions, loading: Loading) {
+    const { directory, sortBytes } = loading;
+    const createSort = (): ExternalSort => new ExternalSort(blockingScratch(directory), sortBytes);
+    this.keyspace = new Keyspace(versions);
+    this.#backup = backup;
+    this.#versions = versions;
+    this.#loading = loading;
+    this.#events = createSort();
+    this.#changes = createSort();
+    this.#leased = createSort();
+  }
+
+  async load(): Promise<void> {
+    const { keys, live, old, changes, leased } = this.#versions;
+    try {
+      await this.#sortEvents();
+      await this.#write(keys, this.#keys());
+      await this.#write(live, this.#live());
+      if (!this.#loading.newestOnly) await this.#write(old, this.#old());
+      await this.#events.close();
+      await this.#write(changes, this.#changeRecords());
+      await this.#write(leased, this.#leasedKeys());
+    } finally {
+      for (const sort of [this.#events, this.#changes, this.#leased]) await sort.close();
+    }
+    this.keyspace.restore(this.#backup.revision, this.#backup.compactRevision);
+  }
+
+  async #sortEvents(): Promise<void> {
+    const pause = pauses();
+    let [last, position] = [0, 0];
+    for (const { key, revision, isDeletion, entry, readBytes } of this.#backup.events()) {
+      const { value, offset } = entry;
+      position = revision === last ? position + 1 : 0;
+      last = revision;
+      const rest = isDeletion
+        ? marks.deletion
+        : value.length > copiedBytes
+          ? marks.large + sortable(offset) + sortable(value.length)
+          : marks.copied + value.toString('latin1');
+      atOnce(this.#events.add(delimited(key), changeKey(revision, position), rest));
+      this.#counts.events++;
+      this.#loading.onProgress('sorting the keys', readBytes, this.#backup.file.bytes);
+      const waiting = pause();
+      if (waiting !== null) await waiting;
+    }
+    atOnce(this.#events.finish());
+  }
+
+  *#keys(): Iterable<Stored> {
+    const { compactRevision } = this.#backup;
+    for (const [previous, event, next] of this.#sortedEvents('indexing the keys')) {
+      if (!this.#loading.newestOnly && event.revision >= compactRevision) {
+        const change = changeOf(event, previous, (put) => this.#pairOf(put));
+        const encoded = Buffer.from(this.#versions.changes.encode(change)).toString('latin1');
+        atOnce(this.#changes.add(event.at, encoded));
+        this.#counts.changes++;
+      }
+      if (isLive(event, next)) yield [event.key, nothing];
+    }
+    atOnce(this.#changes.finish());
+  }
+
+  *#live(): Iterable<Stored> {
+    for (const [, event, next] of this.#sortedEvents('writing the keys')) {
+      if (!isLive(event, next)) continue;
+      const kv = this.#pairOf(event);
+      this.keyCount++;
+      this.keyspace.noteRestored(kv);
+      if (kv.lease !== 0n) {
+        atOnce(this.#leased.add(number64(kv.lease), kv.key));
+        this.#counts.leased++;
+      }
+      yield [kv.key, this.#versions.live.encode(kv)];
+    }
+    atOnce(this.#leased.finish());
+  }
+
+  *#old(): Iterable<Stored> {
+    for (const [, event, next] of this.#sortedEvents('writing the history')) {
+      if (!isOld(event, next, this.#backup.compactRevision)) continue;
+      const kv = this.#pairOf(event);
+      this.keyspace.noteRestored(kv);
+      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(kv)];
+    }
+  }
+
+  *#changeRecords(): Iterable<Stored> {
+    for (const text of this.#read(this.#changes, 'indexing the history', this.#counts.changes)) {
+      yield [text.slice(0, 16), Buffer.from(text.slice(16), 'latin1')];
+    }
+  }
+
+  *#leasedKeys(): Iterable<Stored> {
+    for (const text of this.#read(this.#leased, 'indexing the leases', this.#counts.leased)) {
+      yield [text, nothing];
+    }
+  }
+
+  /** Each event, between the previous and the next one of its key. */
+  *#sortedEvents(
+    step: string,
+  ): Iterable<readonly [SortedEvent | undefined, SortedEvent, SortedEvent | undefined]> {
+    let previous: SortedEvent | undefined;
+    let event: SortedEvent | undefined;
+    for (const text of this.#read(this.#events, step, this.#counts.events)) {
+      const [key, end] = delimitedKeyIn(text, 0);
+      const [at, rest] = [text.slice(end, end + 16), text.slice(end + 16)];
+      const next = { key, revision: revisionOf(at), isDeletion: rest === marks.deletion, at, rest };
+      const isSameKey = event?.key === key;
+      if (event !== undefined) yield [previous, event, isSameKey ? next : undefined];
+      previous = isSameKey ? event : undefined;
+      event = next;
+    }
+    if (event !== undefined) yield [previous, event, undefined];
+  }
+
+  *#read(sort: ExternalSort, step: string, total: number): Iterable<string> {
+    const read = sort.reader();
+    let done = 0;
+    for (let texts = atOnce(read()); texts.length > 0; texts = atOnce(read())) {
+      for (const text of texts) {
+        this.#loading.onProgress(step, done++, total);
+        yield text;
+      }
+    }
+  }
+
+  #pairOf({ key, revision, isDeletion, rest }: SortedEvent): KeyValue {
+    if (isDeletion) return deleted(key, revision);
+    if (rest[0] === marks.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
+    const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];
+    return keyValue.decode(this.#backup.file.read(offset, length));
+  }
+
+  /** Writes the entries of a map, table by table. */
+  async #write(map: Pick<EngineMap<unknown>, 'keyOf'>, entries: Iterable<Stored>): Promise<void> {
+    const iterator = entries[Symbol.iterator]();
+    let step = iterator.next();
+    let failure: unknown;
+    function* table(): Iterable<Change> {
+      try {
+        for (let bytes = 0; bytes < tableBytes && step.done !== true; step = iterator.next()) {
+          const [key, value] = step.value;
+          bytes += key.length + value.length;
+          yield [map.keyOf(key), value];
+        }
+      } catch (error) {
+        // The engine would take it for a failure of its disk.
+        failure = error;
+      }
+    }
+    while (step.done !== true) {
+      await this.#versions.writeSorted(table());
+      if (failure !== undefined) throw failure;
+    }
+  }
+}

@@ -1,0 +1,34 @@
+/** What the parts of a restore share. */
+
+import type { EngineOptions } from '../../../lsm/index.ts';
+import type { MachineFiles } from '../../../machine/machine.ts';
+import type { AccessState } from '../../mvcc/access.ts';
+import type { Lease } from '../../mvcc/leases.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
+
+/** Why nothing was restored. The message names the cause and what to do. */
+export class RestoreFault extends Error {
+  override readonly name: string = 'RestoreFault';
+}
+
+/**
+ * Is told often how far the present step is. `done` and `total` have any unit. An exception ends the work, which then
+ * removes what it has written.
+ */
+export type OnProgress = (step: string, done: number, total: number) => void;
+
+/** A state whose keys are in the engine of the new directory. */
+export interface RestoredState {
+  /** A new machine that has only the keyspace, without leases. */
+  readonly machine: StoreMachine;
+  readonly files: MachineFiles & { close(): Promise<void> };
+  /** They can be read once. */
+  readonly leases: Iterable<Pick<Lease, 'id' | 'ttl'>>;
+  readonly access: AccessState;
+  readonly keyCount: number;
+  /** Identifies the source of the state, the same on every machine. */
+  readonly source: string;
+}
+
+/** The engine of a restore reads nothing twice, so its cache is small. */
+export const engineOptions: EngineOptions = { cacheBytes: 4 * 2 ** 20, memtableBytes: 8 * 2 ** 20 };

@@ -1,0 +1,96 @@
+/**
+ * Temporary files for sorts. Each is created by its first write, and loses its name at once. So the system frees its
+ * space when the process ends, in whatever way.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
+import { type FileHandle, open, statfs, unlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { messageOf } from '../../../common/message-of.ts';
+import type { Scratch } from './external-sort.ts';
+
+const newName = (directory: string): string =>
+  join(directory, `sorting-${randomBytes(8).toString('hex')}`);
+
+const cutOff = 'a temporary file is shorter than what was written to it';
+
+/** For a process that has nothing else to do while it waits for the disk. */
+export function blockingScratch(directory: string): Scratch {
+  let file = -1;
+  return {
+    write(bytes, offset) {
+      if (file < 0) {
+        const path = newName(directory);
+        file = openSync(path, 'wx+', 0o600);
+        unlinkSync(path);
+      }
+      for (let at = 0; at < bytes.length; ) {
+        at += writeSync(file, bytes, at, bytes.length - at, offset + at);
+      }
+    },
+    read(offset, length) {
+      const bytes = Buffer.allocUnsafe(length);
+      if (readSync(file, bytes, 0, length, offset) < length) throw new Error(cutOff);
+      return bytes;
+    },
+    close() {
+      if (file >= 0) closeSync(file);
+      file = -1;
+    },
+  };
+}
+
+/** Why a member cannot write a temporary file. */
+export class ScratchFault extends Error {
+  override readonly name: string = 'ScratchFault';
+}
+
+/** A member ends when its log cannot be written. So a backup leaves this much of the disk free, in bytes. */
+export const reserveBytes: number = 256 * 2 ** 20;
+
+/** The free space is checked again after this many bytes. */
+const checkedBytes = 4 * 2 ** 20;
+
+/** The free space on the disk of a directory, in bytes. */
+export async function freeBytes(directory: string): Promise<number> {
+  const { bavail, bsize } = await statfs(directory);
+  return bavail * bsize;
+}
+
+/** For a member: it never blocks, and never fills the disk. Its writes throw `ScratchFault`. */
+export function memberScratch(directory: string): Scratch {
+  let file: FileHandle | null = null;
+  let checkedUntil = 0;
+  const write = async (bytes: Buffer, offset: number): Promise<void> => {
+    if (offset >= checkedUntil) {
+      if ((await freeBytes(directory)) < reserveBytes) {
+        throw new Error(`less than ${reserveBytes / 2 ** 20} MiB are free, and the log needs them`);
+      }
+      checkedUntil = offset + checkedBytes;
+    }
+    if (file === null) {
+      const path = newName(directory);
+      file = await open(path, 'wx+', 0o600);
+      await unlink(path);
+    }
+    for (let at = 0; at < bytes.length; ) {
+      at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten;
+    }
+  };
+  return {
+    write: (bytes, offset) =>
+      write(bytes, offset).catch((error: unknown) => {
+        throw new ScratchFault(
+          `no temporary file can be written in ${directory}: ${messageOf(error)}`,
+        );
+      }),
+    async read(offset, length) {
+      const bytes = Buffer.allocUnsafe(length);
+      if ((await file?.read(bytes, 0, length, offset))?.bytesRead !== length)
+        throw new Error(cutOff);
+      return bytes;
+    },
+    close: async () => file?.close(),
+  };
+}

@@ -1,0 +1,86 @@
+/** Sends the contents of a backup as a bbolt file, in messages of one size, and then its SHA-256. */
+
+import { createHash } from 'node:crypto';
+import { snapshotResponse } from '../../api/maintenance.ts';
+import { BoltWriter, Planner } from '../../bolt/index.ts';
+import type { Steps } from '../../mvcc/steps.ts';
+import type { BackupContents } from './contents.ts';
+import { bucketNames, storageVersion } from './schema.ts';
+
+/** The size of a message, as in etcd. */
+const blobBytes = 32 * 1024;
+
+/** How many entries are planned in one step. */
+const stepEntries = 200;
+
+/** @param send returns a promise if the next message must wait */
+export function* sendFile(
+  contents: BackupContents,
+  send: (message: Uint8Array) => Promise<void> | null,
+): Steps<void> {
+  const planner = new Planner();
+  let planned = 0;
+  for (const bucket of bucketNames) {
+    planner.bucket(bucket);
+    yield* contents.visit(bucket, function* (key, { length }) {
+      planner.entry(key, length);
+      if (++planned % stepEntries === 0) yield;
+    });
+  }
+  const writer = new BoltWriter(planner.finish());
+  const blobs = new Blobs(writer.bytes, send);
+  yield* blobs.add(writer.beginning());
+  for (const bucket of bucketNames) {
+    yield* blobs.add(writer.bucket(bucket));
+    yield* contents.visit(bucket, function* (key, value) {
+      const pages = writer.entry({ key, value: yield* value.read() });
+      if (pages !== null) yield* blobs.add(pages);
+    });
+  }
+  yield* blobs.add(writer.finish());
+  yield* blobs.finish();
+}
+
+class Blobs {
+  readonly #send: (message: Uint8Array) => Promise<void> | null;
+  readonly #hash = createHash('sha256');
+  readonly #blob = Buffer.alloc(blobBytes);
+  #used = 0;
+  #remaining: number;
+
+  constructor(fileBytes: number, send: (message: Uint8Array) => Promise<void> | null) {
+    this.#remaining = fileBytes;
+    this.#send = send;
+  }
+
+  *add(part: Uint8Array): Steps<void> {
+    for (let at = 0; at < part.length; ) {
+      const piece = part.subarray(at, at + blobBytes - this.#used);
+      this.#blob.set(piece, this.#used);
+      this.#used += piece.length;
+      at += piece.length;
+      if (this.#used === blobBytes || this.#used === this.#remaining) yield this.#sendBlob();
+    }
+  }
+
+  #sendBlob(): Promise<void> | null {
+    const blob = this.#blob.subarray(0, this.#used);
+    this.#hash.update(blob);
+    this.#remaining -= blob.length;
+    this.#used = 0;
+    return this.#send(this.#message(blob));
+  }
+
+  *finish(): Steps<void> {
+    yield this.#send(this.#message(this.#hash.digest()));
+  }
+
+  #message(blob: Buffer): Uint8Array {
+    const remainingBytes = BigInt(this.#remaining);
+    return snapshotResponse.encode({
+      remainingBytes,
+      blob: blob.toString('latin1'),
+      version: storageVersion,
+    });
+  }
+}

@@ -1,0 +1,36 @@
+/** The progress line of long commands. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ProgressLine } from '../../src/cli/progress.ts';
+
+function writtenTo(output: { readonly isTTY?: boolean; readonly columns?: number }): string[] {
+  const written: string[] = [];
+  const line = new ProgressLine({ ...output, write: (text) => written.push(text) });
+  line.show('waiting a while', 0, 0);
+  for (const done of [500, 501, 2000]) line.show('saving', done, 1000);
+  line.clear();
+  return written;
+}
+
+test('a terminal gets each change over the last one, and an empty line at the end', () => {
+  assert.deepEqual(writtenTo({ isTTY: true }), [
+    'waiting a while\r',
+    'saving: 50%    \r',
+    'saving: 100%\r',
+    '            \r',
+  ]);
+});
+
+test('the line never wraps', () => {
+  assert.deepEqual(writtenTo({ isTTY: true, columns: 5 }), [
+    'wait\r',
+    'savi\r',
+    'savi\r',
+    '    \r',
+  ]);
+});
+
+test('a file or a pipe gets nothing', () => {
+  assert.deepEqual(writtenTo({}), []);
+});

@@ -1,0 +1,160 @@
+/** Many clients that ask for a backup, and clients that stop reading theirs. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import promises from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
+import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
+import { MemoryStore } from '../../../../src/storage/index.ts';
+import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
+import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
+import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
+import {
+  StoreMachine,
+  type StoreQuery,
+} from '../../../../src/store/server/machine/store-machine.ts';
+import { Member } from '../../../../src/store/server/member.ts';
+import { putOf } from '../../mvcc/requests.ts';
+
+class Client {
+  readonly timeoutMs = Number.POSITIVE_INFINITY;
+  isReading: boolean;
+  waitingBytes = 0;
+  sentBytes = 0;
+  outcome: string | null = null;
+
+  constructor(isReading: boolean) {
+    this.isReading = isReading;
+  }
+
+  get isOver(): boolean {
+    return this.outcome !== null;
+  }
+
+  send({ length }: Uint8Array): void {
+    this.sentBytes += length;
+    if (!this.isReading) this.waitingBytes += length;
+  }
+
+  end(): void {
+    this.outcome ??= 'complete';
+  }
+
+  fail({ message }: Error): void {
+    this.outcome ??= message;
+  }
+}
+
+/** A member with 2 MB of values, which sends one backup at a time. */
+async function started() {
+  const machine = new StoreMachine();
+  for (let at = 0; at < 20; at++) machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000)));
+  const node = asNodeId('a');
+  const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+    ...{ id: node, membership: membershipOf([node]), seed: 1, clock: realClock },
+    ...{ machine: withSessions(machine), sizeOf: ({ length }: Uint8Array) => length },
+    ...{ store: new MemoryStore<never>(), transport: { send: () => {} } },
+  });
+  after(() => replica.stop());
+  const member = new Member({ node, cluster: 'x', replica, machine });
+  member.hasCaughtUp = true;
+  const clock = new VirtualClock();
+  const noted: string[] = [];
+  const problems = { note: (key: string) => void noted.push(key) };
+  const [, method] = snapshotService(member, {
+    clock,
+    problems,
+    dataDir: '',
+    budgetBytes: 2 ** 28,
+  });
+  assert.ok(method.kind === 'stream');
+  const ask = async (isReading: boolean, messages = 1): Promise<Client> => {
+    const client = new Client(isReading);
+    const receiver = method.handle(client as unknown as StreamCall);
+    for (let at = 0; at < messages; at++) receiver.onMessage(Buffer.alloc(0));
+    await replica.submit({ kind: 'query', query: () => {} }, 1e9);
+    return client;
+  };
+  /** Time passes with the event loop. */
+  const until = async (isThere: () => boolean): Promise<void> => {
+    while (!isThere()) {
+      await nextTurn();
+      clock.runNext(clock.now() + 100);
+    }
+  };
+  return { clock, noted, ask, until };
+}
+
+test('a client that stops reading gets little, and loses its turn to one that waits', async () => {
+  const { clock, noted, ask, until } = await started();
+  const stalled = await ask(false);
+  await until(() => clock.now() > 60_000);
+  assert.equal(stalled.outcome, null);
+  assert.ok(stalled.sentBytes < 300_000);
+  const reading = await ask(true);
+  await until(() => reading.isOver);
+  assert.equal(reading.outcome, 'complete');
+  assert.match(`${stalled.outcome}`, /has read nothing for \d+ seconds/);
+  assert.deepEqual(noted, ['backup-unread']);
+});
+
+test('a backup that nobody reads ends after five minutes', async () => {
+  const { ask, until } = await started();
+  const stalled = await ask(false);
+  await until(() => stalled.isOver);
+  assert.match(`${stalled.outcome}`, /has read nothing for 300 seconds/);
+});
+
+test('a slow client keeps its turn', async () => {
+  const { clock, ask, until } = await started();
+  const slow = await ask(false);
+  const waiting = await ask(true);
+  clock.every(5000, () => {
+    slow.waitingBytes = Math.max(0, slow.waitingBytes - 100_000);
+  });
+  await until(() => slow.isOver && waiting.isOver);
+  assert.deepEqual([slow.outcome, waiting.outcome], ['complete', 'complete']);
+});
+
+test('eight backups wait, more are refused, and clients that leave make room', async () => {
+  const { ask, until } = await started();
+  const clients = [await ask(false)];
+  for (let at = 0; at < 9; at++) clients.push(await ask(true));
+  const refused = clients.pop();
+  assert.equal(refused?.outcome, 'etcdserver: too many requests');
+  assert.ok(clients.slice(1).every(({ sentBytes, isOver }) => sentBytes === 0 && !isOver));
+  for (const client of clients.splice(0, 8).reverse()) client.fail(new Error('gone'));
+  clients.push(await ask(true, 3));
+  await until(() => clients.every(({ isOver }) => isOver));
+  assert.deepEqual(
+    clients.map(({ outcome }) => outcome),
+    ['complete', 'complete'],
+  );
+  assert.equal(
+    clients[1]?.sentBytes,
+    clients[0]?.sentBytes,
+    'three requests on a call get one file',
+  );
+});
+
+test('a backup does not take the last room on the disk from the log', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-scratch-'));
+  let bavail = 1000;
+  t.mock.method(promises, 'statfs', async () => ({ bavail, bsize: 2 ** 20 }));
+  syncBuiltinESMExports();
+  const scratch = memberScratch(directory);
+  await scratch.write(Buffer.from('abc'), 0);
+  assert.equal(`${await scratch.read(1, 2)}`, 'bc');
+  bavail = 100;
+  await assert.rejects(async () => scratch.write(Buffer.from('abc'), 1e7), ScratchFault);
+  await scratch.close();
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  rmSync(directory, { recursive: true });
+});

@@ -1,0 +1,176 @@
+/** A store from a backup knows what the store knew of which it was taken. Tiny sorts make every step use files. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
+import { AccessControl } from '../../../../src/store/mvcc/access.ts';
+import { type History, type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
+import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
+import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
+import { loadBackup } from '../../../../src/store/server/backup/load-backup.ts';
+import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
+import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
+import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
+import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
+import { MemoryVersions } from '../../../../src/store/server/state/memory-versions.ts';
+import { isDeep } from '../../../deep.ts';
+import { operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-round-trip-'));
+after(() => rmSync(directory, { recursive: true }));
+
+const sortBytes = 1000;
+
+function allEvents(keyspace: Keyspace): KeyEvent[] {
+  const events: KeyEvent[] = [];
+  for (let next: number | null = keyspace.compactRevision; next !== null; ) {
+    const read: History = atOnce(readHistory(keyspace.history, next));
+    for (const revision of read.revisions) events.push(...revision.events);
+    next = read.next;
+  }
+  return events;
+}
+
+async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer> {
+  const contents = new BackupContents({
+    ...{ keyspace, access: new AccessControl().save(), members: [], appliedIndex: 1, term: 1 },
+    createSort: () => new ExternalSort(blockingScratch(directory), sortBytes),
+  });
+  const blobs: Buffer[] = [];
+  const send = (message: Uint8Array): null => {
+    blobs.push(Buffer.from(snapshotResponse.decode(Buffer.from(message)).blob, 'latin1'));
+    return null;
+  };
+  await stepByStep(contents.sort(copiedBytes), () => null);
+  await stepByStep(sendFile(contents, send), () => null);
+  await contents.close();
+  return Buffer.concat(blobs);
+}
+
+/** Restores a backup of a keyspace, and copies the result from the engine to memory. */
+async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspace> {
+  const path = join(directory, 'backup');
+  const file = await backupOf(keyspace);
+  writeFileSync(path, file);
+  const loading = { directory: mkdtempSync(path), newestOnly, sortBytes, onProgress() {} };
+  return readBackup(path, {}, async (backup) => {
+    const { machine, files, leases, keyCount } = await loadBackup(backup, loading);
+    const { versions, revision, compactRevision, bytes } = machine.keyspace;
+    assert.ok(versions instanceof EngineVersions);
+    const memory = new MemoryVersions();
+    await memory.fill(versions, Number.POSITIVE_INFINITY);
+    const copy = new Keyspace(memory);
+    copy.restore(revision, compactRevision);
+    copy.noteRestored(bytes);
+    for (const { id, ttl } of leases) copy.leases.grant(id, ttl);
+    for (const [key, lease] of memory.leasedKeys()) copy.leases.restoreKey(key, lease);
+    assert.equal(keyCount, keyspace.keyCount);
+    assert.equal(await versions.keys.view().count(everything), keyCount);
+    for (const { id, ttl } of copy.leases.all()) machine.keyspace.leases.grant(id, ttl);
+    const again = await backupOf(machine.keyspace, 0);
+    assert.ok(newestOnly || again.equals(file), 'the engine gives the same backup, without copies');
+    await files.close();
+    return copy;
+  });
+}
+
+/** Puts, deletions and transactions that may change a key twice. */
+function randomStore(random: Random): Keyspace {
+  const keyspace = new Keyspace();
+  for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
+  const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
+  for (let step = 0; step < 80; step++) {
+    const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : '\0'];
+    const value = `${step}`.repeat(nextInteger(random, 0, 3) === 0 ? 2000 : 1);
+    const pair = { ...putOf(key, value), lease: [0n, 7n, -7n][nextInteger(random, 0, 2)] ?? 0n };
+    const put = operationOf({ requestPut: pair });
+    const deletion = { key, rangeEnd, prevKv: false };
+    const chosen = nextInteger(random, 0, 5);
+    if (chosen === 0) atOnce(keyspace.deleteInSteps(deletion));
+    else if (chosen === 1) {
+      const success = [put, operationOf({ requestDeleteRange: deletion })];
+      atOnce(keyspace.transactInSteps(txnOf({ success })));
+    } else if (chosen === 3) {
+      const success = ['z', key, 'y'].map((each) =>
+        operationOf({ requestPut: putOf(each, value) }),
+      );
+      atOnce(keyspace.transactInSteps(txnOf({ success })));
+    } else keyspace.put(pair);
+    if (chosen === 2 && keyspace.revision > keyspace.compactRevision) {
+      keyspace.compact(nextInteger(random, keyspace.compactRevision + 1, keyspace.revision));
+      atOnce(keyspace.collectInSteps(nextInteger(random, 1, 5)));
+    }
+  }
+  return keyspace;
+}
+
+test('every state and event that a store still knows is in its backup', async () => {
+  for (let seed = 1; seed <= (isDeep ? 300 : 12); seed++) {
+    const keyspace = randomStore(createRandom(seed));
+    const copy = await restored(keyspace);
+    for (let revision = keyspace.compactRevision; revision <= keyspace.revision; revision++) {
+      const request = rangeOf('\0', '\0', { revision });
+      assert.deepEqual(copy.range(request), keyspace.range(request), `seed ${seed}, ${revision}`);
+    }
+    assert.deepEqual(allEvents(copy), allEvents(keyspace), `seed ${seed}`);
+    assert.deepEqual([...copy.leases.all()], [...keyspace.leases.all()], `seed ${seed}`);
+    while (atOnce(copy.collectInSteps()));
+    while (atOnce(keyspace.collectInSteps()));
+    const sizes = [keyspace, copy].map(({ bytes, versions: { live, old, changes } }) => [
+      bytes,
+      ...[live, old, changes].map((map) => map.count(everything)),
+    ]);
+    assert.deepEqual(sizes[1], sizes[0], `seed ${seed}: nothing useless is kept`);
+  }
+});
+
+test('a key that one revision has deleted and put again can be replaced after a restore', async () => {
+  const keyspace = new Keyspace();
+  keyspace.put(putOf('a', 'first'));
+  const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
+  const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];
+  atOnce(keyspace.transactInSteps(txnOf({ success })));
+  const [expected, found] = [keyspace, await restored(keyspace)].map((each) => {
+    each.put(putOf('a', 'third'));
+    return [each.bytes, each.versions.old.read(everything, 10)];
+  });
+  assert.deepEqual(found, expected);
+});
+
+test('a store can be restored to its newest state alone', async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const keyspace = randomStore(createRandom(seed));
+    const copy = await restored(keyspace, true);
+    assert.deepEqual(copy.range(rangeOf('\0', '\0')), keyspace.range(rangeOf('\0', '\0')));
+    assert.equal(copy.versions.old.count(everything), 0);
+    assert.equal(copy.versions.changes.count(everything), 0);
+  }
+});
+
+test('a sort gives all strings in their order, as often as it is read, and leaves no file', async () => {
+  const random = createRandom(1);
+  const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 4)] ?? '';
+  const texts = Array.from({ length: 5000 }, (_, at) =>
+    Array.from({ length: at % 1000 === 0 ? 70_000 : at % 9 }, character).join(''),
+  );
+  for (const runBytes of [2000, 100_000, 1e9]) {
+    const own = mkdtempSync(join(directory, 'sort-'));
+    const sort = new ExternalSort(blockingScratch(own), runBytes);
+    for (const text of texts) atOnce(sort.add(text));
+    atOnce(sort.finish());
+    for (const read of [sort.reader(), sort.reader()]) {
+      const found: string[] = [];
+      for (let part = atOnce(read()); part.length > 0; part = atOnce(read())) found.push(...part);
+      assert.deepEqual(found, texts.toSorted());
+    }
+    assert.deepEqual(readdirSync(own), []);
+    await sort.close();
+  }
+});

@@ -107,8 +107,8 @@ export const store: readonly Exhibit[] = [
     title: 'a key that has moved to another lease still ends with the first',
     note: 'Its new owner loses it, although it renews its lease.',
     file: 'store/mvcc/leases.ts',
-    find: '    this.#leases.get(before)?.keys.delete(key);\n',
-    replace: '',
+    find: 'this.#leases.get(before)?.keys.delete(key)',
+    replace: 'this.#leases.get(before)?.keys.has(key)',
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: a lease takes its keys with it in one revision, and an earlier leader ends ' +

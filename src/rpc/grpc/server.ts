@@ -1,6 +1,7 @@
 /** The server side of gRPC calls, on streams of HTTP/2. */
 
 import type { Headers } from '../http2/header-table.ts';
+import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
 import { type Account, unlimited } from '../shares.ts';
@@ -141,6 +142,7 @@ export class ServerCall implements StreamCall {
   readonly #startMs = performance.now();
   #isInOpenStreams = false;
   #hasAnswered = false;
+  #isInMessage = false;
   #isOver = false;
   #sentBytes = 0;
   #cancelTimer: (() => void) | null = null;
@@ -228,6 +230,7 @@ export class ServerCall implements StreamCall {
 
   beginReply(length: number): LongReply {
     this.accept();
+    this.#isInMessage = true;
     beginMessage(this.#stream, length);
     const add = (part: Uint8Array): void => {
       this.#noteSent(part.length);
@@ -253,6 +256,11 @@ export class ServerCall implements StreamCall {
     if (this.#isOver) return;
     const status = ['grpc-status', String(code), 'grpc-message', encodeMessage(message)];
     this.#finish({ code, message });
+    // Trailers cannot follow half a message. Clients take these two for RESOURCE_EXHAUSTED and INTERNAL.
+    if (this.#isInMessage) {
+      const isRefused = code === codes.resourceExhausted;
+      return this.#stream.reset(isRefused ? errors.enhanceYourCalm : errors.internalError);
+    }
     // The client may still be sending, for nothing.
     this.#stream.resetsWhenDone = true;
     if (this.#hasAnswered) this.#stream.end(status);

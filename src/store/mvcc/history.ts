@@ -37,10 +37,12 @@ export interface History {
   readonly next: number | null;
 }
 
+/** Whether an event is needed at all, and whether with the previous pair, which takes longer. */
+export type Wanted = 'nothing' | 'event' | 'previous';
+
 /** What a reader needs of the history. */
 export interface Interest {
-  /** Whether it needs the events of a key at all, and whether with the previous pairs, which takes longer. */
-  wants(key: string): 'nothing' | 'event' | 'previous';
+  wants(key: string, isDeletion: boolean): Wanted;
   /** The most memory for the events of one revision, in bytes. */
   readonly maxBytes: number;
 }
@@ -116,7 +118,7 @@ function* readChanges(
   let bytes = 0;
   for (let found = first; found.length > 0; ) {
     for (const [, change] of found) {
-      if (interest.wants(change.key) === 'nothing') continue;
+      if (!isNeeded(change, interest)) continue;
       all.push(change);
       bytes += bytesOf({ key: change.key, value: '' });
     }
@@ -126,6 +128,12 @@ function* readChanges(
   }
   return all;
 }
+
+/** If a transaction changes a key twice, the event of one change needs the record of the other. */
+const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: Interest): boolean =>
+  wants(key, isDeletion) !== 'nothing' ||
+  hidden !== undefined ||
+  wants(key, !isDeletion) === 'previous';
 
 function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeRecord[]> {
   const found = new Map<number, ChangeRecord[]>();
@@ -157,7 +165,7 @@ function* eventsOf(
   let bytes = 0;
   for (const change of changes) {
     const { key, isDeletion } = change;
-    const wanted = interest.wants(key);
+    const wanted = interest.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
     const isPrevKept = wanted === 'previous' && replaced > 0 && revision > state.compactRevision;

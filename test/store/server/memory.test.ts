@@ -8,7 +8,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import * as api from '../../../src/store/api/kv.ts';
-import { type WatchResponse, watchRequest, watchResponse } from '../../../src/store/api/watch.ts';
+import {
+  filterTypes,
+  type WatchResponse,
+  watchRequest,
+  watchResponse,
+} from '../../../src/store/api/watch.ts';
 import { sortOrders, sortTargets } from '../../../src/store/mvcc/requests.ts';
 import { Members, post, program } from './members.ts';
 
@@ -79,13 +84,19 @@ test('only the watch for which a revision is too large is cancelled', async () =
     });
   const answers = Promise.all([
     watch({ ...all, prevKv: true }),
+    watch({ ...all, prevKv: true }),
+    watch({ ...all, rangeEnd: 'm', prevKv: true, filters: [filterTypes.noDelete] }),
     watch(all),
     watch({ key: keyOf(5), prevKv: true }),
   ]);
   const deleted = await call('DeleteRange', api.deleteRangeRequest.encode(all));
   const revision = api.deleteRangeResponse.decode(deleted).header?.revision ?? 0;
-  const [greedy, plain, single] = await answers;
-  assert.deepEqual([greedy.canceled, greedy.compactRevision], [true, revision + 1]);
+  await call('Put', api.putRequest.encode({ key: 'l' }));
+  const [greedy, alike, filtered, plain, single] = await answers;
+  for (const { canceled, compactRevision } of [greedy, alike]) {
+    assert.deepEqual([canceled, compactRevision], [true, revision + 1]);
+  }
+  assert.equal(filtered.events[0]?.kv?.key, 'l');
   assert.equal(plain.events.length, count);
   assert.ok(single.events[0]?.prevKv?.value === contentOf(5));
   await members.untilLogged(0, /a watch is cancelled/);

@@ -56,7 +56,8 @@ export class WatchingClient {
       from: this.from,
       to: this.to,
       next: Math.max(last + 1, this.missedUntil),
-      wantsPrevious: true,
+      wants: () => 'previous',
+      likeness: `${this.from} ${this.to}`,
       isWanted: () => true,
       isFull: () => this.isSlow,
       deliver: (revision, events) => {

@@ -3,6 +3,7 @@
  * answers writes each on a line of its own.
  */
 
+import { realClock } from '../../../replica/index.ts';
 import {
   type CallObserver,
   cancellation,
@@ -19,7 +20,7 @@ import { fromJson } from '../../../rpc/protobuf/json.ts';
 import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { type Account, unlimited } from '../../../rpc/shares.ts';
-import { sharedPauses } from '../state/pauses.ts';
+import { nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { JsonValues } from './json-values.ts';
@@ -101,11 +102,13 @@ export async function answerJson(
       if (!call.isOver) receiver.onMessage(route.request.encode(fromJson(route.request, value)));
     });
     for await (const part of exchange.body) {
+      // A request that is being carried out must not be called refused.
+      if (hasRequest && method.kind === 'unary' && !/\S/.test(Buffer.from(part).toString()))
+        continue;
+      if (account.answers.isOverdrawn) throw account.refuse();
       values.push(part);
       const more = values.keptBytes - paidBytes;
-      const isRefused =
-        account.answers.isOverdrawn || (more > 0 && !account.arriving.hasRoom(more));
-      if (isRefused) throw account.refuse();
+      if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
       account.arriving.add(more);
       paidBytes += more;
     }
@@ -143,6 +146,9 @@ function onlyRequest(
 /** Buffered text is written when it reaches this length. */
 const writtenLength = 64 * 1024;
 
+/** No more text is made while the connection has this much to send, in bytes. */
+const maxQueuedBytes = 512 * 1024;
+
 /** Text for a client, and its approximate size in bytes. */
 interface Writing {
   readonly text: Iterable<string>;
@@ -168,6 +174,7 @@ class JsonCall implements StreamCall {
   identity: StreamCall['identity'] = undefined;
   /** Long answers are written in steps, and later ones wait here. */
   readonly #writings: Writing[] = [];
+  #writingBytes = 0;
   #isWriting = false;
   #isClosed = false;
 
@@ -183,7 +190,8 @@ class JsonCall implements StreamCall {
     this.#isStream = isStream;
     exchange.onClose = () => {
       this.#isClosed = true;
-      for (const { bytes } of this.#writings.splice(0)) account.answers.giveBack(bytes);
+      this.#writings.length = 0;
+      this.#count(-this.#writingBytes);
       this.#error = cancellation;
       this.#close();
       this.onCancel?.();
@@ -204,7 +212,12 @@ class JsonCall implements StreamCall {
   }
 
   get waitingBytes(): number {
-    return this.#writings.reduce((sum, { bytes }) => sum + bytes, this.#exchange.waitingBytes);
+    return this.#writingBytes + this.#exchange.waitingBytes;
+  }
+
+  #count(bytes: number): void {
+    this.#writingBytes += bytes;
+    this.account.answers.add(bytes);
   }
 
   metadata(name: string): string | undefined {
@@ -223,7 +236,7 @@ class JsonCall implements StreamCall {
   #write(...writings: readonly Writing[]): void {
     if (this.#isClosed) return;
     this.#writings.push(...writings);
-    for (const { bytes } of writings) this.account.answers.add(bytes);
+    for (const { bytes } of writings) this.#count(bytes);
     if (!this.#isWriting) void this.#writeAll();
   }
 
@@ -240,14 +253,25 @@ class JsonCall implements StreamCall {
         written = '';
         const waiting = pause();
         if (waiting !== null) await waiting;
+        if (this.#isQueued) await this.#untilTaken();
         if (this.#isClosed) return;
       }
       this.#writings.shift();
-      this.account.answers.giveBack(next.bytes);
+      this.#count(-next.bytes);
     }
     if (written !== '') this.#flush(written);
     this.#isWriting = false;
     if (this.isOver) this.#exchange.end();
+  }
+
+  get #isQueued(): boolean {
+    return this.#exchange.waitingBytes > maxQueuedBytes && !this.#isClosed;
+  }
+
+  /** Node.js would join all the text into one write, and the client's progress could not be seen. */
+  async #untilTaken(): Promise<void> {
+    const sinceMs = performance.now();
+    while (this.#isQueued) await wait(realClock, nextCheckMs(performance.now() - sinceMs));
   }
 
   #flush(text: string): void {
@@ -301,6 +325,11 @@ class JsonCall implements StreamCall {
     this.#error = error;
     if (!this.#hasBegun) {
       return this.finish(status, textOf(JSON.stringify(this.#isStream ? { error } : error)));
+    }
+    if (!this.isOver && !this.#isStream) {
+      // The status has said that the answer is good.
+      this.#close();
+      return this.#exchange.abort();
     }
     if (!this.isOver) this.#write(textOf(`${JSON.stringify({ error })}\n`));
     this.end();

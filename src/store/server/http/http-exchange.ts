@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Headers } from '../../../rpc/http2/header-table.ts';
+import { errors } from '../../../rpc/http2/protocol.ts';
 import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import { addressOf } from '../net/address.ts';
@@ -19,6 +20,8 @@ export interface HttpExchange {
   begin(status: number, headers: { readonly [name: string]: string }): void;
   write(text: string): void;
   end(): void;
+  /** Ends an answer so that the client sees that it is not complete. `onClose` follows. */
+  abort(): void;
   /** How many bytes the client has not taken yet. */
   readonly waitingBytes: number;
   /** Called when the client is gone before the answer has ended. */
@@ -35,6 +38,7 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
     begin: (status, headers) => void response.writeHead(status, headers),
     write: (text) => void response.write(text),
     end: () => void response.end(),
+    abort: () => void response.destroy(),
     get waitingBytes() {
       return response.writableLength;
     },
@@ -64,6 +68,10 @@ export function http2Exchange(
     },
     write: (text) => stream.sendData(Buffer.from(text)),
     end: () => stream.end(),
+    abort() {
+      stream.reset();
+      receiver.onReset(errors.cancel);
+    },
     get waitingBytes() {
       return stream.waitingBytes;
     },

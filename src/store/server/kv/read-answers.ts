@@ -9,7 +9,7 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { type KeyValue, type RangeRequest, rangeResponse, type TxnRequest } from '../../api/kv.ts';
 import { stepBytes } from '../../mvcc/ordered-map.ts';
 import { readTransaction } from '../../mvcc/paths.ts';
-import { type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
+import { isInOrder, type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
@@ -59,13 +59,15 @@ async function longRange(
 ): Promise<void> {
   const state = viewFor(member, call, turn);
   const header = member.header(state.revision);
+  // Other ranges hold their pairs already, and would need them all again.
+  const mayStream = isInOrder(request);
   /** Null once there was no room for one. */
   let parts = [] as Uint8Array[] | null;
   let bytes = header.length;
   const add = (kvs: readonly KeyValue[]): void => {
     for (const part of encodeKvs(kvs)) {
       bytes += part.length;
-      if (parts !== null && !turn.hold(part.length)) {
+      if (parts !== null && mayStream && !turn.hold(part.length)) {
         for (const earlier of parts) giveBack(earlier);
         parts = null;
         turn.release();

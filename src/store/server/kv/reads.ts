@@ -9,13 +9,20 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import { progressBytes } from '../net/client.ts';
 import { stalledMs } from '../net/clients.ts';
-import { isUnread, sharedPauses, slowReaderMs, wait } from '../state/pauses.ts';
+import { isUnread, nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
 import { ReadTurns } from './read-turns.ts';
 
 /** About how much memory a read takes in its turn, besides its answer. */
 const quickBytes = 2 * 1024 * 1024;
 const longBytes = 4 * 1024 * 1024;
+
+/** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
+const abandonedMs = 5 * 60_000;
+
+/** Each read may hold this much without asking, because the turns limit how many there are. */
+const freeBytes = 64 * 1024;
 
 /** An earlier version of a key may take this many steps. */
 const oneKeySteps = 6;
@@ -87,7 +94,8 @@ export class Reads {
         return pause();
       },
       hold(bytes) {
-        if (bytes > 0 && !account.answers.hasRoom(bytes)) return false;
+        const isFree = bytes <= 0 || heldBytes + bytes <= freeBytes;
+        if (!isFree && !account.answers.hasRoom(bytes)) return false;
         account.answers.add(bytes);
         heldBytes += bytes;
         return true;
@@ -111,11 +119,17 @@ export class Reads {
 
   /** A client that has stalled loses its turn to one that waits. */
   async #untilRead(call: UnaryCall): Promise<void> {
-    const sinceMs = this.#clock.now();
+    let sinceMs = this.#clock.now();
+    let waitingBytes = call.waitingBytes;
     while (isUnread(call)) {
-      const hasStalled = this.#clock.now() - sinceMs >= stalledMs;
-      if (hasStalled && this.#long.isWaitedFor) throw call.account.refuse();
-      await wait(this.#clock, slowReaderMs);
+      if (call.waitingBytes <= waitingBytes - progressBytes) {
+        sinceMs = this.#clock.now();
+        waitingBytes = call.waitingBytes;
+      }
+      const waitedMs = this.#clock.now() - sinceMs;
+      if (waitedMs >= (this.#long.isWaitedFor ? stalledMs : abandonedMs))
+        throw call.account.refuse();
+      await wait(this.#clock, nextCheckMs(waitedMs));
     }
     if (call.isOver) throw gone();
   }

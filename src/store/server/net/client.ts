@@ -22,7 +22,7 @@ export interface ClientEvents {
 }
 
 /** Fewer bytes are no progress: pings and renewals of leases go on beside a stream that has stalled. */
-const progressBytes = 64 * 1024;
+export const progressBytes: number = 64 * 1024;
 
 /** The requests of others wait behind those of a connection, so their number is limited too. */
 const maxRequests = 10_000;
@@ -92,9 +92,9 @@ export class Client implements Account {
     this.progressMs = nowMs;
   }
 
-  /** The memory that only the client can free, by reading or by sending. */
+  /** The memory that stays as long as the client neither reads nor sends. */
   get blockedBytes(): number {
-    return this.#unreadBytes + this.arriving.heldBytes;
+    return this.answers.heldBytes + this.arriving.heldBytes;
   }
 
   sent(bytes: number): void {

@@ -13,7 +13,10 @@ export interface Pace {
 
 /** How many bytes may be queued for a slow client, and how often to check whether it has read them. */
 const maxWaitingBytes = 1024 * 1024;
-export const slowReaderMs = 5;
+const slowReaderMs = 5;
+
+/** When to check again on a client that has not read for this long. Both in milliseconds. */
+export const nextCheckMs = (waitedMs: number): number => Math.min(100, slowReaderMs + waitedMs / 4);
 
 const answering: Pace = { workMs: 5, restMs: 0 };
 

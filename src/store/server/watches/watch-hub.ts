@@ -13,10 +13,10 @@ import {
   bytesOfEvent,
   type History,
   type HistoryState,
-  type Interest,
   type KeyEvent,
   RevisionTooLarge,
   readHistory,
+  type Wanted,
 } from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
@@ -30,8 +30,10 @@ export interface Watch extends KeyRange {
   /** Nothing before this revision is sent. */
   next: number;
   isWanted(event: KeyEvent): boolean;
-  /** Whether it gets the previous pairs. */
-  readonly wantsPrevious?: boolean;
+  /** What must be read from the history for it. Default: the event. */
+  wants?(isDeletion: boolean): Wanted;
+  /** Equal for watches that get the same messages from the same revision on. They catch up as one. */
+  readonly likeness?: string;
   /** Whether its reader can accept no more events of this size for now. */
   isFull(bytes: number): boolean;
   /** Does most of the work of `deliver` in steps, if there are many events. */
@@ -270,75 +272,75 @@ export class WatchHub {
   async #readOn(watches: readonly Watch[], pause: () => Promise<void> | null): Promise<boolean> {
     const keyspace = this.#options.keyspace();
     const { compactRevision } = keyspace;
+    for (const watch of watches) {
+      if (watch.next < compactRevision && this.#behind.delete(watch))
+        watch.compacted(compactRevision);
+    }
+    const alike = groupAlike(watches.filter((watch) => this.#behind.has(watch)));
+    if (alike.size === 0) return true;
     const index = new WatchIndex<Watch>();
     let from = Number.POSITIVE_INFINITY;
-    for (const watch of watches) {
-      if (watch.next < compactRevision) {
-        this.#behind.delete(watch);
-        watch.compacted(compactRevision);
-      } else {
-        index.add(watch);
-        from = Math.min(from, watch.next);
-      }
+    for (const first of alike.keys()) {
+      index.add(first);
+      from = Math.min(from, first.next);
     }
-    if (index.size === 0) return true;
     const { revision } = keyspace;
     const reading = stepByStep(this.#newsFor(index, keyspace.historyView(), from), pause);
     const read = await reading.catch((error: unknown) =>
       error instanceof RevisionTooLarge ? error : this.#noteFailure(error),
     );
     if (read === null) return false;
-    if (read instanceof RevisionTooLarge) return await this.#readApart(index.all(), read, pause);
+    if (read instanceof RevisionTooLarge)
+      return await this.#readApart([...alike.values()], read, pause);
     const { news, postponed, next } = read;
     const known = next === null ? revision : next - 1;
     this.advance();
-    for (const watch of watches) {
-      // Meanwhile, it may have been cancelled, or its reader may have become slow.
-      if (!this.#behind.has(watch) || postponed.has(watch)) continue;
-      const events = news.get(watch);
+    for (const [first, group] of alike) {
+      if (postponed.has(first)) continue;
+      const events = news.get(first);
       const bytes = bytesOfEvents(events ?? []);
-      if (watch.isFull(bytes)) {
+      for (const watch of group) {
+        // Meanwhile, it may have been cancelled, or its reader may have become slow.
+        if (!this.#behind.has(watch)) continue;
         this.#refusedBytes.set(watch, bytes);
-        continue;
+        if (watch.isFull(bytes)) continue;
+        this.#refusedBytes.delete(watch);
+        if (events !== undefined) this.#send(watch, revision, events);
+        // A watch that begins later, or has missed nothing, just becomes live again.
+        watch.next = Math.max(watch.next, known + 1);
+        // It may have ended with these events.
+        if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
       }
-      this.#refusedBytes.delete(watch);
-      if (events !== undefined) this.#send(watch, revision, events);
-      // A watch that begins later, or has missed nothing, just becomes live again.
-      watch.next = Math.max(watch.next, known + 1);
-      // It may have ended with these events.
-      if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
     }
     return true;
   }
 
   /**
-   * Finds the watches for which a revision is too large, by halving their group. They end as after a compaction,
+   * Finds the watches for which a revision is too large, by halving their groups. They end as after a compaction,
    * because all clients know what to do then: they read their keys again.
    */
   async #readApart(
-    watches: readonly Watch[],
+    groups: readonly (readonly Watch[])[],
     { revision }: RevisionTooLarge,
     pause: () => Promise<void> | null,
   ): Promise<boolean> {
-    const [only] = watches;
-    if (watches.length === 1 && only !== undefined) {
-      if (!this.#behind.delete(only)) return true;
-      this.#options.onTooLarge?.(only, revision);
-      only.compacted(revision + 1);
-      return true;
+    if (groups.length > 1) {
+      const half = Math.ceil(groups.length / 2);
+      const hasRead = await this.#readOn(groups.slice(0, half).flat(), pause);
+      return hasRead && (await this.#readOn(groups.slice(half).flat(), pause));
     }
-    const half = Math.ceil(watches.length / 2);
-    const readOn = (some: readonly Watch[]): Promise<boolean> =>
-      this.#readOn(
-        some.filter((watch) => this.#behind.has(watch)),
-        pause,
-      );
-    return (await readOn(watches.slice(0, half))) && (await readOn(watches.slice(half)));
+    for (const watch of groups.flat()) {
+      if (!this.#behind.delete(watch)) continue;
+      this.#options.onTooLarge?.(watch, revision);
+      watch.compacted(revision + 1);
+    }
+    return true;
   }
 
   /** The next events for these watches, and the revision at which to continue. */
   *#newsFor(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<News> {
-    const interest = { wants: (key: string) => wantedOf(index, key), maxBytes: this.#maxBytes };
+    const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
+    const interest = { wants, maxBytes: this.#maxBytes };
     const { revisions, next: rest } = yield* readHistory(state, from, interest);
     const news = new Map<Watch, KeyEvent[]>();
     let next = rest;
@@ -375,12 +377,26 @@ interface News {
   readonly next: number | null;
 }
 
-function wantedOf(index: WatchIndex<Watch>, key: string): ReturnType<Interest['wants']> {
-  let wanted: ReturnType<Interest['wants']> = 'nothing';
-  index.find(key, ({ wantsPrevious }) => {
-    if (wanted !== 'previous') wanted = wantsPrevious ? 'previous' : 'event';
+/** Groups of watches that get the same messages, by the first of each. */
+function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watch[]> {
+  const groups = new Map<unknown, [Watch, ...Watch[]]>();
+  for (const watch of watches) {
+    const { likeness, next } = watch;
+    const key = likeness === undefined ? watch : `${next} ${likeness}`;
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [watch]);
+    else group.push(watch);
+  }
+  return new Map(Array.from(groups.values(), (group) => [group[0], group]));
+}
+
+function wantedOf(index: WatchIndex<Watch>, key: string, isDeletion: boolean): Wanted {
+  let most: Wanted = 'nothing';
+  index.find(key, (watch) => {
+    const wanted = watch.wants?.(isDeletion) ?? 'event';
+    if (most !== 'previous' && wanted !== 'nothing') most = wanted;
   });
-  return wanted;
+  return most;
 }
 
 function bytesOfEvents(events: readonly KeyEvent[]): number {

@@ -14,7 +14,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../api/watch.ts';
-import type { KeyEvent } from '../../mvcc/history.ts';
+import type { KeyEvent, Wanted } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
 import { mostBytes } from '../machine/answers.ts';
@@ -215,6 +215,9 @@ type Encoded = readonly Uint8Array[];
 /** This many events are joined into one part of a message. */
 const joinedEvents = 1000;
 
+/** Lists of events that are encoded already. Only watches that are alike share a list. */
+const prepared = new WeakMap<readonly KeyEvent[], readonly Encoded[]>();
+
 class StreamWatch implements Watch {
   readonly #stream: WatchStream;
   readonly #request: WatchCreateRequest;
@@ -224,8 +227,6 @@ class StreamWatch implements Watch {
   next: number;
   hasSent = false;
   #encodedId: Uint8Array | null = null;
-  /** Events that are encoded already. */
-  #prepared: { readonly events: readonly KeyEvent[]; readonly messages: Encoded[] } | null = null;
 
   constructor(stream: WatchStream, id: number, request: WatchCreateRequest, next: number) {
     this.#stream = stream;
@@ -241,15 +242,21 @@ class StreamWatch implements Watch {
     return bytesOfWatch(this.#request);
   }
 
-  get wantsPrevious(): boolean {
-    return this.#request.prevKv;
+  get likeness(): string {
+    const { key, rangeEnd, prevKv, fragment, filters } = this.#request;
+    return `${prevKv} ${fragment} ${filters.join()} ${key.length} ${key}${rangeEnd}`;
+  }
+
+  wants(isDeletion: boolean): Wanted {
+    if (!this.isWanted({ isDeletion })) return 'nothing';
+    return this.#request.prevKv ? 'previous' : 'event';
   }
 
   get isProgressWanted(): boolean {
     return this.#request.progressNotify;
   }
 
-  isWanted({ isDeletion }: KeyEvent): boolean {
+  isWanted({ isDeletion }: Pick<KeyEvent, 'isDeletion'>): boolean {
     const { filters } = this.#request;
     if (filters.length === 0) return true;
     return !filters.includes(isDeletion ? filterTypes.noDelete : filterTypes.noPut);
@@ -260,9 +267,7 @@ class StreamWatch implements Watch {
   }
 
   *prepare(events: readonly KeyEvent[]): Steps<void> {
-    if (events.length > joinedEvents) {
-      this.#prepared = { events, messages: yield* this.#encode(events) };
-    }
+    if (events.length > joinedEvents) prepared.set(events, yield* this.#encode(events));
   }
 
   deliver(revision: number, events: readonly KeyEvent[]): void {
@@ -272,9 +277,7 @@ class StreamWatch implements Watch {
       const only = encodeEvent(events[0] as KeyEvent, this.#request.prevKv);
       return this.#stream.sendParts(revision, [this.#encodedId, only]);
     }
-    const prepared = this.#prepared?.events === events ? this.#prepared.messages : null;
-    this.#prepared = null;
-    const messages = prepared ?? atOnce(this.#encode(events));
+    const messages = [...(prepared.get(events) ?? atOnce(this.#encode(events)))];
     const last = messages.pop() ?? [];
     for (const message of messages) {
       const fields = watchResponse.encode({ watchId: this.id, fragment: true });

@@ -61,7 +61,38 @@ test('a client that has stopped reading keeps its turn only until another needs 
   await clock.advance(10_000);
   assert.deepEqual(events, []);
   run('next', callOf(), longFor(10));
-  await clock.advance(100);
+  await clock.advance(200);
   assert.deepEqual(events, [`stalled: ${tooMany}`, 'next']);
   assert.equal(call.account.answers.heldBytes, 0);
+});
+
+test('a client that reads slowly keeps its turn, and one that has stopped does not for ever', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const slow = { ...callOf(), waitingBytes: 2 ** 21 };
+  const untilRead = (turn: Turn): Promise<void> => {
+    turn.prolong();
+    return turn.untilRead();
+  };
+  run('slow', slow, untilRead);
+  run('busy', callOf(), longFor(6500));
+  run('next', callOf(), longFor(1000));
+  for (let second = 0; second < 6; second++) {
+    slow.waitingBytes -= 100_000;
+    await clock.advance(1000);
+  }
+  await clock.advance(2000);
+  assert.deepEqual(events, ['busy', 'next']);
+  await clock.advance(5 * 60_000);
+  assert.equal(events[2], `slow: ${tooMany}`);
+});
+
+test('a small read has room beside the large answers of its connection', async () => {
+  const { clock, events, callOf, run } = setUp();
+  const call = callOf();
+  call.account.answers.add(call.account.answers.pool.limitBytes);
+  run('read', call, async (turn) =>
+    assert.deepEqual([turn.hold(1000), turn.hold(1e6)], [true, false]),
+  );
+  await clock.advance(1);
+  assert.deepEqual(events, ['read']);
 });

@@ -25,6 +25,7 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
       write: (text) => {
         answer = [answer[0], answer[1] + text];
       },
+      abort() {},
       end() {},
     });
     return answer;

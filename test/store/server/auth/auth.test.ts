@@ -75,8 +75,15 @@ test('whatever the method, a user needs rights for all keys that it touches', as
     ...{ ...put('other'), name: key, ID: 7, keys: true },
     ...{ leader: { name: key, key, lease: 7 }, success: [{ request_put: put('other') }] },
   };
-  const free = ['maintenance/status', 'maintenance/alarm', 'cluster/member/list'];
-  const others = ['auth/authenticate', 'lease/grant', 'watch'];
+  const free = [
+    'maintenance/status',
+    'maintenance/alarm',
+    'maintenance/doctor',
+    'cluster/member/list',
+  ];
+  // These show each user what it may read.
+  const browsing = ['browse/list', 'browse/space'];
+  const others = ['auth/authenticate', 'lease/grant', 'watch', ...browsing];
   const paths = Object.keys(routes).filter((path) => !others.includes(path));
   const reading = { success: [{ request_range: get('other') }] };
   for (const [path, body] of [
@@ -85,6 +92,18 @@ test('whatever the method, a user needs rights for all keys that it touches', as
   ]) {
     assert.equal((await post(port, path, body)).status, 400, path);
     assert.equal((await post(port, path, body, ann)).status, free.includes(path) ? 200 : 403, path);
+  }
+  for (const path of browsing) {
+    const shows = async (token = ''): Promise<boolean> => {
+      const options = { method: 'POST', headers: token === '' ? [] : [['Authorization', token]] };
+      const answer = await fetch(`http://127.0.0.1:${port}/v3/${path}`, options);
+      return (await answer.text()).includes(key);
+    };
+    assert.deepEqual(
+      [await shows(), await shows(ann), await shows(root)],
+      [false, false, true],
+      path,
+    );
   }
 });
 

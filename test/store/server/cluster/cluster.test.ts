@@ -246,6 +246,7 @@ test('a removed member ends when the others can do without it, even if it was aw
       ...{ log: () => {}, machine: { roster: known }, network: {}, status: () => status },
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
       identity: () => 'x',
+      problems: { set() {} },
     } as unknown as ConstructorParameters<typeof AddressBook>[0]);
   const ended: string[] = [];
   const other = addressBook('a', roster);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall, UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { unlimited } from '../../../../src/rpc/shares.ts';
 import { userAddRequest, userGrantRoleRequest } from '../../../../src/store/api/auth.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import {
@@ -97,6 +98,7 @@ test('a new watch begins after the write, and its progress includes the next one
   const seen: string[] = [];
   const stream = {
     metadata: () => undefined,
+    account: unlimited,
     accept() {},
     send(...parts: Uint8Array[]) {
       const { header, events } = watchResponse.decode(Buffer.concat(parts));

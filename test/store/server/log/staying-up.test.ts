@@ -65,7 +65,7 @@ test('a member survives a failed system call that nothing catches, but no other 
   const members = await Members.probed(1);
   await members.probe(0, 'throw EMFILE');
   await members.probe(0, 'reject ENOSPC');
-  await members.untilLogged(0, /throw EMFILE.*open files.*reject ENOSPC.*make room/s);
+  await members.untilLogged(0, /throw EMFILE.*open files.*reject ENOSPC.*enlarge the file system/s);
   assert.equal(await put(members.ports[0]), 200);
   members.probe(0, 'throw -').catch(() => {});
   assert.match(await members.untilEnded(0), /"fatal".*asked to throw -/);

@@ -15,8 +15,8 @@ import { isUnread, nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
 import { ReadTurns } from './read-turns.ts';
 
 /** About how much memory a read takes in its turn, besides its answer. */
-const quickBytes = 2 * 1024 * 1024;
-const longBytes = 4 * 1024 * 1024;
+const oneKeyBytes = 2 * 1024 * 1024;
+const rangeBytes = 5 * 1024 * 1024;
 
 /** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
 const abandonedMs = 5 * 60_000;
@@ -52,9 +52,9 @@ export class Reads {
 
   constructor(answersBytes: number, clock: Pick<Clock, 'after' | 'now'>) {
     this.#clock = clock;
-    this.#ofOneKey = new ReadTurns(answersBytes / quickBytes, clock);
-    this.#quick = new ReadTurns(answersBytes / quickBytes, clock);
-    this.#long = new ReadTurns(answersBytes / longBytes, clock);
+    this.#ofOneKey = new ReadTurns(answersBytes / oneKeyBytes, clock);
+    this.#quick = new ReadTurns(answersBytes / rangeBytes, clock);
+    this.#long = new ReadTurns(answersBytes / rangeBytes, clock);
   }
 
   /**

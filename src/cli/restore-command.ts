@@ -1,7 +1,7 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
-import { withRemedy } from '../common/system-remedy.ts';
 import { messageOf } from '../common/message-of.ts';
+import { withRemedy } from '../common/system-remedy.ts';
 import { timeOfDayMs } from '../common/time-of-day.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { StoreRefusal } from '../storage/refusal.ts';

@@ -31,5 +31,9 @@ test('each key comes back from its text and from its address', () => {
 });
 
 test('a mistyped address still names bytes', () => {
-  assert.deepEqual(placeOf('#key=a%2F%E6%97%A5%'), { prefix: 'a/', from: '', key: utf8Of('a/日%') });
+  assert.deepEqual(placeOf('#key=a%2F%E6%97%A5%'), {
+    prefix: 'a/',
+    from: '',
+    key: utf8Of('a/日%'),
+  });
 });

@@ -19,7 +19,15 @@ export interface SlowRequestsOptions {
 }
 
 /** These wait by design: for other clients, or for other members to do their part. */
-const waiting = ['Lock', 'Campaign', 'MemberRemove', 'MemberPromote', 'MoveLeader', 'Drain', 'Doctor'];
+const waiting = [
+  'Lock',
+  'Campaign',
+  'MemberRemove',
+  'MemberPromote',
+  'MoveLeader',
+  'Drain',
+  'Doctor',
+];
 
 /** So many bytes of each request are kept until its end, to find its keys in them. */
 const keptBytes = 512;

@@ -68,12 +68,13 @@ const causes = {
   },
   range: {
     cause: 'its range may have many keys. If not, a disk, the network or the processor was slow',
-    remedy: 'let the client use smaller ranges. `raftwright ctl doctor` shows slow members',
+    remedy:
+      'let the client use smaller ranges. If they are small, check the disks and the load of the members',
   },
   machine: {
     cause: 'it waited for a disk, the network, the processor, or a long request before it',
     remedy:
-      '`raftwright ctl doctor` shows slow members. If such times are normal here, raise --warning-unary-request-duration',
+      'check the disks and the load of the members. If such times are normal here, raise --warning-unary-request-duration',
   },
 } as const;
 

@@ -152,7 +152,8 @@ test('a member without its own data is refused, even if the others have no major
   await members.kill(1);
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
-  assert.match(await members.refusal(2), /n2 has been a member of this cluster/);
+  // If n0 has not applied the publication of n2 yet, the identity of the cluster refuses it.
+  assert.match(await members.refusal(2), /n2 has been a member of (this|the) cluster/);
   const isData = (path: string): boolean => !path.includes('lock-');
   cpSync(members.dataOf(1), members.dataOf(2), { recursive: true, filter: isData });
   assert.match(await members.refusal(2), /belongs to the member at .*Use the directory of n2/);

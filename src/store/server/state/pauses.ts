@@ -72,8 +72,3 @@ export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
 /** Whether much is queued for a client that is still there. */
 export const isUnread = ({ waitingBytes, isOver }: UnaryCall): boolean =>
   waitingBytes > maxWaitingBytes && !isOver;
-
-/** Resolves when the client has read most of the queued bytes, or has disconnected. */
-export async function untilRead(call: UnaryCall, clock: Clock): Promise<void> {
-  while (isUnread(call)) await wait(clock, slowReaderMs);
-}

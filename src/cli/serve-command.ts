@@ -89,9 +89,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   process.umask(0o077);
   const output = logOutput();
   const log = logAbove(flags.logLevel, output);
-  for (const variable of flags.unknownVariables) {
-    log('warn', 'unrecognized environment variable', { 'environment-variable': variable });
-  }
+  for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
   if (flags.local > 0) return await runLocal(flags, output);
   surviveHangUp(log);
   log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });

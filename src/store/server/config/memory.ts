@@ -2,7 +2,9 @@
 
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import type { ValueName } from './flag-table.ts';
 import { size } from './flag-values.ts';
+import type { Given } from './given.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -63,13 +65,10 @@ export function memoryLimits(budgetBytes: number): MemoryLimits {
   };
 }
 
-/**
- * @param given the values of flags, by name
- * @throws FlagFault
- */
-export function memoryOf(given: { readonly [name: string]: string }): MemoryLimits {
-  const flag = (name: string, least: number, most: number): number | undefined =>
-    given[name] === undefined ? undefined : size(name, given[name], least, most);
+/** @throws FlagFault */
+export function memoryOf(given: Given): MemoryLimits {
+  const flag = (name: ValueName, least: number, most: number): number | undefined =>
+    given.has(name) ? size(name, given.text(name), least, most) : undefined;
   const wanted = flag('memory-bytes', leastMemoryBytes, 2 ** 50) ?? Number.POSITIVE_INFINITY;
   const limits = memoryLimits(Math.min(wanted, availableMemoryBytes()));
   const keysBytes = flag('keys-in-memory-bytes', 0, 2 ** 40) ?? limits.keysBytes;

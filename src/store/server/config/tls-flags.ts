@@ -3,6 +3,9 @@
 import { join } from 'node:path';
 import type { CertificateFiles } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
+import type { Given } from './given.ts';
+
+type Name = 'auto-tls' | 'cert-file' | 'key-file' | 'trusted-ca-file' | 'client-cert-auth';
 
 /**
  * @param urls all addresses that these certificates are for
@@ -11,20 +14,21 @@ import { FlagFault } from './flag-values.ts';
 export function tlsOf(
   whose: '' | 'peer-',
   urls: readonly URL[],
-  given: { readonly [name: string]: string },
+  given: Given,
   own: { readonly directory: string; readonly validityMs: number },
 ): CertificateFiles | null {
-  const file = (name: string): string => given[`${whose}${name}`] ?? '';
+  const file = (name: Name): string =>
+    given.has(`${whose}${name}`) ? given.text(`${whose}${name}`) : '';
   const isOwn = file('auto-tls') === 'true';
   // Members cannot check certificates that each of them has made.
-  const checks = whose === 'peer-' ? ['trusted-ca-file', 'client-cert-auth'] : [];
-  const other = ['cert-file', 'key-file', ...checks].find((name) => file(name) !== '');
+  const checks: Name[] = whose === 'peer-' ? ['trusted-ca-file', 'client-cert-auth'] : [];
+  const other = (['cert-file', 'key-file', ...checks] as const).find((name) => file(name) !== '');
   if (isOwn && other !== undefined) {
     throw new FlagFault(`--${whose}auto-tls makes certificates: leave out --${whose}${other}`);
   }
   const secure = urls.filter(({ protocol }) => protocol === 'https:');
   if (secure.length === 0) {
-    const flags = ['auto-tls', 'cert-file', 'key-file', 'trusted-ca-file'];
+    const flags: Name[] = ['auto-tls', 'cert-file', 'key-file', 'trusted-ca-file'];
     if (whose === '') flags.push('client-cert-auth');
     const flag = flags.find((name) => !['', 'false'].includes(file(name)));
     if (flag === undefined) return null;
@@ -32,10 +36,10 @@ export function tlsOf(
     // first of them moves to https.
     if (whose === '') throw new FlagFault(`--${flag} is for https, and the address is ${urls[0]}`);
   }
-  const isCaNeeded = whose === '' ? given['client-cert-auth'] === 'true' : !isOwn;
-  const needed = [
-    ...(isOwn ? [] : ['cert-file', 'key-file']),
-    ...(isCaNeeded ? ['trusted-ca-file'] : []),
+  const isCaNeeded = whose === '' ? given.isOn('client-cert-auth') : !isOwn;
+  const needed: Name[] = [
+    ...(isOwn ? [] : (['cert-file', 'key-file'] as const)),
+    ...(isCaNeeded ? (['trusted-ca-file'] as const) : []),
   ];
   const missing = needed.filter((name) => file(name) === '').map((name) => `--${whose}${name}`);
   if (missing.length > 0) {
@@ -47,7 +51,7 @@ export function tlsOf(
     cert: isOwn ? join(directory, 'cert.pem') : file('cert-file'),
     key: isOwn ? join(directory, 'key.pem') : file('key-file'),
     ca: file('trusted-ca-file') || null,
-    minVersion: given['tls-min-version'] === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
+    minVersion: given.text('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
     own: isOwn ? { hosts, validityMs: own.validityMs } : null,
   };
 }

@@ -86,9 +86,10 @@ test('variables that are empty, or of a service in Kubernetes, have no effect', 
 
 test('variables that are no flags are reported, unless they look like a mistake', () => {
   const image = { ETCD_VERSION: '3.6.1', ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_VERIFY: 'all' };
-  const { unknownVariables, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
-  assert.deepEqual(unknownVariables, Object.keys(image));
-  assert.deepEqual({ ...rest, unknownVariables: [] }, parseMemberFlags([], {}));
+  const { remarks, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
+  const named = remarks.map(({ fields }) => fields['environment-variable']);
+  assert.deepEqual(named, Object.keys(image));
+  assert.deepEqual({ ...rest, remarks: [] }, parseMemberFlags([], {}));
   assert.throws(() => parseMemberFlags([], { ETCD_DATADIR: 'x' }), /did you mean --data-dir/);
 });
 
@@ -181,7 +182,7 @@ test('what is not supported or not right is refused by name', () => {
     [['--auth-token', 'jwt,key=x'], {}, /^--auth-token can have pub-key=.*, and not key=x$/],
     [['--auth-token', 'jwt,ttl=1s,ttl=2s'], {}, /each once, and not ttl=2s$/],
     [['--auth-token', 'jwt,ttl=soon'], {}, /^--auth-token ttl is a duration/],
-    [['--log-level', 'loud'], {}, /^--log-level is one of debug/],
+    [['--log-level', 'loud'], {}, /^--log-level can only be debug or info/],
   ];
   for (const [args, env, reason] of wrong) {
     assert.throws(

@@ -1,0 +1,79 @@
+/** The flags that have an effect, and their defaults. */
+
+/** Flags that have a value. */
+export const defaults = {
+  name: 'default',
+  local: '0',
+
+  'data-dir': 'raftwright.data',
+
+  'listen-client-urls': 'http://127.0.0.1:2379',
+  'listen-client-http-urls': '',
+  'advertise-client-urls': '',
+  'listen-metrics-urls': '',
+  'listen-peer-urls': 'http://127.0.0.1:2380',
+  'initial-advertise-peer-urls': '',
+  'initial-cluster': '',
+
+  'initial-cluster-state': 'new',
+  'initial-cluster-token': 'etcd-cluster',
+
+  'cert-file': '',
+  'key-file': '',
+  'trusted-ca-file': '',
+  'peer-cert-file': '',
+  'peer-key-file': '',
+  'peer-trusted-ca-file': '',
+  'tls-min-version': 'TLS1.2',
+  'self-signed-cert-validity': '1',
+
+  'auth-token': 'simple',
+  'auth-token-ttl': '300',
+
+  'snapshot-count': '100000',
+  'heartbeat-interval': '100',
+  'election-timeout': '1000',
+  'preferred-leader': '',
+  'max-request-bytes': '1572864',
+  'max-txn-ops': '128',
+  'quota-backend-bytes': '2147483648',
+  'memory-bytes': '',
+  'keys-in-memory-bytes': '',
+  'memtable-bytes': '',
+  'auto-compaction-mode': 'periodic',
+  'auto-compaction-retention': '0',
+  'watch-progress-notify-interval': '10m',
+  'corrupt-check-time': '1h',
+  'feature-gates': '',
+
+  'audit-log': '',
+  'warning-unary-request-duration': '300ms',
+  'warning-apply-duration': '0',
+  metrics: 'basic',
+
+  'log-level': 'info',
+  logger: 'zap',
+  'log-format': 'json',
+  'log-outputs': 'default',
+} as const;
+
+/** Flags that are on or off. */
+export const switches = {
+  'unsafe-no-fsync': false,
+  rejoin: false,
+
+  'client-cert-auth': false,
+  'peer-client-cert-auth': true,
+  'auto-tls': false,
+  'peer-auto-tls': false,
+
+  'pre-vote': true,
+  'strict-reconfig-check': true,
+  'initial-corrupt-check': false,
+
+  'enable-grpc-gateway': true,
+} as const;
+
+export type ValueName = keyof typeof defaults;
+export type SwitchName = keyof typeof switches;
+export type FlagName = ValueName | SwitchName;

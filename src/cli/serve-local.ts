@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { MemberFlags } from '../store/server/config/flags.ts';
-import { portOf } from '../store/server/config/urls.ts';
+import { socketAddressOf } from '../store/server/config/urls.ts';
 import type { Output } from '../store/server/log/output.ts';
 
 /** @param output takes the log lines of all members */
@@ -21,7 +21,7 @@ export async function runLocal(
   }: MemberFlags,
   output: Output,
 ): Promise<number> {
-  const first = portOf(listenClientUrls[0] as URL);
+  const first = socketAddressOf(listenClientUrls[0] as string).port || 2379;
   // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
   const step = first === 2379 ? 10_000 : 2;
   const clientPort = (member: number): number => first + (member === 1 ? 0 : member * step);

@@ -29,7 +29,7 @@ export class Session {
 
   /** @throws UsageError when an address, a user or a certificate cannot be used */
   constructor(flags: SessionFlags) {
-    this.endpoints = flags.endpoints.split(',');
+    this.endpoints = flags.endpoints.split(',').flatMap((part) => part.trim() || []);
     this.timeoutMs = flags.timeoutMs;
     this.#tls = tlsOf(flags);
     this.#auth = credentialsOf(flags);
@@ -50,7 +50,7 @@ export class Session {
   /** A channel to any of these servers. */
   channel(endpoints: readonly string[] = this.endpoints): Channel {
     const name = endpoints.join();
-    const secure = endpoints.filter((endpoint) => endpoint.startsWith('https:'));
+    const secure = endpoints.filter((endpoint) => /^(https|unixs):/.test(endpoint));
     // A member may also have addresses without encryption.
     const usable = this.#tls !== undefined && secure.length > 0 ? secure : endpoints;
     const channel =

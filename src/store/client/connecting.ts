@@ -4,6 +4,7 @@ import { connect as connectTcp, isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
+import { addressText } from '../../common/socket-address.ts';
 import { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { frames } from '../../rpc/http2/protocol.ts';
@@ -59,15 +60,16 @@ export function connectToAny(
 }
 
 /** Resolves when the server has answered: a process that is stopped still accepts connections. */
-function connectTo({ host, port, tls }: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
-  const name = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
+  const { host, path } = address;
+  const name = addressText(address);
   return new Promise((resolve, reject) => {
     const socket = tls
       ? connectTls({
           ...(isIP(host) ? {} : { servername: host }),
-          ...{ ...tls, host, port, ALPNProtocols: ['h2'] },
+          ...{ ...tls, ...address, ALPNProtocols: ['h2'] },
         })
-      : connectTcp({ host, port });
+      : connectTcp(address);
     addAbortSignal(closed, socket);
     const fail = (code: number, text: string): void => {
       cancelTimer();
@@ -88,7 +90,7 @@ function connectTo({ host, port, tls }: Endpoint, closed: AbortSignal): Promise<
     const text = `the server has closed the connection. ${reason}`;
     socket.once('close', () => fail(codes.unavailable, text));
     socket.once(tls ? 'secureConnect' : 'connect', () => {
-      const client = new GrpcClient(socket, name);
+      const client = new GrpcClient(socket, path === undefined ? name : 'localhost');
       socket.once('data', (first: Buffer) => {
         if (first[3] !== frames.settings) {
           return fail(codes.failedPrecondition, 'the server does not speak gRPC');

@@ -1,10 +1,9 @@
 /** The addresses of servers. */
 
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
 
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
+export interface Endpoint extends SocketAddress {
   /** How to encrypt the connection; null: not at all. */
   readonly tls: ConnectionOptions | null;
 }
@@ -33,6 +32,10 @@ function prepared(tls: ConnectionOptions): ConnectionOptions {
 }
 
 function parse(endpoint: string, tls: ConnectionOptions | undefined): Endpoint {
+  // `unix:2379` is a host and its port.
+  const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
+  // As in etcd's clients, the option tls also counts for unix://.
+  if (unix !== null) return { ...unix, tls: tls ?? (/^unixs/i.test(endpoint) ? {} : null) };
   if (endpoint.includes('@')) {
     throw new TypeError('endpoints: names and passwords belong to the option auth');
   }

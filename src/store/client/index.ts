@@ -45,7 +45,10 @@ export { Transaction } from './transaction.ts';
 
 /** The options of `connect`. */
 export interface ConnectOptions<Value> {
-  /** The servers: `10.0.0.1:2379`, `http://10.0.0.1:2379`, or `https://10.0.0.1:2379` for TLS. */
+  /**
+   * The servers: `10.0.0.1:2379`, `http://10.0.0.1:2379`, or `https://10.0.0.1:2379` for TLS. A Unix socket is
+   * `unix://PATH`, or `unixs://PATH` for TLS.
+   */
   readonly endpoints: readonly string[];
   /**
    * Options of `node:tls`, such as `ca` for the authority that has issued the certificates of the

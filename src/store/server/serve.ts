@@ -1,10 +1,12 @@
 /** Runs a member of the store in this process. */
 
 import { randomInt } from 'node:crypto';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { working } from '../../common/end-of-turn.ts';
 import { Ending } from '../../common/ending.ts';
 import { messageOf } from '../../common/message-of.ts';
+import { addressText } from '../../common/socket-address.ts';
 import { Registry } from '../../observe/metrics/index.ts';
 import { asNodeId, membershipOf, type RoleChange } from '../../raft/index.ts';
 import {
@@ -29,7 +31,7 @@ import { publish } from './cluster/publish.ts';
 import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { raftSettings } from './config/raft-settings.ts';
-import { portOf } from './config/urls.ts';
+import { type Binding, bindingsOf, socketAddressOf } from './config/urls.ts';
 import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { RecentFigures } from './http/recent-figures.ts';
@@ -226,9 +228,9 @@ class Running implements RunningMember {
       const hasEnded = (): boolean => this.#ending.hasBegun;
       const ready = caughtUp(member, clock, hasEnded);
       const { flags, log } = this.#setup;
-      const { listenClientUrls, listenMetricsUrls } = flags;
-      for (const url of listenClientUrls) await this.#listen(url, services.methods, ready);
-      for (const url of listenMetricsUrls) await this.#listen(url, new Map(), ready);
+      const { listenClientUrls: clients, listenMetricsUrls: metrics } = flags;
+      for (const at of bindingsOf(clients)) await this.#listen(at, services.methods, ready);
+      for (const at of bindingsOf(metrics)) await this.#listen(at, new Map(), ready);
       this.#watchCertificates();
       this.#recent.begin();
       publish({ member, flags, clock: this.#tasks, log, hasEnded });
@@ -352,18 +354,22 @@ class Running implements RunningMember {
   }
 
   /** @param methods none for an address that only tells of metrics and health */
-  async #listen(url: URL, methods: Services['methods'], ready: Promise<void>): Promise<void> {
+  async #listen(
+    binding: Binding,
+    methods: Services['methods'],
+    ready: Promise<void>,
+  ): Promise<void> {
     if (this.#ending.reason !== null) return;
-    const { hostname, protocol } = url;
+    const { url, address, hasPlain, hasTls } = binding;
     const { flags, log, ...setup } = this.#setup;
-    const clientTls = protocol === 'https:' ? setup.clientTls : null;
+    const clientTls = hasTls ? setup.clientTls : null;
     const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
     const member = this.#member as Member;
     const http = { member, methods, registry: this.#registry, maxRequestBytes, quotaBytes };
     const figures = { recent: this.#recent, observer: this.#metrics.calls };
     const listener = await listen({
-      host: hostname.replace(/^\[|\]$/g, ''),
-      port: portOf(url),
+      ...address,
+      hasPlain,
       methods,
       maxMessageBytes: maxRequestBytes + grpcOverheadBytes,
       observer: this.#metrics.calls,
@@ -378,11 +384,12 @@ class Running implements RunningMember {
         ),
     });
     this.#listeners.push(listener);
-    const isLocal = /^(127\.|localhost$|\[::1\]$)/.test(hostname);
-    const how = clientTls === null ? 'insecurely' : 'securely';
-    const level = clientTls === null && !isLocal ? 'warn' : 'info';
+    if (address.path !== undefined) chmodSync(address.path, flags.socketMode);
+    const isLocal = address.path !== undefined || /^(127\.|::1$)/.test(address.host);
     const what = methods.size === 0 ? 'metrics' : 'client traffic';
-    log(level, `serving ${what} ${how}`, { address: `${hostname}:${listener.port}` });
+    const fields = { address: addressText({ ...socketAddressOf(url), port: listener.port }) };
+    if (hasPlain) log(isLocal ? 'info' : 'warn', `serving ${what} insecurely`, fields);
+    if (hasTls) log('info', `serving ${what} securely`, fields);
   }
 
   #watchCertificates(): void {

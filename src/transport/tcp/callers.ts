@@ -4,6 +4,7 @@ import { createServer as createTcpServer, type Server, type Socket } from 'node:
 import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
 import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
+import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
 import { certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
@@ -89,15 +90,14 @@ export class Callers {
     return callers;
   }
 
-  async #listen({ host, port, isPlain }: Address): Promise<void> {
-    const server = this.#createServer(isPlain ? undefined : this.#options.tls);
+  async #listen(address: Address): Promise<void> {
+    const server = this.#createServer(address.isPlain ? undefined : this.#options.tls);
     try {
-      await new Promise<void>((resolve, reject) => {
-        server.once('error', reject);
-        server.listen(port, host, () => resolve());
-      });
+      await listenAt(server, address);
     } catch (error) {
-      throw new Error(`cannot listen at ${host}:${port}: ${messageOf(error)}`, { cause: error });
+      throw new Error(`cannot listen at ${addressText(address)}: ${messageOf(error)}`, {
+        cause: error,
+      });
     }
     server.on('error', () => {}); // of single connections: their callers try again
     this.#servers.push(server);
@@ -147,12 +147,14 @@ export class Callers {
   }
 
   #noteTurnedAway(
-    { remoteAddress: host = 'an unknown host', remotePort }: Socket,
+    socket: Socket,
     reason: string,
     name: string | null,
     { peer = null, about }: { peer?: string | null; about?: string | undefined } = {},
   ): void {
-    const told = `${shown(reason)} (a caller from ${host} port ${remotePort})`;
+    const host = remoteHostOf(socket) ?? 'an unknown host';
+    const port = socket.remotePort === undefined ? '' : ` port ${socket.remotePort}`;
+    const told = `${shown(reason)} (a caller from ${host}${port})`;
     this.#options.observer.onTurnedAway?.(peer, told, about, { host, name });
   }
 

@@ -56,6 +56,7 @@ export function callFault(socket: Socket, error: NodeJS.ErrnoException | null): 
     case undefined:
       return told;
     case 'ECONNREFUSED':
+    case 'ENOENT':
       return `the connection was refused (${told})`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':

@@ -2,6 +2,7 @@
 
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 /**
@@ -39,9 +40,9 @@ export function connectTo(
   tls: TcpNetworkOptions['tls'],
   onOpen: () => void,
 ): Socket {
-  const { host, port, isPlain } = address;
-  if (tls === undefined || isPlain) return connectTcp({ host, port, noDelay: true }, onOpen);
-  return connectTls({ host, port, ...tls, checkServerIdentity: () => undefined }, onOpen);
+  const { isPlain, ...place } = address;
+  if (tls === undefined || isPlain) return connectTcp({ ...place, noDelay: true }, onOpen);
+  return connectTls({ ...place, ...tls, checkServerIdentity: () => undefined }, onOpen);
 }
 
 export function helloBody(
@@ -90,9 +91,7 @@ export function shown(text: string): string {
   return beginning.replace(/\p{Cc}/gu, '?');
 }
 
-export interface Address {
-  readonly host: string;
-  readonly port: number;
+export interface Address extends SocketAddress {
   /** Without TLS, even if the network has it. */
   readonly isPlain: boolean;
 }
@@ -102,11 +101,13 @@ export const plainScheme = 'tcp://';
 
 /**
  * @param address as `host:port`; the host is a name or an IP address, with IPv6 in brackets.
- * It may begin with `tcp://`
+ * It may begin with `tcp://`. A Unix socket is `unix://PATH`, or `unixs://PATH` with TLS
  * @param whose names the owner of the address in the error
  * @throws TypeError when the address is not valid
  */
 export function parseAddress(address: string, whose = 'this'): Address {
+  const unix = /^unixs?:\/\//.test(address) ? unixAddress(address) : null;
+  if (unix !== null) return { ...unix, isPlain: address.startsWith('unix:') };
   const isPlain = `${address}`.startsWith(plainScheme);
   const place = isPlain ? address.slice(plainScheme.length) : address;
   const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(place);

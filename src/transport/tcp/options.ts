@@ -7,10 +7,14 @@ import type { OptionKinds } from '../../common/options.ts';
 export interface TcpNetworkOptions {
   /**
    * The address of each node, including this one, as host:port. One that begins with `tcp://` is used
-   * without `tls`, so that nodes can turn TLS on one after the other.
+   * without `tls`, so that nodes can turn TLS on one after the other. A Unix socket is `unix://PATH`,
+   * or `unixs://PATH` to use `tls`.
    */
   readonly addresses: { readonly [node: string]: string };
-  /** Where this node listens, if that differs. Several addresses are separated by commas. */
+  /**
+   * Where this node listens, if that differs. Several addresses are separated by commas. The host `*`
+   * stands for all addresses of IPv4 and IPv6.
+   */
   readonly listen?: string;
   /**
    * The keys and certificates for both directions, as in node:tls: `key`, `cert` and `ca`. Both

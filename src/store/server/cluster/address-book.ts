@@ -5,7 +5,7 @@ import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { TcpNetwork } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, hostOf, isSecure } from '../config/urls.ts';
+import { dialled, hostOf, isSecure, urlOf } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
@@ -35,22 +35,15 @@ function effectiveUrl(
   { listenPeerUrls, initialCluster }: MemberFlags,
   level: number,
 ): string {
-  const stated = [...listenPeerUrls.map(String), ...[...initialCluster.values()].flat()].map(
-    isSecure,
-  );
+  const stated = [...listenPeerUrls, ...[...initialCluster.values()].flat()].map(isSecure);
   const [first = false] = stated;
   const isUniform = level < mixedTlsLevel && stated.every((other) => other === first);
   return urlOf(hostOf(url), isUniform ? first : isSecure(url));
 }
 
-const urlOf = (host: string, hasTls: boolean): string => `${hasTls ? 'https' : 'http'}://${host}`;
-
 /** The URLs of all members at the start. */
 export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string, string> {
-  const stated = [
-    ...[...flags.initialCluster.values()].flat(),
-    ...flags.listenPeerUrls.map(String),
-  ];
+  const stated = [...[...flags.initialCluster.values()].flat(), ...flags.listenPeerUrls];
   return new Map(
     Object.entries(bootstrap.addresses).map(([node, host]) => {
       const model = stated.find((url) => hostOf(url) === host) ?? stated.at(-1) ?? '';

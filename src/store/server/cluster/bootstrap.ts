@@ -223,7 +223,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
   // Members may also have exchanged their addresses.
   if (name === (published?.name ?? node)) return;
-  const hosts = [...listenPeerUrls.map(String), ...(initialCluster.get(name) ?? [])].map(hostOf);
+  const hosts = [...listenPeerUrls, ...(initialCluster.get(name) ?? [])].map(hostOf);
   const owner = addresses[node];
   if (owner === undefined || hosts.includes(owner)) return;
   const here = Object.values(addresses).find((address) => hosts.includes(address));

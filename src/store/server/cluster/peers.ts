@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
 import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, isPeerUrl, isSecure } from '../config/urls.ts';
+import { dialled, isPeerUrl, isSecure, listened } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
@@ -87,7 +87,7 @@ export class Peers {
     const urls = peerUrlsOf(bootstrap, flags);
     this.network = new TcpNetwork({
       addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
-      listen: flags.listenPeerUrls.map((listen) => dialled(String(listen))).join(),
+      listen: listened(flags.listenPeerUrls),
       introduction: () => this.#introduce(),
       about: this.levels.about,
       maxWaitingBytes: flags.memory.peerBytes,
@@ -127,7 +127,7 @@ export class Peers {
     member.identify(this.guard.cluster, this.guard.standing);
     this.#addressBook.begin();
     machine.onMembers = () => this.#addressBook.changed();
-    const plain = flags.listenPeerUrls.filter((url) => !isSecure(String(url)));
+    const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
     if (peerTls !== null && plain.length > 0) {
       problems.set('peer-tls', {
         what: 'members connect without certificates at an http address',

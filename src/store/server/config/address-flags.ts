@@ -1,77 +1,104 @@
 /** The flags that say where a member listens, and where the others are. */
 
-import { addresses, FlagFault } from './flag-values.ts';
+import { messageOf } from '../../../common/message-of.ts';
+import { unixAddress } from '../../../common/socket-address.ts';
+import { defaultHost } from './default-host.ts';
+import { defaults, type ValueName } from './flag-table.ts';
+import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
+import { isPeerUrl } from './urls.ts';
 
 export interface AddressFlags {
   readonly name: string;
-  readonly listenClientUrls: readonly URL[];
+  readonly listenClientUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   /** More addresses for metrics and health, without keys. */
-  readonly listenMetricsUrls: readonly URL[];
-  readonly listenPeerUrls: readonly URL[];
+  readonly listenMetricsUrls: readonly string[];
+  readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** The cluster runs already, and this member was added to it. */
   readonly isJoining: boolean;
+  /** The permissions of Unix sockets for clients: those that the umask at the start allows. */
+  readonly socketMode: number;
 }
+
+/** etcd's default of --initial-cluster. It stands for this member alone, whatever its name. */
+const defaultCluster = 'default=http://localhost:2380';
 
 /** @throws FlagFault */
 export function addressesOf(given: Given): AddressFlags {
-  const httpUrls = given.text('listen-client-http-urls');
-  const listenClientUrls = [
-    ...addresses('listen-client-urls', given.text('listen-client-urls')),
-    // Here, they serve gRPC, too. etcd separates the two, so that long answers do not hold up watches.
-    ...(httpUrls === '' ? [] : addresses('listen-client-http-urls', httpUrls)),
-  ];
-  const listenPeerUrls = addresses('listen-peer-urls', given.text('listen-peer-urls'));
   const name = given.text('name');
-  const peers = given.text('initial-advertise-peer-urls') || given.text('listen-peer-urls');
-  const alone = peers.split(',').map((url) => `${name}=${url}`);
+  const clientUrls = urlsOf(given, 'listen-client-urls');
+  const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
   const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
-  const initialCluster = clusterOf(given.text('initial-cluster') || alone.join(), isJoining);
-  if (!initialCluster.has(name)) {
+  const isDefault = given.text('initial-cluster') === defaultCluster && name !== 'default';
+  const stated = clusterOf(isDefault ? [] : given.list('initial-cluster'), isJoining);
+  if (stated.size > 0 && !stated.has(name)) {
     throw new FlagFault(`--initial-cluster does not name this member, which is ${name}`);
   }
-  const advertised =
-    given.text('initial-advertise-peer-urls') || initialCluster.get(name)?.join() || peers;
-  addresses('initial-advertise-peer-urls', advertised);
-  const clients = given.text('advertise-client-urls') || given.text('listen-client-urls');
+  const peers = urlsOf(given, 'initial-advertise-peer-urls');
+  const advertisePeerUrls =
+    peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
+  // Only clients use these, so any text will do.
+  const clients = given.list('advertise-client-urls').map(tidy);
   return {
     name,
-    listenClientUrls,
-    advertiseClientUrls: clients.split(','),
-    listenMetricsUrls: metricsUrlsOf(given.text('listen-metrics-urls'), listenClientUrls),
+    // Here, all serve gRPC and HTTP. etcd separates the two, so that long answers do not hold up watches.
+    listenClientUrls: [...clientUrls, ...urlsOf(given, 'listen-client-http-urls')],
+    advertiseClientUrls: unique(clients.length > 0 ? clients : clientUrls.map(reachable)).sort(),
+    listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
     listenPeerUrls,
-    advertisePeerUrls: advertised.split(',').map((url) => url.replace(/\/$/, '')),
-    initialCluster,
+    advertisePeerUrls,
+    initialCluster: stated.size > 0 ? stated : new Map([[name, advertisePeerUrls]]),
     isJoining,
+    socketMode: 0o777 & ~process.umask(),
   };
 }
 
-function metricsUrlsOf(text: string, clients: readonly URL[]): readonly URL[] {
-  const urls = text === '' ? [] : addresses('listen-metrics-urls', text);
-  const isEncrypted = clients.some(({ protocol }) => protocol === 'https:');
-  const secure = urls.find(({ protocol }) => protocol === 'https:');
-  if (secure === undefined || isEncrypted) return urls;
+const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
+
+/** With the scheme in lower case, and without a slash after the port. */
+const tidy = (url: string): string =>
+  url.replace(/^\w+:/, (scheme) => scheme.toLowerCase()).replace(/^(http.*:\d+)\/$/, '$1');
+
+/** As in etcd, an empty list stands for the default. */
+function urlsOf(given: Given, flag: ValueName): string[] {
+  const parts = given.list(flag);
+  const urls = parts.length > 0 || defaults[flag] === '' ? parts : [defaults[flag]];
+  return unique(urls.map((url) => checked(flag, url)));
+}
+
+function checked(flag: ValueName, text: string): string {
+  const url = tidy(text);
+  try {
+    if (unixAddress(url) !== null || isPeerUrl(url)) return url;
+  } catch (error) {
+    throw new FlagFault(`--${flag}: ${messageOf(error)}`);
+  }
   throw new FlagFault(
-    `--listen-metrics-urls can only have https if clients have it, too: ${secure}`,
+    `--${flag} has addresses such as http://127.0.0.1:2379 or unix:///run/etcd.sock, and not ${text}`,
   );
 }
 
-function clusterOf(text: string, isJoining: boolean): ReadonlyMap<string, readonly string[]> {
+/** Other machines cannot connect to 0.0.0.0. With TLS it stays, because a certificate need not fit a guess. */
+function reachable(url: string): string {
+  return url.replace(/^http:\/\/0\.0\.0\.0:/, () => `http://${defaultHost()}:`);
+}
+
+/** @param parts each as NAME=URL */
+function clusterOf(parts: readonly string[], isJoining: boolean): Map<string, string[]> {
   const found = new Map<string, string[]>();
-  for (const part of text.split(',')) {
+  for (const part of parts) {
     // `member add` prints earlier members without a name if they have never started.
     if (isJoining && part.startsWith('=')) continue;
-    const [, name, address] = /^([^=]+)=(.+)$/.exec(part) ?? [];
-    if (name === undefined || address === undefined) {
+    const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
+    if (name === undefined || url === undefined) {
       throw new FlagFault(`--initial-cluster is a list of NAME=URL, and ${part} is none`);
     }
-    addresses('initial-cluster', address);
-    found.set(name, [...(found.get(name) ?? []), address]);
+    found.set(name, unique([...(found.get(name) ?? []), checked('initial-cluster', url)]));
   }
   return found;
 }

@@ -19,17 +19,6 @@ export function duration(name: string, text: string, leastMs = 100): number {
   );
 }
 
-/** URLs with a port, separated by commas. */
-export function addresses(name: string, text: string): URL[] {
-  return text.split(',').map((part) => {
-    const url = URL.canParse(part) ? new URL(part) : null;
-    if (url === null || !/^https?:$/.test(url.protocol) || !/:\d+\/?$/.test(part)) {
-      throw new FlagFault(`--${name} has addresses such as http://127.0.0.1:2379, and not ${part}`);
-    }
-    return url;
-  });
-}
-
 /** A size in bytes, or with a unit as Kubernetes and systemd write it, such as 512Mi, 512MiB or 2G. */
 export function size(name: string, text: string, least: number, most: number): number {
   const [, count, unit] = /^(.*?)(?:([kmgt])i?b?)?$/is.exec(text) ?? [];

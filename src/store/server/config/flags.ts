@@ -65,8 +65,11 @@ export function parseMemberFlags(args: readonly string[], env: Environment): Mem
   const given = readFlags(args, env);
   const addresses = addressesOf(given);
   const { listenClientUrls, listenPeerUrls, advertisePeerUrls, initialCluster } = addresses;
-  const others = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
-  const peerUrls = [...listenPeerUrls, ...others.map((url) => new URL(url))];
+  const peerUrls = [
+    ...listenPeerUrls,
+    ...advertisePeerUrls,
+    ...[...initialCluster.values()].flat(),
+  ];
   const own = {
     directory: join(given.text('data-dir'), 'fixtures'),
     validityMs: given.count('self-signed-cert-validity', 1, 100) * 365 * 24 * unitsMs.h,
@@ -74,7 +77,7 @@ export function parseMemberFlags(args: readonly string[], env: Environment): Mem
   return {
     ...addresses,
     dataDir: given.text('data-dir'),
-    clientTls: tlsOf('', listenClientUrls, given, own),
+    clientTls: tlsOf('', [...listenClientUrls, ...addresses.listenMetricsUrls], given, own),
     peerTls: tlsOf('peer-', peerUrls, given, own),
     isRejoining: given.isOn('rejoin'),
     isReconfigChecked: given.isOn('strict-reconfig-check'),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { CertificateFiles } from '../tls/certificates.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
+import { hostOf, isSecure } from './urls.ts';
 
 type Name = 'auto-tls' | 'cert-file' | 'key-file' | 'trusted-ca-file' | 'client-cert-auth';
 
@@ -13,7 +14,7 @@ type Name = 'auto-tls' | 'cert-file' | 'key-file' | 'trusted-ca-file' | 'client-
  */
 export function tlsOf(
   whose: '' | 'peer-',
-  urls: readonly URL[],
+  urls: readonly string[],
   given: Given,
   own: { readonly directory: string; readonly validityMs: number },
 ): CertificateFiles | null {
@@ -26,7 +27,7 @@ export function tlsOf(
   if (isOwn && other !== undefined) {
     throw new FlagFault(`--${whose}auto-tls makes certificates: leave out --${whose}${other}`);
   }
-  const secure = urls.filter(({ protocol }) => protocol === 'https:');
+  const secure = urls.filter(isSecure);
   if (secure.length === 0) {
     const flags: Name[] = ['auto-tls', 'cert-file', 'key-file', 'trusted-ca-file'];
     if (whose === '') flags.push('client-cert-auth');
@@ -46,7 +47,11 @@ export function tlsOf(
     throw new FlagFault(`${secure[0] ?? 'TLS between members'} needs ${missing.join(' and ')}`);
   }
   const directory = join(own.directory, whose === '' ? 'client' : 'peer');
-  const hosts = [...new Set((secure.length > 0 ? secure : urls).map(({ hostname }) => hostname))];
+  const hosts = [
+    ...new Set(
+      (secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')),
+    ),
+  ];
   return {
     cert: isOwn ? join(directory, 'cert.pem') : file('cert-file'),
     key: isOwn ? join(directory, 'key.pem') : file('key-file'),

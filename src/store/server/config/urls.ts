@@ -1,18 +1,99 @@
-/** The addresses of members, as URLs and as the network takes them. */
+/** The addresses of members, as URLs and as the network takes them. The schemes are http, https, unix and unixs. */
 
+import {
+  addressText,
+  everyHost,
+  type SocketAddress,
+  unixAddress,
+} from '../../../common/socket-address.ts';
 import { plainScheme } from '../../../transport/index.ts';
 
-/** A URL leaves out the usual port of its protocol. Port 0 stands for any free one. */
-export const portOf = ({ port, protocol }: URL): number =>
-  Number(port || (protocol === 'https:' ? 443 : 80));
+const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 
-export const hostOf = (url: string): string => `${new URL(url).hostname}:${portOf(new URL(url))}`;
+export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
-export const isSecure = (url: string): boolean => new URL(url).protocol === 'https:';
+/** Port 0 stands for any free one. */
+export function socketAddressOf(url: string): SocketAddress {
+  const unix = unixAddress(url);
+  if (unix !== null) return unix;
+  const { hostname, port } = new URL(url);
+  // A URL leaves out the usual port of its scheme.
+  return {
+    host: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port || (isSecure(url) ? 443 : 80)),
+  };
+}
+
+/** The same text for an address with and without TLS: host:port, or unix://PATH. */
+export const hostOf = (url: string): string =>
+  isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : addressText(socketAddressOf(url));
+
+/** @param host as `hostOf` gives it */
+export function urlOf(host: string, hasTls: boolean): string {
+  const url = host.startsWith('unix://') ? host : `http://${host}`;
+  return hasTls ? url.replace(':', 's:') : url;
+}
 
 /** The address for the network. Each URL says whether it has TLS. */
-export const dialled = (url: string): string => `${isSecure(url) ? '' : plainScheme}${hostOf(url)}`;
+export const dialled = (url: string): string =>
+  isUnix(url)
+    ? urlOf(hostOf(url), isSecure(url))
+    : `${isSecure(url) ? '' : plainScheme}${hostOf(url)}`;
 
-/** Whether this is an address such as http://10.0.0.1:2380. */
-export const isPeerUrl = (url: unknown): url is string =>
-  typeof url === 'string' && /^https?:\/\/[^/?#]+:\d+$/.test(url) && URL.canParse(url);
+/** As in Go, 0.0.0.0 includes IPv6, and localhost is 127.0.0.1 wherever it resolves to first. */
+const listeningHosts = new Map([
+  ['0.0.0.0', everyHost],
+  ['localhost', '127.0.0.1'],
+]);
+
+/** One socket that listens, for one URL or several. */
+export interface Binding {
+  /** The first of its URLs. */
+  readonly url: string;
+  readonly address: SocketAddress;
+  readonly hasPlain: boolean;
+  readonly hasTls: boolean;
+}
+
+/** URLs with the same address share a socket. So does a URL that one for all hosts includes. */
+export function bindingsOf(urls: readonly string[]): Binding[] {
+  const sockets = new Map<string, Binding>();
+  for (const url of urls) {
+    const stated = socketAddressOf(url);
+    const address = { ...stated, host: listeningHosts.get(stated.host) ?? stated.host };
+    const isAnyPort = address.port === 0 && address.path === undefined;
+    const key = isAnyPort ? url : addressText(address);
+    const known = sockets.get(key) ?? { url, address, hasPlain: false, hasTls: false };
+    sockets.set(key, { ...known, [isSecure(url) ? 'hasTls' : 'hasPlain']: true });
+  }
+  const isForAll = ({ address }: Binding): boolean => [everyHost, '::'].includes(address.host);
+  const includes = (wide: Binding, { address, hasPlain, hasTls }: Binding): boolean =>
+    isForAll(wide) &&
+    address.port > 0 &&
+    address.port === wide.address.port &&
+    (wide.hasPlain || !hasPlain) &&
+    (wide.hasTls || !hasTls);
+  // Those for all hosts bind last, because they can leave IPv6 to the others.
+  const all = [...sockets.values()].sort((a, b) => Number(isForAll(a)) - Number(isForAll(b)));
+  return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
+}
+
+/** The addresses at which the network listens, separated by commas. Each has TLS or not. */
+export function listened(urls: readonly string[]): string {
+  const each = (hasTls: boolean): string[] =>
+    bindingsOf(urls.filter((url) => isSecure(url) === hasTls)).map(({ url, address }) =>
+      isUnix(url) ? dialled(url) : `${hasTls ? '' : plainScheme}${addressText(address)}`,
+    );
+  return [...each(false), ...each(true)].join();
+}
+
+/** Whether this is an address such as http://10.0.0.1:2380 or unix://localhost:2380. */
+export function isPeerUrl(url: unknown): url is string {
+  if (typeof url !== 'string') return false;
+  if (/^https?:\/\/[^/?#]+:\d+$/.test(url)) return URL.canParse(url);
+  try {
+    return unixAddress(url) !== null && !url.includes(',');
+  } catch {
+    return false;
+  }
+}

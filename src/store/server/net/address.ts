@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net';
+import { addressText, remoteHostOf } from '../../../common/socket-address.ts';
 
-/** The host and port at the other end of a socket, as in a URL. Undefined if the connection was lost before. */
-export function addressOf({ remoteAddress, remotePort }: Socket): string | undefined {
-  // A listener at [::] sees an IPv4 client as ::ffff:10.0.0.1.
-  const host = remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
-  if (host === undefined) return undefined;
-  return host.includes(':') ? `[${host}]:${remotePort}` : `${host}:${remotePort}`;
+/** The host and port at the other end of a socket, as in a URL. Undefined for a Unix socket, and for a lost connection. */
+export function addressOf(socket: Socket): string | undefined {
+  const host = remoteHostOf(socket);
+  return host === undefined ? undefined : addressText({ host, port: socket.remotePort ?? 0 });
 }
+
+/** The socket that carries an encrypted one, or the socket itself. Node.js has no public name for it. */
+export const carrierOf = (socket: Socket & { readonly _parent?: Socket | null }): Socket =>
+  socket._parent ?? socket;

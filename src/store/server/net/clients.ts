@@ -3,6 +3,7 @@
  * short, connections that make no use of theirs are closed.
  */
 
+import { remoteHostOf } from '../../../common/socket-address.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import { guaranteedBytes, Pool } from '../../../rpc/shares.ts';
@@ -76,7 +77,7 @@ export class Clients {
   }
 
   /** Returns whether a connection was idle. */
-  #closeIdle({ remoteAddress }: ClientSocket): boolean {
+  #closeIdle(socket: ClientSocket): boolean {
     const { clock, descriptors, problems } = this.#options;
     const limit = this.#maxConnections;
     const isOfFiles = limit === descriptors();
@@ -84,7 +85,7 @@ export class Clients {
       what: 'clients have too many connections',
       cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle ones are closed, and further ones are refused`,
       remedy: `find the client that leaks connections, or raise ${isOfFiles ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
-      details: { address: remoteAddress },
+      details: { address: remoteHostOf(socket) },
     });
     const nowMs = clock.now();
     for (const client of this.#open) {
@@ -101,7 +102,7 @@ export class Clients {
       what: 'requests are refused, because too many are open',
       cause: 'clients send more, or ask for more, than fits into the memory budget at once',
       remedy: 'let the client send fewer requests at once, or give this member more memory',
-      details: { address: socket.remoteAddress },
+      details: { address: remoteHostOf(socket) },
     });
     return apiError('tooManyRequests');
   }
@@ -141,7 +142,7 @@ export class Clients {
         what: 'a client is disconnected, because it has stalled',
         cause: 'it does not read its answers or finish its requests, and others need that memory',
         remedy: 'check whether the client is paused or overloaded, and its network',
-        details: { address: client.socket.remoteAddress, bytes: client.blockedBytes },
+        details: { address: remoteHostOf(client.socket), bytes: client.blockedBytes },
       });
       this.#close(client);
     }

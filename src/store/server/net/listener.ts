@@ -4,13 +4,9 @@
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { createServer as createTcpServer, type Socket } from 'node:net';
-import {
-  createServer as createTlsServer,
-  TLSSocket,
-  type TlsOptions,
-  Server as TlsServer,
-} from 'node:tls';
+import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net';
+import { createServer as createTlsServer, TLSSocket, type TlsOptions } from 'node:tls';
+import { listenAt, type SocketAddress } from '../../../common/socket-address.ts';
 import { realClock } from '../../../replica/index.ts';
 import {
   type GrpcServerOptions,
@@ -27,16 +23,18 @@ import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-ex
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { watchHandshakes } from '../tls/handshakes.ts';
-import { addressOf } from './address.ts';
+import { addressOf, carrierOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
 
-export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams' | 'account'> {
+export interface ListenerOptions
+  extends SocketAddress,
+    Omit<GrpcServerOptions, 'openStreams' | 'account'> {
   readonly clients: Pick<Clients, 'admit'>;
-  readonly host: string;
-  readonly port: number;
   /** Left out: connections are not encrypted. */
   readonly tls?: Certificates;
+  /** Whether clients may also connect without `tls`. */
+  readonly hasPlain?: boolean;
   /** Gets the TLS handshakes that fail. */
   readonly problems?: Problems;
   /** Whether a client's certificate names its user. */
@@ -47,6 +45,7 @@ export interface ListenerOptions extends Omit<GrpcServerOptions, 'openStreams' |
 }
 
 export interface Listener {
+  /** 0 for a Unix socket. */
   readonly port: number;
   /** Uses other certificates for new connections. */
   renewTls(tls: Certificates): void;
@@ -66,6 +65,9 @@ const maxOpenRequests = 100;
 /** The time limit of a TLS handshake, in milliseconds. */
 const handshakeMs = 10_000;
 
+/** The first byte of a TLS connection. No request of HTTP begins with it. */
+const tlsHandshake = 0x16;
+
 /**
  * The error that ends streams. etcd's Go client fails over after UNAVAILABLE, unless it recognises the text: then
  * `KeepAliveOnce` fails.
@@ -74,9 +76,9 @@ const stopped = new GrpcError(codes.unavailable, 'this member no longer serves c
 
 /** @throws Error when the address cannot be used */
 export async function listen(options: ListenerOptions): Promise<Listener> {
-  const { host, port, ready } = options;
-  /** By their two ends, which a socket has in common with the encrypted one that wraps it. */
-  const clients = new Map<string, Client>();
+  const { ready } = options;
+  /** By the socket that was accepted, which may carry an encrypted one. */
+  const clients = new Map<Socket, Client>();
   /**
    * Idle connections, each with a function that cancels its timeout. Node.js only times out connections that its own
    * HTTP server accepts.
@@ -97,7 +99,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   };
   const serveHttp1 = (request: IncomingMessage, response: ServerResponse): void => {
     const { socket } = request;
-    const client = clients.get(endsOf(socket));
+    const client = clients.get(carrierOf(socket));
     if (client === undefined || socket.destroyed) return void socket.destroy();
     const bytes = callBytes + request.rawHeaders.reduce((sum, { length }) => sum + length, 0);
     client.calls.add(bytes);
@@ -131,7 +133,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     delete: (call: StreamCall) => openStreams.delete(call),
   };
   const onConnection = (socket: Socket): void => {
-    const client = clients.get(endsOf(socket));
+    const client = clients.get(carrierOf(socket));
     if (client === undefined) return void socket.destroy();
     client.socket = socket;
     socket.setKeepAlive(true, 60_000);
@@ -156,33 +158,31 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       });
     });
   };
-  const { tls } = options;
-  const tcp =
-    tls === undefined
-      ? createTcpServer({ noDelay: true })
-      : createTlsServer(tlsOptions(tls), onConnection);
-  if (tcp instanceof TlsServer && options.problems) watchHandshakes(tcp, options.problems);
-  tcp.on('connection', (socket: Socket) => {
+  const tls = options.tls && createTlsServer(tlsOptions(options.tls), onConnection);
+  if (tls && options.problems) watchHandshakes(tls, options.problems);
+  const tcp = createTcpServer({ noDelay: true }, (socket) => {
     const client = options.clients.admit(socket);
     if (client === null) return void socket.destroy();
-    const ends = endsOf(socket);
-    clients.set(ends, client);
-    socket.on('close', () => clients.get(ends) === client && clients.delete(ends));
-    if (tls === undefined) onConnection(socket);
-  });
-  await new Promise<void>((resolve, reject) => {
-    tcp.once('error', reject);
-    tcp.listen(port, host, () => {
-      // Later errors are those of `accept`, which the process logs and survives.
-      tcp.off('error', reject);
-      resolve();
+    clients.set(socket, client);
+    socket.on('close', () => clients.delete(socket));
+    if (tls === undefined) return onConnection(socket);
+    if (!options.hasPlain) return void tls.emit('connection', socket);
+    beginIdle(socket);
+    socket.on('error', () => {});
+    socket.on('close', () => endIdle(socket));
+    socket.once('data', (chunk: Buffer) => {
+      endIdle(socket);
+      socket.pause().unshift(chunk);
+      if (chunk[0] === tlsHandshake) return void tls.emit('connection', socket);
+      onConnection(socket);
+      socket.resume();
     });
   });
+  // Later errors are those of `accept`, which the process logs and survives.
+  await listenAt(tcp, options);
   return {
-    port: (tcp.address() as { readonly port: number }).port,
-    renewTls(renewed) {
-      if (tcp instanceof TlsServer) tcp.setSecureContext(tlsOptions(renewed));
-    },
+    port: options.path === undefined ? (tcp.address() as AddressInfo).port : 0,
+    renewTls: (renewed) => tls?.setSecureContext(tlsOptions(renewed)),
     async close(graceMs) {
       const closed = new Promise<void>((resolve) => tcp.close(() => resolve()));
       isClosing = true;
@@ -197,9 +197,6 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     },
   };
 }
-
-const endsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
-  `${localAddress} ${remoteAddress} ${remotePort}`;
 
 function tlsOptions(tls: Certificates): TlsOptions {
   return {

@@ -2,8 +2,10 @@
 
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
+import { remoteHostOf } from '../../../common/socket-address.ts';
 import { handshakeFault } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
+import { carrierOf } from '../net/address.ts';
 
 /** Each kind of failure is one series of events, however many clients have it. The first that fits counts. */
 const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[] = [
@@ -60,5 +62,4 @@ export function watchHandshakes(server: Server, problems: Problems): void {
 }
 
 /** Node.js closes the socket before it reports a bad certificate. Only the TCP socket below it still knows the host. */
-const hostOf = (socket: TLSSocket & { readonly _parent?: Socket }): string =>
-  socket.remoteAddress ?? socket._parent?.remoteAddress ?? 'an unknown host';
+const hostOf = (socket: TLSSocket): string => remoteHostOf(carrierOf(socket)) ?? 'an unknown host';

@@ -31,7 +31,7 @@ test('a member can join before another one that was added has started', () => {
 
 test('an address for HTTP is one more for clients, of which gRPC clients are not told', () => {
   const flags = parseMemberFlags(['--listen-client-http-urls', 'http://127.0.0.1:2378'], {});
-  const listening = flags.listenClientUrls.map(({ port }) => port);
+  const listening = flags.listenClientUrls.map((url) => new URL(url).port);
   assert.deepEqual(
     [listening, flags.advertiseClientUrls],
     [['2379', '2378'], ['http://127.0.0.1:2379']],
@@ -277,7 +277,7 @@ test('the flags with which kubeadm starts etcd', () => {
       {},
     );
   const known = flags('--experimental-initial-corrupt-check=true');
-  assert.deepEqual(known.listenMetricsUrls.map(String), ['http://127.0.0.1:2381/']);
+  assert.deepEqual(known.listenMetricsUrls, ['http://127.0.0.1:2381']);
   assert.deepEqual([known.progressIntervalMs, known.isComparedFirst], [5000, true]);
   assert.deepEqual(flags('--feature-gates=InitialCorruptCheck=true'), known);
 });

@@ -1,0 +1,77 @@
+/** Where a server listens: at a port, or at a Unix socket. */
+
+import { once } from 'node:events';
+import { lstatSync, rmSync } from 'node:fs';
+import { connect, type Server, type Socket } from 'node:net';
+
+export interface SocketAddress {
+  /** For a listener, it may be `everyHost`. For a Unix socket, it is the name that TLS expects. */
+  readonly host: string;
+  readonly port: number;
+  /** The file of a Unix socket. With it, the port means nothing. */
+  readonly path?: string;
+}
+
+/** All addresses of this machine: those of IPv4, and those of IPv6 if it has any. */
+export const everyHost = '*';
+
+/** The longest path of a socket, in bytes (unix(7)). Node.js would silently cut a longer one. */
+const maxPathBytes = process.platform === 'linux' ? 107 : 103;
+
+/**
+ * Reads `unix://PATH`, `unixs://PATH`, and both without the slashes. As in etcd, `unix://localhost:2379` is the file
+ * `localhost:2379`, and its host is `localhost`. Null for other schemes.
+ *
+ * @throws TypeError when no socket can have this path
+ */
+export function unixAddress(url: string): (SocketAddress & { readonly path: string }) | null {
+  const [, escaped] = /^unixs?:(?:\/\/)?(.*)$/is.exec(url) ?? [];
+  if (escaped === undefined) return null;
+  const path = escaped.replace(/(?:%[\da-f]{2})+/gi, (bytes) =>
+    Buffer.from(bytes.replaceAll('%', ''), 'hex').toString(),
+  );
+  if (/^$|\/$|\p{Cc}/u.test(path)) throw new TypeError(`${url} does not name a file`);
+  if (Buffer.byteLength(path) > maxPathBytes) {
+    throw new TypeError(`${url} is too long: the path of a socket has up to ${maxPathBytes} bytes`);
+  }
+  // Node.js takes a path that looks like a number for a port.
+  const file = Number.isNaN(Number(path)) ? path : `./${path}`;
+  return { host: path.replace(/^.*\/|:\d*$/g, ''), port: 0, path: file };
+}
+
+/** For people: the path, or host and port as in a URL. */
+export const addressText = ({ host, port, path }: SocketAddress): string =>
+  path ?? (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+
+/** The host at the other end. Undefined for a Unix socket, and if the connection was lost before. */
+export const remoteHostOf = ({
+  remoteAddress,
+}: Pick<Socket, 'remoteAddress'>): string | undefined =>
+  // A listener for both versions of IP sees an IPv4 client as ::ffff:10.0.0.1.
+  remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
+
+/** @throws Error when the address cannot be used */
+export async function listenAt(server: Server, { host, port, path }: SocketAddress): Promise<void> {
+  const listen = async (options: Partial<SocketAddress>): Promise<void> => {
+    await once(server.listen(options), 'listening');
+  };
+  if (path !== undefined) {
+    await removeStale(path);
+    await listen({ path });
+  } else if (host === everyHost) {
+    await listen({ host: '::', port }).catch(() => listen({ host: '0.0.0.0', port }));
+  } else await listen({ host, port });
+}
+
+/** A process that was killed leaves the file of its socket behind. */
+async function removeStale(path: string): Promise<void> {
+  const file = lstatSync(path, { throwIfNoEntry: false });
+  if (file === undefined) return;
+  if (!file.isSocket())
+    throw new Error(`${path} exists, and is no socket: delete it, or choose another path`);
+  const probe = connect({ path });
+  await once(probe, 'connect').catch(({ code }: NodeJS.ErrnoException) => {
+    if (code === 'ECONNREFUSED') rmSync(path, { force: true });
+  });
+  probe.destroy();
+}

@@ -1,0 +1,111 @@
+/** The addresses in the flags. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { addressText } from '../../../../src/common/socket-address.ts';
+import { defaultHost } from '../../../../src/store/server/config/default-host.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import {
+  bindingsOf,
+  dialled,
+  hostOf,
+  isSecure,
+  listened,
+  urlOf,
+} from '../../../../src/store/server/config/urls.ts';
+import { parseAddress } from '../../../../src/transport/index.ts';
+
+const parse = (...args: string[]) => parseMemberFlags(args, {});
+
+test('lists may have spaces, empty parts, duplicates and schemes in capitals', () => {
+  const list = ' HTTP://b:1/, http://a:2,,http://b:1,';
+  const flags = parse(
+    ...[
+      'listen-client',
+      'advertise-client',
+      'listen-metrics',
+      'listen-peer',
+      'initial-advertise-peer',
+    ].map((name) => `--${name}-urls=${list}`),
+    '--initial-cluster=default=HTTP://b:1/, default=http://a:2,default=http://b:1, n2 = unix://n2:0,',
+  );
+  const urls = ['http://b:1', 'http://a:2'];
+  const { listenClientUrls, listenMetricsUrls, listenPeerUrls, advertisePeerUrls } = flags;
+  for (const found of [listenClientUrls, listenMetricsUrls, listenPeerUrls, advertisePeerUrls]) {
+    assert.deepEqual(found, urls);
+  }
+  assert.deepEqual(flags.advertiseClientUrls, urls.toSorted());
+  assert.deepEqual(Object.fromEntries(flags.initialCluster), {
+    default: urls,
+    n2: ['unix://n2:0'],
+  });
+  assert.deepEqual(parse('--listen-client-urls=').listenClientUrls, ['http://127.0.0.1:2379']);
+});
+
+test('an address that cannot be used is refused with its flag', () => {
+  for (const url of ['http://h', 'ftp://h:1', 'http://h:1/path', 'http://h:65536', 'http://:1']) {
+    assert.throws(
+      () => parse(`--listen-peer-urls=${url}`),
+      /--listen-peer-urls has addresses such/,
+    );
+  }
+  const long = `--listen-metrics-urls=unix:///${'x'.repeat(107)}`;
+  assert.throws(() => parse(long), /--listen-metrics-urls: .* is too long/);
+  for (const flag of ['client', 'metrics']) {
+    assert.throws(() => parse(`--listen-${flag}-urls=unixs://s`), /unixs:\/\/s needs --cert-file/);
+  }
+});
+
+test('metrics may have TLS when clients have none', () => {
+  assert.ok(parse('--listen-metrics-urls=https://127.0.0.1:1', '--auto-tls').clientTls);
+});
+
+test("etcd's default of --initial-cluster fits every name", () => {
+  const { initialCluster } = parse(
+    ...['--name=x', '--initial-cluster=default=http://localhost:2380'],
+    '--initial-advertise-peer-urls=http://h:1',
+  );
+  assert.deepEqual([...initialCluster], [['x', ['http://h:1']]]);
+});
+
+test('a member that listens at 0.0.0.0 advertises the address of its machine', () => {
+  const flags = parse(
+    '--listen-client-urls=http://0.0.0.0:1',
+    '--listen-peer-urls=http://0.0.0.0:2',
+  );
+  assert.deepEqual(flags.advertiseClientUrls, [`http://${defaultHost()}:1`]);
+  assert.deepEqual(flags.advertisePeerUrls, [`http://${defaultHost()}:2`]);
+});
+
+test('addresses share a socket, but none gets a protocol that was not asked for', () => {
+  const sockets = (...urls: string[]): string[] =>
+    bindingsOf(urls).map(({ address, hasPlain, hasTls }) =>
+      [addressText(address), hasPlain ? 'plain' : [], hasTls ? 'tls' : []].flat().join(' '),
+    );
+  assert.deepEqual(sockets('http://LocalHost:1', 'https://127.0.0.1:1'), ['127.0.0.1:1 plain tls']);
+  assert.deepEqual(sockets('unix:///s', 'unixs:/s', 'unix://s'), ['/s plain tls', 's plain']);
+  assert.deepEqual(sockets('http://0.0.0.0:1', 'http://[::1]:1', 'http://h:2'), [
+    'h:2 plain',
+    '*:1 plain',
+  ]);
+  assert.deepEqual(sockets('http://[::]:1', 'http://0.0.0.0:1'), ['*:1 plain']);
+  assert.deepEqual(sockets('https://0.0.0.0:1', 'http://[::1]:1'), ['[::1]:1 plain', '*:1 tls']);
+  assert.deepEqual(sockets('http://h:0', 'https://h:0'), ['h:0 plain', 'h:0 tls']);
+  assert.equal(
+    listened(['https://0.0.0.0:443', 'http://localhost:1', 'unixs:/s']),
+    'tcp://127.0.0.1:1,unixs:///s,*:443',
+  );
+});
+
+test('the URL of a member can be stored as a host and a switch, and dialled', () => {
+  for (const url of [
+    'http://unix:1',
+    'https://[::1]:443',
+    'unix://localhost:1',
+    'unixs:///run/s',
+  ]) {
+    assert.equal(urlOf(hostOf(url), isSecure(url)), url);
+    const { isPlain, path } = parseAddress(dialled(url));
+    assert.deepEqual([isPlain, path !== undefined], [!isSecure(url), url.startsWith('unix')]);
+  }
+});

@@ -1,0 +1,153 @@
+/** The kinds of addresses at which a listener serves. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, linkSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
+import { everyHost, listenAt, unixAddress } from '../../../../src/common/socket-address.ts';
+import type { Method } from '../../../../src/rpc/grpc/server.ts';
+import { Channel } from '../../../../src/store/client/channel.ts';
+import { parseEndpoints } from '../../../../src/store/client/endpoints.ts';
+import {
+  type Listener,
+  type ListenerOptions,
+  listen,
+} from '../../../../src/store/server/net/listener.ts';
+import type { Certificates } from '../../../../src/store/server/tls/certificates.ts';
+import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { hangMs } from '../../../process.ts';
+import { clientsOf } from './accounts.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'sockets-'));
+after(() => rmSync(directory, { recursive: true }));
+
+const tls = selfSigned({ hosts: ['localhost'], fromMs: 0, toMs: 2 ** 42 }) as Certificates;
+const hasIPv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === '::1'),
+);
+
+const echo: Method = { kind: 'unary', handle: (bytes, call) => call.reply(bytes) };
+
+/** Its answer to HTTP is the address of the client. */
+async function start(options: Partial<ListenerOptions>): Promise<Listener> {
+  const listener = await listen({
+    ...{ host: '127.0.0.1', port: 0, clients: clientsOf(), maxMessageBytes: 1000 },
+    methods: new Map([['/test.Test/Echo', echo]]),
+    ready: Promise.resolve(),
+    onRequest(exchange) {
+      exchange.begin(200, {});
+      exchange.write(`from ${exchange.address}`);
+      exchange.end();
+    },
+    ...options,
+  });
+  after(() => listener.close(0));
+  return listener;
+}
+
+function get(socket: Socket): Promise<string> {
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
+  return text(socket).catch(() => '');
+}
+
+async function call(endpoint: string, ca?: string): Promise<string> {
+  const channel = new Channel(parseEndpoints([endpoint], ca === undefined ? ca : { ca }));
+  const options = { isRepeatable: false, timeoutMs: hangMs };
+  const answer = channel.call('/test.Test/Echo', Buffer.from('hello'), options);
+  return String(await answer.finally(() => channel.close()));
+}
+
+test('the forms of a Unix socket are those of etcd', () => {
+  const paths = {
+    'unix://localhost:2379': 'localhost:2379',
+    'unix://localhost:2100112345': 'localhost:2100112345',
+    'unixs:///run/etcd.sock': '/run/etcd.sock',
+    'unix:/run/etcd.sock': '/run/etcd.sock',
+    'UNIX://run/Etcd.sock': 'run/Etcd.sock',
+    'unix:etcd.sock': 'etcd.sock',
+    'unix:///my%20run/%C3%A4': '/my run/ä',
+    'unix://2379': './2379',
+  };
+  for (const [url, path] of Object.entries(paths)) assert.equal(unixAddress(url)?.path, path);
+  assert.equal(unixAddress('http://unix:2379'), null);
+  assert.equal(parseEndpoints(['unix:2379'], undefined)[0]?.path, undefined);
+  for (const url of ['unix://', 'unix:///run/', 'unix://a%00b']) {
+    assert.throws(() => unixAddress(url), /does not name a file/);
+  }
+  assert.throws(() => unixAddress(`unix:///${'ä'.repeat(54)}`), /too long/);
+});
+
+test('connections at a Unix socket are told apart, although they have no address', async () => {
+  const path = join(directory, 'many');
+  const listener = await start({ path, tls, hasPlain: true });
+  const first = connectTls({ path, ca: tls.cert });
+  const second = connect(path);
+  await once(first, 'secureConnect');
+  assert.match(await get(connect(path)), /from undefined/);
+  assert.match(await get(second), /from undefined/);
+  assert.match(await get(first), /from undefined/);
+  assert.equal(await call(`unix://${path}`), 'hello');
+  await listener.close(0);
+  assert.equal(existsSync(path), false);
+});
+
+test('a client expects the name of the socket in its certificate, without a port', async () => {
+  const [fitting, other] = [join(directory, 'localhost:2379'), join(directory, 'other')];
+  await start({ path: fitting, tls });
+  await start({ path: other, tls });
+  assert.equal(await call(`unixs://${fitting}`, tls.cert), 'hello');
+  await assert.rejects(call(`unixs://${other}`, tls.cert), /other\. is not in the cert/);
+});
+
+test('a stale socket is replaced, but neither one in use nor another file', async () => {
+  const [path, stale] = [join(directory, 'used'), join(directory, 'stale')];
+  const first = await start({ path });
+  await assert.rejects(start({ path }), /EADDRINUSE/);
+  assert.equal(await call(`unix://${path}`), 'hello');
+  linkSync(path, stale);
+  await first.close(0);
+  await start({ path: stale });
+  assert.equal(await call(`unix://${stale}`), 'hello');
+  writeFileSync(path, 'data');
+  await assert.rejects(start({ path }), /is no socket/);
+  assert.equal(readFileSync(path, 'utf8'), 'data');
+});
+
+test('one port serves with and without TLS only if it is asked to', {
+  timeout: hangMs,
+}, async () => {
+  const listener = await start({ tls, hasPlain: true });
+  const { port } = listener;
+  const silent = connect(port, '127.0.0.1').resume();
+  assert.match(await get(connect(port, '127.0.0.1')), /200 OK/);
+  assert.match(await get(connectTls({ port, host: 'localhost', ca: tls.cert })), /200 OK/);
+  assert.equal(await call(`http://127.0.0.1:${port}`), 'hello');
+  assert.equal(await call(`https://localhost:${port}`, tls.cert), 'hello');
+  await Promise.all([listener.close(2 ** 31 - 1), once(silent, 'close')]);
+  const secure = await start({ tls });
+  assert.doesNotMatch(await get(connect(secure.port, '127.0.0.1')), /200 OK/);
+});
+
+test('all hosts include IPv6, and IPv4 clients keep their addresses', async () => {
+  const { port } = await start({ host: everyHost });
+  assert.match(await get(connect(port, '127.0.0.1')), /from 127\.0\.0\.1:\d+/);
+  if (hasIPv6) assert.match(await get(connect(port, '::1')), /from \[::1\]:\d+/);
+});
+
+test('all hosts are those of IPv4 where IPv6 cannot be used', async () => {
+  const [other, server] = [createServer(), createServer()];
+  if (hasIPv6) await listenAt(other, { host: '::1', port: 0 });
+  await listenAt(server, {
+    host: everyHost,
+    port: (other.address() as AddressInfo | null)?.port ?? 0,
+  });
+  const { address } = server.address() as AddressInfo;
+  other.close();
+  server.close();
+  if (hasIPv6) assert.equal(address, '0.0.0.0');
+});

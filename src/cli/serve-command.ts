@@ -19,6 +19,7 @@ Runs a member of a replicated key-value store that speaks the etcd v3 API. Witho
 store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
 
   --local N                      run N members in this terminal, for trying things out
+  --config-file FILE             etcd's YAML or JSON, instead of its flags and variables
   --name NAME                    this member's name (default)
   --data-dir DIR                 its data (raftwright.data)
   --listen-client-urls URLS      where it serves clients (http://127.0.0.1:2379)
@@ -65,7 +66,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --unsafe-no-fsync              do not wait for the disk. A power cut loses data
   --version                      print the version of etcd whose API it speaks, and its own
 
-Each flag has a variable: ETCD_DATA_DIR for --data-dir. docs/store.md says more.
+Each flag has a variable: ETCD_DATA_DIR for --data-dir. docs/configuration.md has all flags of etcd.
 `;
 
 export async function serveCommand(args: readonly string[]): Promise<number> {

@@ -64,10 +64,8 @@ export class TcpNetwork implements Network {
         `maxMessageBytes must be above 0, and at most ${maxFrameBytes}: ${maxMessageBytes}`,
       );
     }
-    if (!(maxWaitingBytes >= maxMessageBytes)) {
-      throw new TypeError(
-        `maxWaitingBytes ${maxWaitingBytes} must be at least maxMessageBytes ${maxMessageBytes}`,
-      );
+    if (!(maxWaitingBytes > 0)) {
+      throw new RangeError(`maxWaitingBytes must be above 0: ${maxWaitingBytes}`);
     }
     this.#options = options;
     this.#tls = tls;

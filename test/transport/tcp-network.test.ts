@@ -287,6 +287,16 @@ test('what a slow reader does not take is lost, and does not grow', async (t) =>
   assert.ok(lost > 300, `${lost} of 500 were lost`);
 });
 
+test('a message passes that is longer than all that may wait', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses, { maxWaitingBytes: 1000 });
+  const b = await open(t, 'b', addresses);
+  await until('connected', () => a.told.includes('connected b'));
+  for (const length of [100, 5000, 100]) a.say('b', 'x'.repeat(length));
+  await until('two are there', () => b.received.length === 2);
+  assert.ok(a.told.includes('lost to b: waiting'));
+});
+
 test('a message that no peer would take is dropped where it is made', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxMessageBytes: 100 });

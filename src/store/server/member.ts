@@ -13,7 +13,13 @@ import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
 import { WriteBatches } from './batching/write-batches.ts';
 import { encodeHeader } from './machine/answers.ts';
-import { type CommandKind, commandKinds, commandOf, neededLevels } from './machine/commands.ts';
+import {
+  type CommandKind,
+  commandKinds,
+  commandOf,
+  longCommand,
+  neededLevels,
+} from './machine/commands.ts';
 import { decodeResult } from './machine/results.ts';
 import type { StoreMachine, StoreQuery } from './machine/store-machine.ts';
 import { encodeUserCommand } from './machine/user-command.ts';
@@ -168,7 +174,9 @@ export class Member {
     call: Answering,
     done: (body: Uint8Array, revision: number, index: number) => void,
   ): void {
-    if (!this.supports(kind)) return call.fail(apiError('notCapable'));
+    const isTooLong =
+      request.length > longCommand.bytes && this.machine.roster.level < longCommand.level;
+    if (isTooLong || !this.supports(kind)) return call.fail(apiError('notCapable'));
     const { account = unlimited } = call;
     const bytes = callBytes + request.length;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());

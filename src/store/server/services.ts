@@ -212,7 +212,7 @@ export class Services {
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
-      ...authService({ member, isolation, tokens, signedTokens }),
+      ...authService({ member, isolation, tokens, signedTokens }, flags.bcryptCost),
     ];
     const streamsEnd = withRequiredLeader(methods, member, isolation);
     const admitted = withUsers(streamsEnd, { member, tokens, signedTokens });

@@ -29,7 +29,10 @@ export interface TcpNetworkOptions {
   >;
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
-  /** The most bytes that may wait for one node. Further messages are lost. Default: 64 MiB. */
+  /**
+   * The most bytes that may wait for one node. Further messages are lost. A long message counts as half of this at
+   * most. Default: 64 MiB.
+   */
   readonly maxWaitingBytes?: number;
   readonly observer?: TcpObserver;
   /** What a node is told that asks who the members are. Default: such questions are refused. */

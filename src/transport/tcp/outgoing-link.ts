@@ -86,10 +86,9 @@ export class OutgoingLink {
       this.#hasLost = true;
       return;
     }
-    if (
-      socket.writableLength + this.#unsentBytes + headerBytes + message.length >
-      limits.maxWaitingBytes
-    ) {
+    // Otherwise a message near the limit, or above it, would never pass.
+    const countedBytes = Math.min(headerBytes + message.length, limits.maxWaitingBytes / 2);
+    if (socket.writableLength + this.#unsentBytes + countedBytes > limits.maxWaitingBytes) {
       this.#hasLost = true;
       return observer.onMessageLost?.(to, 'waiting');
     }

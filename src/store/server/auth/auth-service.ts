@@ -27,7 +27,7 @@ type Entry = [path: string, method: Method];
 
 const service = '/etcdserverpb.Auth/';
 
-export function authService(options: LoginOptions): Entry[] {
+export function authService(options: LoginOptions, bcryptCost?: number): Entry[] {
   const { member } = options;
   const { machine } = member;
   const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
@@ -65,7 +65,7 @@ export function authService(options: LoginOptions): Entry[] {
         const add = (hash: string): void =>
           change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
         if (options?.noPassword) add('');
-        else withHash({ password, hashedPassword }, call, add);
+        else withHash({ password, hashedPassword, bcryptCost }, call, add);
       }),
     ],
     [
@@ -80,7 +80,7 @@ export function authService(options: LoginOptions): Entry[] {
         };
         // An empty password is often a mistake. A random secret in its place refuses every login.
         const chosen = password || newSecret().secret;
-        withHash({ password: chosen, hashedPassword }, call, (hash) =>
+        withHash({ password: chosen, hashedPassword, bcryptCost }, call, (hash) =>
           member.query(() => set(hash), call),
         );
       }),
@@ -129,9 +129,15 @@ function checkPermission(request: Buffer): void {
   if (perm?.key === '') throw apiError('invalidAuthManagement');
 }
 
+interface NewPassword {
+  readonly password: string;
+  readonly hashedPassword: string;
+  readonly bcryptCost: number | undefined;
+}
+
 /** Hashes a password, or takes the hash by bcrypt that the client has sent instead, in base64. */
 function withHash(
-  { password, hashedPassword }: { readonly password: string; readonly hashedPassword: string },
+  { password, hashedPassword, bcryptCost }: NewPassword,
   call: UnaryCall,
   use: (hash: string) => void,
 ): void {
@@ -140,7 +146,7 @@ function withHash(
     if (isBcrypt(hash)) return use(hash);
     throw new GrpcError(codes.invalidArgument, 'hashedPassword is no hash by bcrypt in base64');
   }
-  hashPassword(password).then(
+  hashPassword(password, bcryptCost).then(
     (hash) => attempt(call, () => use(hash)),
     (error) => call.fail(grpcErrorOf(error)),
   );

@@ -1,9 +1,9 @@
 /**
- * Checks passwords against hashes by bcrypt, which etcd uses. (Provos and Mazières, "A Future-Adaptable
+ * Hashes of passwords by bcrypt, which etcd uses. (Provos and Mazières, "A Future-Adaptable
  * Password Scheme", 1999)
  */
 
-import { timingSafeEqual } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { pauses } from '../state/pauses.ts';
 import { Blowfish } from './blowfish.ts';
 
@@ -11,7 +11,7 @@ import { Blowfish } from './blowfish.ts';
 const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
 
 /** A check with more rounds would take minutes. */
-const mostCost = 16;
+export const mostCost = 16;
 
 export function isBcrypt(hash: string): boolean {
   const cost = Number(pattern.exec(hash)?.[1]);
@@ -21,13 +21,23 @@ export function isBcrypt(hash: string): boolean {
 /** Takes some 100 ms with etcd's hashes, in small steps. */
 export async function isBcryptPassword(password: string, hash: string): Promise<boolean> {
   const [, cost = '', saltText = '', expected = ''] = pattern.exec(hash) ?? [];
-  const salt = decode(saltText).subarray(0, 16);
+  const derived = await derive(password, decode(saltText).subarray(0, 16), Number(cost));
+  return timingSafeEqual(derived, decode(expected).subarray(0, 23));
+}
+
+/** @param cost from 10 on */
+export async function bcryptHash(password: string, cost: number): Promise<string> {
+  const salt = randomBytes(16);
+  return `$2a$${cost}$${encode(salt)}${encode(await derive(password, salt, cost))}`;
+}
+
+async function derive(password: string, salt: Buffer, cost: number): Promise<Buffer> {
   const saltWords = [0, 4, 8, 12].map((at) => salt.readInt32BE(at));
   const key = Buffer.from(`${password}\0`);
   const cipher = new Blowfish();
   cipher.mix(key, saltWords);
   const pause = pauses();
-  for (let round = 0; round < 2 ** Number(cost); round++) {
+  for (let round = 0; round < 2 ** cost; round++) {
     cipher.mix(key);
     cipher.mix(salt);
     const waiting = pause();
@@ -41,7 +51,7 @@ export async function isBcryptPassword(password: string, hash: string): Promise<
     text.writeInt32BE(cipher.left, at);
     text.writeInt32BE(cipher.right, at + 4);
   }
-  return timingSafeEqual(text.subarray(0, 23), decode(expected).subarray(0, 23));
+  return text.subarray(0, 23);
 }
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
@@ -50,4 +60,9 @@ const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 function decode(text: string): Buffer {
   const usual = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
   return Buffer.from(usual, 'base64');
+}
+
+function encode(bytes: Buffer): string {
+  const usual = bytes.toString('base64url');
+  return usual.replace(/./g, (digit) => `./${digits}`[`${digits}-_`.indexOf(digit)] ?? '');
 }

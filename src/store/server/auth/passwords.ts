@@ -2,7 +2,7 @@
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { apiError } from '../../api/errors.ts';
-import { isBcrypt, isBcryptPassword } from './bcrypt.ts';
+import { bcryptHash, isBcrypt, isBcryptPassword } from './bcrypt.ts';
 
 const method = 'scrypt';
 
@@ -39,7 +39,12 @@ function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
   return inTurn(work);
 }
 
-export async function hashPassword(password: string): Promise<string> {
+/** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */
+export async function hashPassword(password: string, bcryptCost = 10): Promise<string> {
+  // bcrypt reads only the first 72 bytes.
+  if (bcryptCost > 10 && Buffer.byteLength(password) <= 72) {
+    return inTurn(() => bcryptHash(password, bcryptCost));
+  }
   const salt = randomBytes(16);
   const key = await derive(password, salt, costBits);
   return [method, costBits, salt.toString('base64'), key.toString('base64')].join(':');
@@ -50,7 +55,6 @@ export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.starts
 
 /** Takes the same time when there is no such user, whose hash is then ''. */
 export async function isPassword(password: string, hash: string): Promise<boolean> {
-  // From a backup of etcd.
   if (isBcrypt(hash)) return inTurn(() => isBcryptPassword(password, hash));
   const [name, bits, salt = '', key = ''] = hash.split(':');
   const isKnown = name === method;

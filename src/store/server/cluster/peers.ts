@@ -90,6 +90,8 @@ export class Peers {
       listen: listened(flags.listenPeerUrls),
       introduction: () => this.#introduce(),
       about: this.levels.about,
+      // Other members may allow longer requests than this one.
+      maxMessageBytes: 256 * 2 ** 20,
       maxWaitingBytes: flags.memory.peerBytes,
       admit: (peer, about) => {
         if (this.#addressBook.admit(peer)) this.levels.check(about);

@@ -4,6 +4,7 @@
 export const defaults = {
   name: 'default',
   local: '0',
+  'config-file': '',
 
   'data-dir': 'raftwright.data',
 
@@ -29,6 +30,7 @@ export const defaults = {
 
   'auth-token': 'simple',
   'auth-token-ttl': '300',
+  'bcrypt-cost': '10',
 
   'snapshot-count': '100000',
   'heartbeat-interval': '100',
@@ -44,12 +46,11 @@ export const defaults = {
   'auto-compaction-retention': '0',
   'watch-progress-notify-interval': '10m',
   'corrupt-check-time': '1h',
-  'feature-gates': '',
+  'compact-hash-check-time': '1h',
 
   'audit-log': '',
   'warning-unary-request-duration': '300ms',
   'warning-apply-duration': '0',
-  metrics: 'basic',
 
   'log-level': 'info',
   logger: 'zap',
@@ -67,9 +68,9 @@ export const switches = {
   'auto-tls': false,
   'peer-auto-tls': false,
 
-  'pre-vote': true,
   'strict-reconfig-check': true,
   'initial-corrupt-check': false,
+  'compact-hash-check-enabled': false,
 
   'enable-grpc-gateway': true,
 } as const;
@@ -77,3 +78,14 @@ export const switches = {
 export type ValueName = keyof typeof defaults;
 export type SwitchName = keyof typeof switches;
 export type FlagName = ValueName | SwitchName;
+
+/** The flags that etcd does not have. */
+export const ownFlags: readonly string[] = [
+  'local',
+  'rejoin',
+  'preferred-leader',
+  'audit-log',
+  'memory-bytes',
+  'keys-in-memory-bytes',
+  'memtable-bytes',
+] satisfies FlagName[];

@@ -4,19 +4,28 @@ export class FlagFault extends Error {
   override readonly name: string = 'FlagFault';
 }
 
-export const unitsMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
+export const unitsMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, us: 1e-3, ns: 1e-6 } as const;
 
 /** A duration as Go writes it, such as 1m30s, in milliseconds. */
 export function duration(name: string, text: string, leastMs = 100): number {
+  const part = /(\d+\.?\d*|\.\d+)(ms|us|ns|h|m|s)/gy;
+  const parts = text.replace(/^\+/, '').replace(/[µμ]/g, 'u');
   let ms = 0;
-  for (const [, count, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|h|m|s)/g)) {
+  for (const [, count, unit] of parts.matchAll(part)) {
     ms += Number(count) * unitsMs[unit as keyof typeof unitsMs];
   }
-  const isWhole = /^(?:\d+(?:\.\d+)?(?:ms|h|m|s))+$/.test(text);
-  if (isWhole && ms >= leastMs && ms < 2 ** 31) return ms;
-  throw new FlagFault(
-    `--${name} is a duration from ${leastMs}ms to 500h, such as 10m, and not ${text}`,
-  );
+  const isWhole = parts === '0' || (parts !== '' && parts.replace(part, '') === '');
+  if (isWhole && ms >= leastMs) return ms;
+  const least = leastMs > 0 ? ` of at least ${leastMs}ms` : '';
+  throw new FlagFault(`--${name} is a duration${least}, such as 10m or 720h, and not ${text}`);
+}
+
+/** A number as Go and its YAML read it: 010 is 8, and 0x10, 1_000 and 8.5e+09 are numbers too. NaN if it is none. */
+export function numberOf(text: string): number {
+  const [, sign, digits = ''] = /^([+-]?)(\d.*)$/.exec(text.replaceAll('_', '')) ?? [];
+  if (sign === undefined) return Number.NaN;
+  const number = Number(digits.replace(/^0(?=\d+$)/, '0o'));
+  return sign === '-' ? 0 - number : number;
 }
 
 /** A size in bytes, or with a unit as Kubernetes and systemd write it, such as 512Mi, 512MiB or 2G. */

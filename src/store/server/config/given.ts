@@ -8,7 +8,7 @@ import {
   switches,
   type ValueName,
 } from './flag-table.ts';
-import { duration, FlagFault } from './flag-values.ts';
+import { duration, FlagFault, numberOf } from './flag-values.ts';
 
 /** A line for the log at the start. */
 export interface Remark {
@@ -17,24 +17,32 @@ export interface Remark {
   readonly fields: { readonly [name: string]: string };
 }
 
+export interface Setting {
+  readonly value: string;
+  /** The flag, the variable, or the file and line. */
+  readonly source: string;
+}
+
+export type Settings = Map<string, Setting>;
+
 const allDefaults = { ...defaults, ...switches };
 
 /** Each reader throws a FlagFault that names the flag. */
 export class Given {
-  readonly #values: { readonly [name: string]: string };
+  readonly #settings: Settings;
   readonly remarks: Remark[];
 
-  constructor(values: { readonly [name: string]: string }, remarks: Remark[]) {
-    this.#values = values;
+  constructor(settings: Settings, remarks: Remark[]) {
+    this.#settings = settings;
     this.remarks = remarks;
   }
 
   has(name: FlagName): boolean {
-    return Object.hasOwn(this.#values, name);
+    return this.#settings.has(name);
   }
 
   text(name: FlagName): string {
-    return this.#values[name] ?? String(allDefaults[name]);
+    return this.#settings.get(name)?.value ?? String(allDefaults[name]);
   }
 
   isOn(name: SwitchName): boolean {
@@ -47,11 +55,14 @@ export class Given {
     return parts.map((part) => part.trim()).filter((part) => part !== '');
   }
 
-  count(name: ValueName, least: number, most: number): number {
+  count(name: ValueName, least: number, most: number = Number.POSITIVE_INFINITY): number {
     const text = this.text(name);
-    const number = Number(text);
+    const number = numberOf(text);
     if (Number.isInteger(number) && number >= least && number <= most) return number;
-    throw new FlagFault(`--${name} is a whole number from ${least} to ${most}, and not ${text}`);
+    const [from, to] = [` from ${least}`, ` to ${most}`].map((end) =>
+      /Infinity/.test(end) ? '' : end,
+    );
+    throw new FlagFault(`--${name} is a whole number${from}${to}, and not ${text}`);
   }
 
   /** In milliseconds. */
@@ -68,12 +79,25 @@ export class Given {
 
   /** Says in the log that this flag has no effect, if it was given. */
   ignore(name: FlagName, reason: string): void {
-    if (this.has(name)) this.remarks.push(withoutEffect(`--${name}`, reason));
+    const source = this.#settings.get(name)?.source;
+    if (source !== undefined) this.remarks.push(withoutEffect(source, reason));
+  }
+
+  /** Adds to a fault where its flag was set, unless that was the command line. */
+  located(fault: FlagFault): FlagFault {
+    const names = fault.message.match(/(?<=--)[a-z][a-z0-9-]*/g) ?? [];
+    const source = names.map((name) => this.#settings.get(name)?.source).find(Boolean);
+    if (source === undefined || source.startsWith('-')) return fault;
+    return new FlagFault(`${source}: ${fault.message}`);
   }
 }
 
-export const withoutEffect = (setting: string, reason: string): Remark => ({
-  level: 'info',
+export const withoutEffect = (
+  setting: string,
+  reason: string,
+  level: LogLevel = 'info',
+): Remark => ({
+  level,
   msg: 'this setting has no effect',
   fields: { setting, reason },
 });

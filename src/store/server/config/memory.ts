@@ -30,6 +30,8 @@ export interface MemoryLimits {
   readonly logBytes: number;
   /** Messages that wait for one other member. */
   readonly peerBytes: number;
+  /** The most that `--max-request-bytes` can allow. */
+  readonly longestRequestBytes: number;
   readonly connectionsBytes: number;
   /** Open calls and watches. */
   readonly callsBytes: number;
@@ -54,8 +56,9 @@ export function memoryLimits(budgetBytes: number): MemoryLimits {
     cacheBytes: part(32, 64),
     // A start applies this log again, which takes seconds if it has many small keys.
     logBytes: part(64, 32),
-    // The longest message must fit.
-    peerBytes: Math.max(part(16, 64), 17 * mebibyte),
+    peerBytes: Math.max(part(16, 64), 16 * mebibyte),
+    // A member holds several copies of a request on its way.
+    longestRequestBytes: Math.max(part(16, 128), 10 * mebibyte),
     connectionsBytes: part(8),
     callsBytes: part(16),
     requestsBytes: part(16),

@@ -58,3 +58,9 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
   command.set(request, 1);
   return command;
 }
+
+/** Members of a lower level take no message with a longer command. */
+export const longCommand: { readonly bytes: number; readonly level: number } = {
+  bytes: 15 * 2 ** 20,
+  level: 4,
+};

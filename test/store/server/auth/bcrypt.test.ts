@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isBcrypt, isBcryptPassword } from '../../../../src/store/server/auth/bcrypt.ts';
+import { hashPassword, isPassword } from '../../../../src/store/server/auth/passwords.ts';
 
 const hashes = [
   ['', '$2a$06$DCq7YPn5Rq63x1Lad4cll.TV4S6ytwfsfvkgY8jIucDrjc8deX1s.'],
@@ -24,4 +25,12 @@ test('other hashes, and those that would take too long, are not checked', () => 
   for (const other of ['', 'scrypt:14:a:b', hash.slice(1), hash.replace('$06$', '$31$')]) {
     assert.equal(isBcrypt(other), false, other);
   }
+});
+
+test('a cost above that of scrypt gives hashes by bcrypt, unless that would cut the password', async () => {
+  const hash = await hashPassword('secret', 11);
+  assert.match(hash, /^\$2a\$11\$/);
+  assert.ok(await isPassword('secret', hash));
+  assert.match(await hashPassword('secret', 10), /^scrypt:/);
+  assert.match(await hashPassword('x'.repeat(73), 11), /^scrypt:/);
 });

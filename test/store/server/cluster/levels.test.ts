@@ -37,10 +37,10 @@ function leader() {
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, neededLevels: needed });
   const levels = new Levels('2.0.0', () => machine.roster.level);
   levels.keep(member, clock);
-  const put = (): Promise<string> =>
+  const put = (value = 'v'): Promise<string> =>
     new Promise((resolve) => {
       const call = { timeoutMs: 1000, fail: (error: object) => resolve(String(error)) };
-      const request = putRequest.encode({ key: 'k', value: 'v' });
+      const request = putRequest.encode({ key: 'k', value });
       member.command(commandKinds.put, request, call, () => resolve('OK'));
     });
   return { clock, machine, levels, put };
@@ -61,6 +61,13 @@ test('a command that an older member does not understand is refused until that i
     () => levels.check(null),
     /too old for the cluster: start it with 2\.0\.0 or newer/,
   );
+});
+
+test('a command that is too long for an older member is refused', async () => {
+  const { machine, put } = leader();
+  machine.roster.level = 3;
+  assert.equal(await put(), 'OK');
+  assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
 });
 
 test('a member that is added while the level rises prevents that, because it may be older', () => {

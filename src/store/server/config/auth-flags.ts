@@ -1,0 +1,53 @@
+/** The flags for passwords and tokens. */
+
+import { mostCost } from '../auth/bcrypt.ts';
+import type { SigningFlags } from '../auth/signed-tokens.ts';
+import { defaults } from './flag-table.ts';
+import { duration, FlagFault } from './flag-values.ts';
+import type { Given } from './given.ts';
+
+export interface AuthFlags {
+  /** How long a token of a user is valid after its last use, in milliseconds. */
+  readonly tokenTtlMs: number;
+  /** Null: tokens are not signed, and members remember them. */
+  readonly signing: SigningFlags | null;
+  /** New hashes of passwords take at least as long as those by bcrypt with this cost. */
+  readonly bcryptCost: number;
+}
+
+/** @throws FlagFault */
+export function authOf(given: Given): AuthFlags {
+  const bcryptCost = given.count('bcrypt-cost', 0, mostCost);
+  if (bcryptCost <= 10)
+    given.ignore('bcrypt-cost', 'passwords get hashes by scrypt, which cost more');
+  return {
+    tokenTtlMs: 1000 * (given.count('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),
+    signing: signingOf(given.text('auth-token') || 'simple'),
+    bcryptCost,
+  };
+}
+
+const signingOptions = ['pub-key', 'priv-key', 'sign-method', 'ttl'];
+
+function signingOf(text: string): SigningFlags | null {
+  const [kind, ...options] = text.split(',');
+  if (kind === 'simple') return null;
+  if (kind !== 'jwt') {
+    throw new FlagFault(`--auth-token can only be simple or jwt,OPTIONS, and not ${text}`);
+  }
+  const given = new Map<string, string>();
+  for (const option of options) {
+    const [name = '', value] = option.split(/=(.*)/s);
+    if (!signingOptions.includes(name) || !value || given.has(name)) {
+      const names = signingOptions.join('=…, ');
+      throw new FlagFault(`--auth-token can have ${names}=…, each once, and not ${option}`);
+    }
+    given.set(name, value);
+  }
+  return {
+    method: given.get('sign-method') ?? '',
+    publicKeyFile: given.get('pub-key') ?? null,
+    privateKeyFile: given.get('priv-key') ?? null,
+    ttlMs: duration('auth-token ttl', given.get('ttl') ?? '5m'),
+  };
+}

@@ -1,0 +1,127 @@
+/** Reads the file of `--config-file`: etcd's YAML or JSON. Most keys have the name of their flag. */
+
+import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
+import { type FlagReader, isFlag, isSwitch, stableName } from './flag-reader.ts';
+import { FlagFault } from './flag-values.ts';
+import { withoutEffect } from './given.ts';
+import { YamlFault } from './yaml/cursor.ts';
+import { type Entry, type Mapping, readYaml, type YamlNode } from './yaml/yaml.ts';
+
+/** In characters. etcd's own sample has 5,000. */
+const maxLength = 256 * 1024;
+
+const tlsKeys = [
+  ...['cert-file', 'key-file', 'client-cert-file', 'client-key-file'],
+  ...['client-cert-auth', 'trusted-ca-file', 'auto-tls'],
+];
+
+/** The keys in sections, and their flags. */
+const nested = new Map<string, string>([
+  ...tlsKeys.map((key) => [`client-transport-security.${key}`, key] as const),
+  ...tlsKeys.map((key) => [`peer-transport-security.${key}`, `peer-${key}`] as const),
+  ['client-transport-security.allowed-cn', 'client-cert-allowed-cn'],
+  ['client-transport-security.allowed-hostname', 'client-cert-allowed-hostname'],
+  ['peer-transport-security.allowed-cn', 'peer-cert-allowed-cn'],
+  ['peer-transport-security.allowed-hostname', 'peer-cert-allowed-hostname'],
+  ['peer-transport-security.skip-client-san-verification', 'peer-skip-client-san-verification'],
+  ['socket-options.reuse-port', 'socket-reuse-port'],
+  ['socket-options.reuse-address', 'socket-reuse-address'],
+  ['discovery-config.token', 'discovery-token'],
+  ['discovery-config.client.endpoints', 'discovery-endpoints'],
+]);
+
+const isSection = (path: string): boolean =>
+  [...nested.keys()].some((key) => key.startsWith(`${path}.`));
+
+/** The flags whose value is a list. etcd takes some of them only as a text with commas. */
+const isList = /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|cluster)$|^cors$/;
+
+/** In a file, etcd reads the number of a duration as nanoseconds. Raft's two times are milliseconds. */
+const isDuration = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
+
+/** @throws FlagFault with the file and the line */
+export function readConfigFile(file: string, reader: FlagReader): void {
+  try {
+    const text = readTextFile(file);
+    if (text.length > maxLength) throw new FlagFault(`${file} is too long for a configuration`);
+    const root = readYaml(text);
+    if (root.entries.length === 0) {
+      reader.remarks.push(withoutEffect('--config-file', `${file} has no settings`, 'warn'));
+    }
+    readSection(root, '', file, reader);
+  } catch (error) {
+    if (error instanceof YamlFault) throw new FlagFault(`${file}:${error.line}: ${error.message}`);
+    throw error instanceof TextFileFault ? new FlagFault(error.message) : error;
+  }
+}
+
+function readSection(section: Mapping, prefix: string, file: string, reader: FlagReader): void {
+  const entries = new Map(mergedInto(section).map((entry) => [entry.key.toLowerCase(), entry]));
+  for (const entry of section.entries.filter(({ key }) => key !== '<<')) {
+    const last = entries.get(entry.key.toLowerCase());
+    if (last === entry) continue;
+    const source = `${file}:${entry.line}: ${entry.key}`;
+    reader.remarks.push(withoutEffect(source, `line ${last?.line} sets it again`, 'warn'));
+  }
+  for (const [key, { line, value }] of entries) {
+    if (!/^[\w.-]+$/.test(key)) {
+      const shown = JSON.stringify(key).replace(/[^ -~]/gu, encodeURIComponent);
+      throw new YamlFault(line, `${shown} is no name of a setting`);
+    }
+    const path = prefix + key;
+    const source = `${file}:${line}: ${path}`;
+    if (isEmpty(value)) continue;
+    if (!isSection(path)) readSetting(path, value, source, reader);
+    else if (value.kind === 'mapping') readSection(value, `${path}.`, file, reader);
+    else throw new FlagFault(`${source} is a section, with indented settings below it`);
+  }
+}
+
+/** `<<: *name` as the first key brings in the settings of another section. */
+function mergedInto({ entries }: Mapping): readonly Entry[] {
+  return entries.flatMap((entry, at) => {
+    if (entry.key !== '<<') return [entry];
+    if (at === 0 && entry.value.kind === 'mapping') return mergedInto(entry.value);
+    throw new YamlFault(entry.line, '<< must be the first key, and name one section');
+  });
+}
+
+function isEmpty(node: YamlNode): boolean {
+  if (node.kind === 'list') return node.items.every(isEmpty);
+  if (node.kind === 'mapping') return node.entries.length === 0;
+  return node.text.trim() === '' || (node.isPlain && /^(?:~|null|Null|NULL)$/.test(node.text));
+}
+
+function readSetting(path: string, node: YamlNode, source: string, reader: FlagReader): void {
+  const name = nested.get(path) ?? stableName(path).replace('catch-up', 'catchup');
+  const [right] = [...nested].find(([key, flag]) => key !== path && flag === path) ?? [];
+  // To read it all the same could lock out clients that etcd let in.
+  if (right?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
+    reader.remarks.push(withoutEffect(source, `etcd reads it only as ${right}`, 'warn'));
+  } else if (isFlag(name) && name !== 'config-file') {
+    reader.take(name, flagValue(name, node, source), source);
+  } else {
+    const remark = withoutEffect(source, 'the store knows no such setting', 'warn');
+    const [section = '', key = ''] = path.split('.');
+    const asFlag = { client: key, peer: `peer-${key}` }[section.replace('-transport-security', '')];
+    reader.noteUnknown(asFlag ?? name, source, remark);
+  }
+}
+
+function flagValue(name: string, node: YamlNode, source: string): string {
+  if (node.kind === 'list' && isList.test(name)) {
+    const items = node.items.filter((item) => !isEmpty(item));
+    return items.map((item) => flagValue('', item, source)).join();
+  }
+  if (node.kind !== 'scalar') {
+    throw new FlagFault(
+      `${source} cannot have a ${node.kind === 'list' ? 'list' : 'section'} here`,
+    );
+  }
+  const text = node.text.trim();
+  if (isDuration.test(name) && /^\d+$/.test(text)) return `${text}ns`;
+  if (isDuration.test(name) && /^[\d.]+e\+?\d+$/i.test(text)) return `${Number(text)}ns`;
+  // etcd reads YAML 1.1, which has more words for true and false.
+  if (isSwitch(name) && /^(?:y|yes|on)$/i.test(text)) return 'true';
+  return isSwitch(name) && /^(?:n|no|off)$/i.test(text) ? 'false' : text;
+}

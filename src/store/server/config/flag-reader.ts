@@ -1,0 +1,125 @@
+/** Takes settings one by one, from whatever source, and sorts out those that have no effect. */
+
+import { existsSync } from 'node:fs';
+import { nearest } from '../../../common/options.ts';
+import { defaults, switches } from './flag-table.ts';
+import { FlagFault } from './flag-values.ts';
+import { type Remark, type Settings, withoutEffect } from './given.ts';
+import { gates, ignoredSwitches, ignoredValues } from './ignored-flags.ts';
+import { reasonAgainst } from './unsupported-flags.ts';
+
+/** Flags for which the store supports only these values. */
+const only: { readonly [name: string]: readonly string[] } = {
+  logger: ['zap'],
+  'log-format': ['json'],
+  'log-outputs': ['default', 'stderr'],
+  'peer-client-cert-auth': ['true'],
+  'tls-min-version': ['TLS1.2', 'TLS1.3'],
+  'enable-grpc-gateway': ['true'],
+};
+
+const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));
+const names = [...Object.keys({ ...defaults, ...switches }), 'feature-gates', ...ignored.keys()];
+
+export const isFlag = (name: string): boolean =>
+  names.includes(name) || reasonAgainst(name) !== undefined;
+
+export const isSwitch = (name: string): boolean =>
+  Object.hasOwn(switches, name) || Object.hasOwn(ignoredSwitches, name);
+
+/** etcd has several flags a second time, with the name from before they were stable. */
+export const stableName = (name: string): string => name.replace(/^experimental-/, '');
+
+/** The flag that a misspelled name probably means. etcd 3.3 had `peer-ca-file`, which old files still set. */
+export const meantBy = (name: string): string | null =>
+  name.endsWith('-ca-file') && !name.includes('trust')
+    ? null
+    : nearest(
+        name,
+        names.filter((known) => !ignored.has(known)),
+      );
+
+/** Each method throws a FlagFault that begins with the source. */
+export class FlagReader {
+  readonly settings: Settings = new Map();
+  readonly remarks: Remark[] = [];
+  readonly #strangers: { readonly source: string; readonly meant: string }[] = [];
+
+  /**
+   * A later setting replaces an earlier one.
+   *
+   * @param source the flag or variable as it was given, or the file and line
+   */
+  take(name: string, given: string, source: string): void {
+    const against = reasonAgainst(name);
+    if (against !== undefined) throw new FlagFault(`${source} is not supported: ${against}`);
+    const value = isSwitch(name) ? switchValue(given, source) : given;
+    const choices = only[name];
+    if (choices !== undefined && !choices.includes(value)) {
+      throw new FlagFault(`${source} can only be ${choices.join(' or ')}, and not ${value}`);
+    }
+    if (name === 'feature-gates') return this.#takeGates(value, source);
+    // A proxy of etcd would become a member with a keyspace of its own.
+    if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {
+      throw new FlagFault(`${source} is not supported: the store is no proxy for etcd's v2 API`);
+    }
+    const reason = ignored.get(name);
+    if (reason === undefined) return void this.settings.set(name, { value, source });
+    const level = name === 'enable-v2' && value === 'true' ? 'warn' : 'info';
+    this.remarks.push(withoutEffect(source, reason, level));
+  }
+
+  /** Notes a variable or key that is no flag. Images and scripts have their own, such as ETCD_VERSION. */
+  noteUnknown(name: string, source: string, remark: Remark): void {
+    const meant = meantBy(name);
+    if (meant !== null) this.#strangers.push({ source, meant });
+    this.remarks.push(remark);
+  }
+
+  /** Refuses an unknown name that looks like a flag, unless that flag is set too. */
+  checkSpelling(): void {
+    const wrong = this.#strangers.find(({ meant }) => !this.settings.has(meant));
+    if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);
+  }
+
+  /**
+   * Removes the spaces, line ends and quotes that a shell or systemd would have removed, and that `docker --env-file`
+   * and Compose pass on. A path that exists stays as it is, because data may be there.
+   */
+  cleaned(given: string, source: string): string {
+    const trimmed = given.trim();
+    const value = (/^(["'])(.*)\1$/s.exec(trimmed)?.[2] ?? trimmed).trim();
+    const isHalfQuoted = /^["']|["']$/.test(value);
+    if (value === given && !isHalfQuoted) return given;
+    const isKept = value !== '' && existsSync(given);
+    if (isHalfQuoted && !isKept) throw new FlagFault(`${source} has a stray quote: ${value}`);
+    const msg = isKept
+      ? 'spaces, line ends or quotes are part of this path, because it exists'
+      : 'spaces, line ends or quotes around this value are left out';
+    this.remarks.push({ level: 'warn', msg, fields: { setting: source } });
+    return isKept ? given : value;
+  }
+
+  #takeGates(list: string, source: string): void {
+    const pairs = list.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
+    for (const [name = '', given = ''] of pairs.filter(([gate]) => gate !== '')) {
+      const value = switchValue(given, `${source} ${name}`);
+      const gate = Object.hasOwn(gates, name) ? gates[name] : undefined;
+      if (name === 'AllAlpha') {
+        for (const each of Object.values(gates)) {
+          if ('flag' in each && !this.settings.has(each.flag)) this.take(each.flag, value, source);
+        }
+      } else if (gate === undefined) {
+        throw new FlagFault(`${source} has the unknown gate ${name}`);
+      } else if ('flag' in gate) this.take(gate.flag, value, source);
+      else this.remarks.push(withoutEffect(`${source} ${name}`, gate.reason));
+    }
+  }
+}
+
+/** Takes the spellings of true and false that Go accepts. */
+function switchValue(given: string, source: string): string {
+  if (/^(?:1|t|T|true|True|TRUE)$/.test(given)) return 'true';
+  if (/^(?:0|f|F|false|False|FALSE)$/.test(given)) return 'false';
+  throw new FlagFault(`${source} is true or false, and not ${given}`);
+}

@@ -1,0 +1,75 @@
+/** The flags of etcd 3.4 to 3.7 that tune a part which the store lacks, and why they have no effect. */
+
+const engine = 'it is for the storage engine of etcd, and the store has another one';
+const pace = 'elections and links adapt to the network by themselves';
+const log = 'the log is kept as long as a member needs it';
+const leases = 'leases of more than a minute always keep their age over elections';
+const versions = 'a new version starts to count when all members have it';
+const tracing = 'the store has metrics, and no traces';
+const v2 = 'the store has no v2 API';
+const retired = 'etcd has no such setting any more';
+
+type Reasons = { readonly [name: string]: string };
+
+/** Flags that are on or off. */
+export const ignoredSwitches: Reasons = {
+  'initial-election-tick-advance': pace,
+  'pre-vote': 'members always ask before they begin an election',
+  'memory-mlock': engine,
+  'stop-grpc-service-on-defrag': engine,
+  'txn-mode-write-with-shared-buffer': engine,
+  'enable-lease-checkpoint': leases,
+  'enable-lease-checkpoint-persist': leases,
+  'next-cluster-version-compatible': versions,
+  'enable-pprof': 'for a profile, start Node.js with --inspect or --cpu-prof',
+  'enable-distributed-tracing': tracing,
+  'enable-v2': v2,
+  ...{ force: retired, snapshot: retired, v: retired, vv: retired },
+};
+
+/** Flags that have a value. */
+export const ignoredValues: Reasons = {
+  'raft-read-timeout': pace,
+  'raft-write-timeout': pace,
+  'max-snapshots': log,
+  'max-wals': log,
+  'snapshot-catchup-entries': log,
+  'backend-batch-interval': engine,
+  'backend-batch-limit': engine,
+  'backend-bbolt-freelist-type': engine,
+  'bootstrap-defrag-threshold-megabytes': engine,
+  'compaction-batch-limit': engine,
+  'compaction-sleep-interval': engine,
+  'downgrade-check-time': versions,
+  metrics: 'the store always has all its metrics',
+  'distributed-tracing-address': tracing,
+  'distributed-tracing-instance-id': tracing,
+  'distributed-tracing-sampling-rate': tracing,
+  'distributed-tracing-service-name': tracing,
+  'enable-v2v3': v2,
+  'v2-deprecation': v2,
+  proxy: v2,
+  'proxy-dial-timeout': v2,
+  'proxy-failure-wait': v2,
+  'proxy-read-timeout': v2,
+  'proxy-refresh-interval': v2,
+  'proxy-write-timeout': v2,
+  ...{ 'cluster-active-size': retired, 'cluster-remove-delay': retired, config: retired },
+  ...{ 'cluster-sync-interval': retired, 'max-result-buffer': retired },
+  ...{ 'max-retry-attempts': retired, 'retry-interval': retired },
+  ...{ 'peer-heartbeat-interval': retired, 'peer-election-timeout': retired },
+};
+
+/** etcd's feature gates: the switch that each stands for, or why it has no effect. */
+export const gates: { readonly [name: string]: { flag: string } | { reason: string } } = {
+  InitialCorruptCheck: { flag: 'initial-corrupt-check' },
+  CompactHashCheck: { flag: 'compact-hash-check-enabled' },
+  LeaseCheckpoint: { reason: leases },
+  LeaseCheckpointPersist: { reason: leases },
+  StopGRPCServiceOnDefrag: { reason: engine },
+  TxnModeWriteWithSharedBuffer: { reason: engine },
+  SetMemberLocalAddr: { reason: 'the system chooses the address from which a member calls' },
+  FastLeaseKeepAlive: { reason: 'renewals never wait for the log' },
+  PriorityRequest: { reason: 'the expiry of leases never waits behind clients' },
+  AllBeta: { reason: 'none of these gates has an effect' },
+};

@@ -1,0 +1,102 @@
+/** The flags for sizes and times. As in etcd, 0 stands for the default of most of them. */
+
+import type { Retention } from '../kv/auto-compaction.ts';
+import { defaults, type ValueName } from './flag-table.ts';
+import { duration, FlagFault, unitsMs } from './flag-values.ts';
+import { type Given, withoutEffect } from './given.ts';
+import { type MemoryLimits, memoryOf } from './memory.ts';
+import type { ElectionTimes } from './raft-settings.ts';
+
+export interface TuningFlags {
+  readonly snapshotCount: number;
+  /** Null: elections are as quick as the network allows. */
+  readonly electionTimes: ElectionTimes | null;
+  readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  /** How large the state may become, in bytes. */
+  readonly quotaBytes: number;
+  /** Null: only clients compact the keyspace. */
+  readonly retention: Retention | null;
+  /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
+  readonly progressIntervalMs: number;
+  /** How often members compare their keys, in milliseconds; 0 for never. */
+  readonly corruptCheckMs: number;
+  /** Whether they also do when this member starts. */
+  readonly isComparedFirst: boolean;
+  /** A request that takes longer is logged. In milliseconds. */
+  readonly slowMs: number;
+  readonly memory: MemoryLimits;
+}
+
+/** The state of a member never becomes so large. */
+const mostBytes = 2 ** 50;
+
+/** Shorter intervals would keep a member busy, in milliseconds. */
+const leastIntervalMs = 100;
+
+/** @throws FlagFault */
+export function tuningOf(given: Given): TuningFlags {
+  const count = (name: ValueName, least = 0): number =>
+    given.count(name, least) || Number(defaults[name]);
+  const time = (name: ValueName): number =>
+    given.duration(name, 0) || duration(name, defaults[name], 0);
+  const memory = memoryOf(given);
+  const quotaBytes = count('quota-backend-bytes', Number.NEGATIVE_INFINITY);
+  const requestBytes = count('max-request-bytes');
+  if (requestBytes > memory.longestRequestBytes) {
+    const fields = { 'max-request-bytes': String(memory.longestRequestBytes) };
+    const msg = 'requests are limited to less than --max-request-bytes, to fit into the memory';
+    given.remarks.push({ level: 'warn', msg, fields });
+  }
+  const checksMs = [
+    given.duration('corrupt-check-time', 0),
+    given.isOn('compact-hash-check-enabled') ? time('compact-hash-check-time') : 0,
+  ].filter((ms) => ms > 0);
+  return {
+    memory,
+    snapshotCount: count('snapshot-count'),
+    electionTimes: electionTimesOf(given),
+    maxRequestBytes: Math.min(requestBytes, memory.longestRequestBytes),
+    maxTxnOps: given.count('max-txn-ops', 0),
+    quotaBytes: quotaBytes < 0 ? mostBytes : Math.min(quotaBytes, mostBytes),
+    retention: retentionOf(given),
+    progressIntervalMs: Math.max(leastIntervalMs, time('watch-progress-notify-interval')),
+    corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(leastIntervalMs, Math.min(...checksMs)),
+    isComparedFirst: given.isOn('initial-corrupt-check'),
+    // Applying is a part of a request, so the lower of etcd's two limits counts.
+    slowMs: Math.min(
+      time('warning-unary-request-duration'),
+      time('warning-apply-duration') || Number.POSITIVE_INFINITY,
+    ),
+  };
+}
+
+function electionTimesOf(given: Given): ElectionTimes | null {
+  const heartbeatMs = given.count('heartbeat-interval', 1, 10_000);
+  const electionMs = given.count('election-timeout', 5, 50_000);
+  if (electionMs < 5 * heartbeatMs) {
+    throw new FlagFault(
+      `--election-timeout is at least five times --heartbeat-interval, and not ${electionMs} with ${heartbeatMs}`,
+    );
+  }
+  const isGiven = given.has('heartbeat-interval') || given.has('election-timeout');
+  return isGiven ? { heartbeatMs, electionMs } : null;
+}
+
+function retentionOf(given: Given): Retention | null {
+  const name = 'auto-compaction-retention';
+  const mode =
+    given.text('auto-compaction-mode') &&
+    given.choice('auto-compaction-mode', ['periodic', 'revision']);
+  const text = given.text(name);
+  if (/^0*$|^0+[a-z]+$/.test(text)) return null;
+  const number = /^\d+$/.test(text) ? Number(text) : null;
+  // A number without a unit means hours.
+  const ms = number === null ? given.duration(name, 0) : number * unitsMs.h;
+  if (mode !== 'revision') return ms > 0 ? { mode: 'periodic', ms } : null;
+  if (number !== null) return { mode, revisions: number };
+  // etcd keeps as many revisions as the time has nanoseconds.
+  const reason = `${text} is no number of revisions, so nothing is compacted`;
+  given.remarks.push(withoutEffect(`--${name}`, reason, 'warn'));
+  return null;
+}

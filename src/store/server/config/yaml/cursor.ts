@@ -1,0 +1,82 @@
+/** A position in a YAML text. */
+
+/** What the reader does not understand. The message does not name the file or the line. */
+export class YamlFault extends Error {
+  override readonly name: string = 'YamlFault';
+  readonly line: number;
+
+  constructor(line: number, message: string) {
+    super(message);
+    this.line = line;
+  }
+}
+
+/** All patterns that it is given must be sticky. */
+export class Cursor {
+  readonly #text: string;
+  #at = 0;
+  #lineStart = 0;
+  line = 1;
+
+  /** @param text with lines that end in \n */
+  constructor(text: string) {
+    this.#text = text.endsWith('\n') ? text : `${text}\n`;
+  }
+
+  get column(): number {
+    return this.#at - this.#lineStart;
+  }
+
+  /** The current line, up to the cursor. */
+  get before(): string {
+    return this.#text.slice(this.#lineStart, this.#at);
+  }
+
+  /** At the end of the text, or at `---` or `...`. */
+  get isAtEnd(): boolean {
+    return this.#at === this.#text.length || this.sees(/^(?:---|\.\.\.)[ \t\n]/my);
+  }
+
+  peek(pattern: RegExp): RegExpExecArray | null {
+    pattern.lastIndex = this.#at;
+    return pattern.exec(this.#text);
+  }
+
+  sees(pattern: RegExp): boolean {
+    return this.peek(pattern) !== null;
+  }
+
+  /** Moves past the match, and returns it. Null if there is none. */
+  take(pattern: RegExp): string | null {
+    const taken = this.peek(pattern)?.[0] ?? null;
+    if (taken === null) return null;
+    for (let at = taken.indexOf('\n'); at !== -1; at = taken.indexOf('\n', at + 1)) {
+      this.line++;
+      this.#lineStart = this.#at + at + 1;
+    }
+    this.#at += taken.length;
+    return taken;
+  }
+
+  /** Moves past spaces, comments and line ends. */
+  skipBlank(): void {
+    while (this.take(/[ \t\n]+|(?<![^ \t\n])#.*/y) !== null);
+  }
+
+  /** @throws YamlFault unless the rest of the line is blank or a comment */
+  endLine(): void {
+    if (this.take(/(?:[ \t]+(?:#.*)?)?\n/y) !== null) return;
+    throw this.sees(/[ \t]*:[ \t\n]/y)
+      ? this.fault('a name cannot begin here: check the indentation, or put the value in quotes')
+      : this.unexpected();
+  }
+
+  fault(message: string): YamlFault {
+    return new YamlFault(this.line, message);
+  }
+
+  unexpected(): YamlFault {
+    const rest = this.peek(/[ \t]*(.{0,20})/y)?.[1] ?? '';
+    return this.fault(`cannot read ${JSON.stringify(rest)} here. If it is text, put it in quotes`);
+  }
+}

@@ -1,0 +1,90 @@
+/** The ways to write a text in YAML: plain, in quotes, or as a block. `indent` is the column of its key or dash. */
+
+import { type Cursor, YamlFault } from './cursor.ts';
+
+/** One line of a plain text. It ends before `: `, before ` #`, and before one of `stops`. */
+function plainLine(stops: string): string {
+  return String.raw`(?:[ \t]*(?:[^ \t\n:#${stops}]|:(?![ \t\n${stops}])|(?<![ \t\n])#))+`;
+}
+
+function plainPatterns(stops: string): { first: RegExp; next: RegExp } {
+  const indicator = String.raw`[ \t,[\]{}#&*!|>'"%@\x60]|[-?:][ \t\n${stops}]`;
+  return {
+    first: new RegExp(`(?!${indicator})${plainLine(stops)}`, 'y'),
+    next: new RegExp(
+      String.raw`(?:[ \t]*\n)+(?!(?:---|\.\.\.)[ \t\n])( *)(?! )${plainLine(stops)}`,
+      'y',
+    ),
+  };
+}
+
+const inBlock = plainPatterns('');
+const inBrackets = plainPatterns(String.raw`,[\]{}?`);
+
+/** A key of a block, with its colon. */
+export const blockKey: RegExp = new RegExp(
+  String.raw`(?:"(?:[^"\\\n]|\\.)*"|'(?:[^'\n]|'')*'|${inBlock.first.source})[ \t]*:[ \t\n]`,
+  'y',
+);
+
+/** A line end becomes a space, unless empty lines follow it. */
+const folded = (text: string): string =>
+  text.replace(/(?<![ \t])[ \t]*\n[ \t\n]*/g, (gap) => foldedGap(gap));
+const foldedGap = (gap: string): string => gap.replace(/[ \t]/g, '').slice(1) || ' ';
+
+/** @param indent null inside brackets */
+export function readPlain(cursor: Cursor, indent: number | null): string {
+  const { first, next } = indent === null ? inBrackets : inBlock;
+  let text = cursor.take(first);
+  if (text === null) throw cursor.unexpected();
+  while ((cursor.peek(next)?.[1]?.length ?? -1) > (indent ?? -1)) text += cursor.take(next);
+  return folded(text);
+}
+
+const escapes: { readonly [letter: string]: string } = {
+  ...{ 0: '\0', a: '\x07', b: '\b', t: '\t', n: '\n', v: '\v', f: '\f', r: '\r', e: '\x1b' },
+  ...{ N: '\x85', _: '\xa0', L: '\u2028', P: '\u2029' },
+  ...{ '\t': '\t', ' ': ' ', '"': '"', '/': '/', '\\': '\\' },
+};
+
+const escapeOrGap =
+  /\\(?:x\p{AHex}{2}|u\p{AHex}{4}|U00(?:0\p{AHex}|10)\p{AHex}{4}|\n[ \t\n]*|.)|[ \t\n]+/gu;
+
+export function readQuoted(cursor: Cursor, indent: number | null): string {
+  const { line } = cursor;
+  const quoted = cursor.take(/"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'(?!')/sy);
+  const outdented = new RegExp(String.raw`\n {0,${Math.max(0, indent ?? 0)}}[^ \n]`);
+  if (quoted === null || outdented.test(quoted)) {
+    throw new YamlFault(line, 'the quote that opens here is not closed');
+  }
+  const text = quoted.slice(1, -1);
+  if (quoted.startsWith("'")) return folded(text).replaceAll("''", "'");
+  return text.replace(escapeOrGap, (found) => {
+    if (!found.startsWith('\\')) return found.includes('\n') ? foldedGap(found) : found;
+    if (found[1] === '\n') return found.slice(2).replace(/[ \t]/g, '');
+    if (found.length > 3) return String.fromCodePoint(Number.parseInt(found.slice(2), 16));
+    const escaped = escapes[found.slice(1)];
+    if (escaped !== undefined) return escaped;
+    throw new YamlFault(line, `${found} means nothing in double quotes: use single quotes`);
+  });
+}
+
+/** The lines below `|` or `>`. */
+export function readBlockText(cursor: Cursor, indent: number): string {
+  const [style, ending] = cursor.take(/[|>][+-]?/y) ?? '';
+  cursor.endLine();
+  const [, empty = '', margin = ''] = cursor.peek(/((?: *\n)*)( *)/y) ?? [];
+  const width = Math.max(margin.length, indent + 1);
+  if (empty.includes(' '.repeat(width + 1))) {
+    throw cursor.fault('the empty lines at the start of this text have too many spaces');
+  }
+  const lines = cursor.take(new RegExp(String.raw`(?: {${width}}.*\n| *\n)*`, 'y')) ?? '';
+  let text = lines.replace(new RegExp(`^ {0,${width}}`, 'gm'), '');
+  // Lines that are indented further keep their ends.
+  if (style === '>') {
+    text = text.replace(/^([^ \t\n].*)\n(\n*)(?=[^ \t\n])/gm, (_, row, gap) => row + (gap || ' '));
+  }
+  if (ending === '+') return text;
+  const stripped = text.replace(/(?<!\n)\n+$/, '');
+  return ending === '-' || stripped === '' ? stripped : `${stripped}\n`;
+}

@@ -1,0 +1,216 @@
+/**
+ * Reads the YAML of configuration files, and so JSON too. It refuses tags, keys that are no texts, and a second
+ * document. It does not decide whether a text is a number: the setting knows that.
+ */
+
+import { Cursor, YamlFault } from './cursor.ts';
+import { blockKey, readBlockText, readPlain, readQuoted } from './scalars.ts';
+
+export type YamlNode = Scalar | List | Mapping;
+
+export interface Scalar {
+  readonly kind: 'scalar';
+  readonly text: string;
+  /** Written without quotes, and not as a block. A missing value is plain and empty. */
+  readonly isPlain: boolean;
+}
+
+export interface List {
+  readonly kind: 'list';
+  readonly items: readonly YamlNode[];
+}
+
+export interface Mapping {
+  readonly kind: 'mapping';
+  /** In the order of the text. A key may repeat. */
+  readonly entries: readonly Entry[];
+}
+
+export interface Entry {
+  readonly key: string;
+  readonly line: number;
+  readonly value: YamlNode;
+}
+
+const nothing: Scalar = { kind: 'scalar', text: '', isPlain: true };
+const maxDepth = 32;
+const dash = /-(?=[ \t\n])/y;
+
+/** YAML forbids these, or its versions disagree on whether they end a line. */
+const forbidden = /(?![\t\n])[\p{Cc}\u2028\u2029\ufeff]/u;
+
+/**
+ * @param text with lines that end in \n
+ * @throws YamlFault
+ */
+export function readYaml(text: string): Mapping {
+  const found = forbidden.exec(text);
+  if (found === null) return new Reader(text).document();
+  const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+  const line = text.slice(0, found.index).split('\n').length;
+  throw new YamlFault(line, `delete the invisible character U+${code}`);
+}
+
+/** `indent` is the column of the key or dash that a value belongs to, and null inside brackets. */
+class Reader {
+  readonly #cursor: Cursor;
+  readonly #anchors = new Map<string, YamlNode>();
+  #depth = 0;
+
+  constructor(text: string) {
+    this.#cursor = new Cursor(text);
+  }
+
+  document(): Mapping {
+    const cursor = this.#cursor;
+    cursor.skipBlank();
+    cursor.take(/^(?:%YAML 1\.[12] *\n)?---(?=[ \t\n])/my);
+    cursor.skipBlank();
+    const { line } = cursor;
+    const root = this.#value(-1, 'other');
+    do cursor.skipBlank();
+    while (cursor.take(/^(?:---|\.\.\.)(?=[ \t\n])/my) !== null);
+    if (root.kind !== 'mapping' && root !== nothing) {
+      throw new YamlFault(line, 'expected lines such as "name: n1", with a space after the colon');
+    }
+    if (!cursor.isAtEnd) throw cursor.fault('this line is outside of the settings above it');
+    return root.kind === 'mapping' ? root : { kind: 'mapping', entries: [] };
+  }
+
+  #value(indent: number, after: 'key' | 'dash' | 'other'): YamlNode {
+    const cursor = this.#cursor;
+    if (!this.#next()) return nothing;
+    const { column } = cursor;
+    const isFirst = /^ *$/.test(cursor.before);
+    // The dashes of a list may stand right below their key.
+    const isListBelow = after === 'key' && column === indent && cursor.sees(dash);
+    if (isFirst && column <= indent && !isListBelow) return nothing;
+    if (cursor.sees(/&/y)) {
+      return this.#anchored(() => this.#value(indent, after === 'key' ? after : 'other'));
+    }
+    if (isFirst || (after === 'dash' && !cursor.before.includes('\t'))) {
+      if (cursor.sees(dash)) return this.#nested(() => this.#list(column));
+      if (cursor.sees(blockKey)) return this.#nested(() => this.#mapping(column));
+    }
+    if (cursor.sees(/[|>]/y)) {
+      return { kind: 'scalar', text: readBlockText(cursor, indent), isPlain: false };
+    }
+    const node = this.#inline(indent);
+    cursor.endLine();
+    return node;
+  }
+
+  /** Moves to the next text, and returns whether there is any. */
+  #next(): boolean {
+    const cursor = this.#cursor;
+    cursor.skipBlank();
+    if (/^ *\t[ \t]*$/.test(cursor.before)) throw cursor.fault('indent with spaces, not with tabs');
+    return !cursor.isAtEnd;
+  }
+
+  /** Whether the next line belongs to the block that begins at this column. */
+  #continues(column: number): boolean {
+    if (!this.#next() || this.#cursor.column < column) return false;
+    if (this.#cursor.column === column) return true;
+    throw this.#cursor.fault('the indentation fits none of the lines above');
+  }
+
+  #list(column: number): List {
+    const items: YamlNode[] = [];
+    while (this.#cursor.take(dash) !== null) {
+      items.push(this.#value(column, 'dash'));
+      if (!this.#continues(column)) break;
+    }
+    return { kind: 'list', items };
+  }
+
+  #mapping(column: number): Mapping {
+    const cursor = this.#cursor;
+    const entries: Entry[] = [];
+    do {
+      const { line } = cursor;
+      if (!cursor.sees(blockKey)) throw cursor.fault('expected a name, a colon and a space');
+      const key = this.#scalar(column).text;
+      cursor.take(/[ \t]*:/y);
+      entries.push({ key, line, value: this.#value(column, 'key') });
+    } while (this.#continues(column));
+    return { kind: 'mapping', entries };
+  }
+
+  #inline(indent: number | null): YamlNode {
+    const cursor = this.#cursor;
+    if (cursor.sees(/\[/y)) {
+      return { kind: 'list', items: this.#inBrackets(/]/y, () => this.#item()) };
+    }
+    if (cursor.sees(/\{/y)) {
+      return { kind: 'mapping', entries: this.#inBrackets(/}/y, () => this.#entry()) };
+    }
+    const alias = cursor.take(/\*[\w-]+(?=[ \t\n,\]}])/y);
+    if (alias === null) return this.#scalar(indent);
+    const node = this.#anchors.get(alias.slice(1));
+    if (node === undefined) throw cursor.fault(`no &${alias.slice(1)} comes before ${alias}`);
+    return node;
+  }
+
+  #scalar(indent: number | null): Scalar {
+    const isPlain = !this.#cursor.sees(/["']/y);
+    const text = (isPlain ? readPlain : readQuoted)(this.#cursor, indent);
+    return { kind: 'scalar', text, isPlain };
+  }
+
+  #inBrackets<Item>(closing: RegExp, read: () => Item): Item[] {
+    const cursor = this.#cursor;
+    const { line } = cursor;
+    const items: Item[] = [];
+    cursor.take(/./y);
+    for (let hasComma = true; ; hasComma = cursor.take(/,/y) !== null) {
+      cursor.skipBlank();
+      if (cursor.take(closing) !== null) return items;
+      if (cursor.isAtEnd) throw new YamlFault(line, 'the bracket that opens here is not closed');
+      if (!hasComma)
+        throw cursor.fault(`expected a comma, or the end of the bracket of line ${line}`);
+      items.push(this.#nested(read));
+      cursor.skipBlank();
+    }
+  }
+
+  #item(): YamlNode {
+    const cursor = this.#cursor;
+    const read = (): YamlNode => {
+      cursor.skipBlank();
+      if (cursor.isAtEnd) throw cursor.fault('a value is missing');
+      return cursor.sees(/[,\]}]/y) ? nothing : this.#inline(null);
+    };
+    if (cursor.sees(/[,\]}]/y)) throw cursor.unexpected();
+    return cursor.sees(/&/y) ? this.#anchored(read) : read();
+  }
+
+  #entry(): Entry {
+    const cursor = this.#cursor;
+    const { line } = cursor;
+    const { text: key, isPlain } = this.#scalar(null);
+    const colon = cursor.take(isPlain ? /[ \t]*:(?=[ \t\n])/y : /[ \t]*:/y);
+    if (colon === null || cursor.line !== line) {
+      throw new YamlFault(line, 'expected a name, a colon and a space');
+    }
+    cursor.skipBlank();
+    return { key, line, value: cursor.sees(/[,}]/y) ? nothing : this.#item() };
+  }
+
+  #anchored(read: () => YamlNode): YamlNode {
+    const name = this.#cursor.take(/&[\w-]+(?=[ \t\n])/y)?.slice(1);
+    if (name === undefined) throw this.#cursor.unexpected();
+    // A value cannot contain itself.
+    this.#anchors.delete(name);
+    const node = this.#nested(read);
+    if (!this.#anchors.has(name)) this.#anchors.set(name, node);
+    return node;
+  }
+
+  #nested<Result>(read: () => Result): Result {
+    if (++this.#depth > maxDepth) throw this.#cursor.fault('values are nested too deeply');
+    const result = read();
+    this.#depth--;
+    return result;
+  }
+}

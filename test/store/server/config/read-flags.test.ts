@@ -1,0 +1,104 @@
+/** Values as scripts, containers and Go's parsers bring them. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+
+const parse = (...args: readonly string[]): MemberFlags => parseMemberFlags(args, {});
+const remarked = ({ remarks }: MemberFlags): string[] =>
+  remarks.map(({ level, fields }) => `${level} ${Object.values(fields)[0]}`);
+
+test('line ends, quotes and spaces around a value are left out, with a warning', () => {
+  for (const given of ['n1\r', 'n1 ', ' n1', '"n1"', "'n1'", '"n1"\r', 'n1\n']) {
+    const flags = parseMemberFlags([`--data-dir=${given}`], { '\ufeffETCD_NAME': given });
+    assert.deepEqual([flags.name, flags.dataDir], ['n1', 'n1']);
+    assert.deepEqual(remarked(flags), ['warn ETCD_NAME', 'warn --data-dir']);
+  }
+  const empty = { ETCD_NAME: '""', ETCD_DATA_DIR: '\r', ETCD_UNSAFE_NO_FSYNC: '"true"\r' };
+  const { name, dataDir, isWithoutSync } = parseMemberFlags([], empty);
+  assert.deepEqual([name, dataDir, isWithoutSync], ['default', 'raftwright.data', true]);
+  assert.ok(parse('--rejoin\r').isRejoining && parse('--rejoin', '\r').isRejoining);
+  assert.throws(() => parseMemberFlags([], { ETCD_NAME: '"n1' }), /ETCD_NAME has a stray quote/);
+});
+
+test('a directory that was made with a carriage return in its name is found again', (context) => {
+  const made = mkdtempSync(join(tmpdir(), 'flags-'));
+  renameSync(made, `${made}\r`);
+  context.after(() => rmSync(`${made}\r`, { recursive: true }));
+  assert.equal(parseMemberFlags([], { ETCD_DATA_DIR: `${made}\r` }).dataDir, `${made}\r`);
+});
+
+test('a fault names the variable that has caused it', () => {
+  const env = { ETCD_MAX_TXN_OPS: 'many' };
+  assert.throws(() => parseMemberFlags([], env), /: ETCD_MAX_TXN_OPS: --max-txn-ops is a whole/);
+});
+
+test('a variable that looks like a flag may be that of a script which sets the flag', () => {
+  const env = { ETCD_DATADIR: '/data', ETCD_PEER_CA_FILE: 'ca.crt' };
+  assert.equal(parseMemberFlags(['--data-dir=/data'], env).dataDir, '/data');
+});
+
+test('numbers and durations are those of Go', () => {
+  const numbers = ['010', '0x10', '1_000', '+7', '0'];
+  const read = numbers.map((text) => parse('--max-txn-ops', text).maxTxnOps);
+  assert.deepEqual(read, [8, 16, 1000, 7, 0]);
+  assert.throws(() => parse('--max-txn-ops=09'), /is a whole number/);
+  const timeOf = (text: string): number => parse('--corrupt-check-time', text).corruptCheckMs;
+  const times = ['720h', '1h0m0s', '.5s', '2000000µs', '3000000000ns', '1ms', '0', '0s'];
+  assert.deepEqual(times.map(timeOf), [2_592_000_000, 3_600_000, 500, 2000, 3000, 100, 0, 0]);
+  for (const text of ['5', '1d', '1h 5m', 'x1h', '']) assert.throws(() => timeOf(text), /duration/);
+});
+
+test('0 stands for the default', () => {
+  const names = [
+    ...['snapshot-count', 'max-request-bytes', 'quota-backend-bytes', 'auth-token-ttl'],
+    ...['watch-progress-notify-interval', 'warning-unary-request-duration'],
+  ];
+  assert.deepEqual(parse(...names.map((name) => `--${name}=0`)), parse());
+});
+
+test('a retention may be long, and a time is no number of revisions', () => {
+  const flag = '--auto-compaction-retention=720h';
+  const expected = { mode: 'periodic', ms: 720 * 3_600_000 };
+  assert.deepEqual(parse(flag, '--auto-compaction-mode=').retention, expected);
+  const mixed = parse(flag, '--auto-compaction-mode=revision');
+  assert.deepEqual(
+    [mixed.retention, remarked(mixed)],
+    [null, ['warn --auto-compaction-retention']],
+  );
+});
+
+test('requests may be as large as the memory allows', () => {
+  const large = '--max-request-bytes=33554432';
+  assert.equal(parse(large, '--memory-bytes=512MiB').maxRequestBytes, 2 ** 25);
+  const short = parse(large, '--memory-bytes=256MiB');
+  assert.deepEqual([short.maxRequestBytes, remarked(short)], [2 ** 24, [`warn ${2 ** 24}`]]);
+});
+
+test('feature gates have their effect, or a line in the log', () => {
+  const gated = (list: string, ...more: string[]) => parse(`--feature-gates=${list}`, ...more);
+  assert.deepEqual(remarked(gated('LeaseCheckpoint=true, InitialCorruptCheck = 1,')), [
+    'info --feature-gates LeaseCheckpoint',
+  ]);
+  assert.ok(gated('AllAlpha=true').isComparedFirst);
+  assert.ok(!gated('InitialCorruptCheck=false,AllAlpha=true').isComparedFirst);
+  const times = ['--corrupt-check-time=0s', '--experimental-compact-hash-check-time=5m'];
+  assert.equal(gated('CompactHashCheck=true', ...times).corruptCheckMs, 300_000);
+  assert.equal(gated('CompactHashCheck=false', ...times).corruptCheckMs, 0);
+  assert.throws(() => gated('Teleport=true'), /unknown gate Teleport$/);
+});
+
+test('flags for parts that the store lacks get a line in the log', () => {
+  const args = ['--enable-pprof', '--max-wals', '5', '--pre-vote=false', '--enable-v2', '--'];
+  const flags = parseMemberFlags(args, { ETCD_PROXY: 'off' });
+  assert.deepEqual({ ...flags, remarks: [] }, parse());
+  assert.deepEqual(remarked(flags), [
+    ...['info ETCD_PROXY', 'info --enable-pprof', 'info --max-wals', 'info --pre-vote'],
+    'warn --enable-v2',
+  ]);
+  assert.throws(() => parse('--proxy=on'), /--proxy is not supported/);
+  assert.throws(() => parse('--bcrypt-cost=17'), /--bcrypt-cost is a whole number from 0 to 16/);
+});

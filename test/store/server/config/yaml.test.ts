@@ -1,0 +1,157 @@
+/** The reader of YAML, beside the library `yaml`: it reads the same, or refuses with a line. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseDocument, stringify } from 'yaml';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/random.ts';
+import { YamlFault } from '../../../../src/store/server/config/yaml/cursor.ts';
+import { readYaml, type YamlNode } from '../../../../src/store/server/config/yaml/yaml.ts';
+import { isDeep } from '../../../deep.ts';
+
+function plain(node: YamlNode): unknown {
+  if (node.kind === 'scalar') return node.text;
+  if (node.kind === 'list') return node.items.map(plain);
+  return Object.fromEntries(node.entries.map(({ key, value }) => [key, plain(value)]));
+}
+
+function ours(text: string): unknown {
+  try {
+    return plain(readYaml(text));
+  } catch (error) {
+    assert.ok(error instanceof YamlFault, `${error} for ${JSON.stringify(text)}`);
+    assert.ok(error.line >= 1 && error.line <= text.split('\n').length + 1);
+    return error;
+  }
+}
+
+/** All values as texts. Null if the library refuses it. */
+function theirs(text: string): unknown {
+  const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false });
+  if (document.errors.length > 0) return null;
+  return JSON.parse(JSON.stringify(document.toJS() ?? {}, (_, value) => value ?? '')) || {};
+}
+
+const pick = <Item>(random: Random, items: readonly Item[]): Item =>
+  items[nextInteger(random, 0, items.length - 1)] as Item;
+
+const pieces = [
+  ...['n1', 'http://10.0.0.1:2380', 'a=b', 'é', '0', 'true', ' ', ' ', '  ', '\n', '\n\n', '\t'],
+  ...[
+    ': ',
+    ':',
+    ' #',
+    '#',
+    '- ',
+    '-',
+    ',',
+    '[',
+    ']',
+    '{',
+    '}',
+    '"',
+    "'",
+    '\\',
+    '\\n',
+    '?',
+    '|',
+    '>',
+  ],
+  ...['&a ', '*a', '!', '%', '---', '...', '\n  ', '\n- ', '>-\n', '|+\n', 'k: '],
+];
+
+const textOf = (random: Random, most: number): string =>
+  Array.from({ length: nextInteger(random, 0, most) }, () => pick(random, pieces)).join('');
+
+function dataOf(random: Random, depth: number): unknown {
+  const kind = depth === 0 ? 0 : nextInteger(random, depth < 3 ? 0 : 2, 4);
+  if (kind >= 2) return kind === 2 ? textOf(random, 9) : pick(random, pieces.slice(0, 6));
+  const items = Array.from({ length: nextInteger(random, 1, 3) }, () => dataOf(random, depth + 1));
+  // An object that stands twice gets an anchor.
+  if (nextInteger(random, 0, 5) === 0) items.push(items[0]);
+  return kind === 1 ? items : Object.fromEntries(items.map((item, at) => [`key-${at}`, item]));
+}
+
+function documentOf(random: Random): string {
+  const data = dataOf(random, 0);
+  if (nextInteger(random, 0, 5) === 0) {
+    return `${JSON.stringify(data, null, pick(random, [0, 2, '\t']))}\n`;
+  }
+  return stringify(data, {
+    collectionStyle: pick(random, ['any', 'any', 'flow']),
+    defaultStringType: pick(random, ['PLAIN', 'QUOTE_SINGLE', 'QUOTE_DOUBLE', 'BLOCK_FOLDED']),
+    defaultKeyType: pick(random, ['PLAIN', 'PLAIN', 'QUOTE_DOUBLE']),
+    directives: pick(random, [true, false]),
+    indent: pick(random, [2, 4]),
+    indentSeq: pick(random, [true, false]),
+    lineWidth: pick(random, [20, 80]),
+    minContentWidth: 5,
+  });
+}
+
+const rounds = isDeep ? 100_000 : 1000;
+
+test('what the library writes is read as the library reads it', () => {
+  const random = createRandom(1);
+  let read = 0;
+  for (let round = 0; round < rounds; round++) {
+    const text = documentOf(random);
+    const [found, expected] = [ours(text), theirs(text)];
+    if (found instanceof YamlFault || expected === null) continue;
+    assert.deepEqual(found, expected, JSON.stringify(text));
+    read++;
+  }
+  // It refuses a few rare forms, such as `|2`.
+  assert.ok(read > 0.9 * rounds, `${read}`);
+});
+
+test('a damaged document is read as the library reads it, or refused', () => {
+  const random = createRandom(2);
+  let [compared, refused] = [0, 0];
+  for (let round = 0; round < 2 * rounds; round++) {
+    let text = documentOf(random);
+    for (let left = nextInteger(random, 1, 2); left > 0; left--) {
+      const at = nextInteger(random, 0, text.length - 1);
+      text = `${text.slice(0, at)}${textOf(random, 2)}${text.slice(at + nextInteger(random, 0, 2), -1)}\n`;
+    }
+    const found = ours(text);
+    if (found instanceof YamlFault) refused++;
+    const expected = found instanceof YamlFault ? null : theirs(text);
+    // Like etcd, the reader does not mind the indentation inside brackets.
+    if (expected === null) continue;
+    assert.deepEqual(found, expected, JSON.stringify(text));
+    compared++;
+  }
+  assert.ok(compared > rounds / 4 && refused > rounds / 4, `${compared}, ${refused}`);
+});
+
+test('brackets may close at the start of a line, as in the sample of etcd', () => {
+  assert.deepEqual(ours('a: [\n  b, # one\nc\n]\n'), { a: ['b', 'c'] });
+});
+
+test('what is not understood is refused with its line', () => {
+  const wrong: [text: string, line: number, reason: RegExp][] = [
+    ['a:\n\tb: c', 2, /not with tabs/],
+    ['a: b\n  c: d', 2, /check the indentation/],
+    ['a:\n    b: c\n  d: e', 3, /indentation fits none/],
+    ['a: b\nc:d', 2, /a colon and a space/],
+    ['# variables\nETCD_NAME=n1', 2, /such as "name: n1"/],
+    ["a: 'b\nc: 'd'", 1, /quote that opens here/],
+    ['a: b\nc: [d,\n  e', 2, /bracket that opens here/],
+    ['{"a": 1\n "b": 2}', 2, /expected a comma/],
+    ['a: "C:\\data"', 1, /\\d means nothing/],
+    ['cors: *', 1, /put it in quotes/],
+    ['a: *b', 1, /no &b/],
+    ['a: &b [*b]', 1, /no &b/],
+    ['a: !!str b', 1, /cannot read "!!str b"/],
+    ['a: {{ name }}', 1, /cannot read/],
+    ['a: b\n---\nc: d', 3, /outside of the settings/],
+    ['a: b\n\ufeffc: d', 2, /U\+FEFF/],
+    [`a: ${'['.repeat(100_000)}`, 1, /too deeply/],
+  ];
+  for (const [text, line, reason] of wrong) {
+    const fault = ours(text);
+    assert.ok(fault instanceof YamlFault, text);
+    assert.match(fault.message, reason);
+    assert.equal(fault.line, line, text);
+  }
+});

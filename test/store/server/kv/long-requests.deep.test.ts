@@ -1,0 +1,25 @@
+/** Requests far above the usual limit, on three members. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { deep } from '../../../deep.ts';
+import { Members, post } from '../members.ts';
+
+test('a value of 30 MB reaches all members, and is there after a restart', deep, async () => {
+  const members = await Members.start(3, ['--max-request-bytes=33554432']);
+  const value = Buffer.alloc(30_000_000, 'value').toString('base64');
+  const untilAnswered = async (port: number, path: string, body: object) => {
+    for (;;) {
+      const answer = await post(port, path, { key: 'aw==', ...body });
+      if (answer.status === 200) return answer.body;
+      assert.match(String(answer.body['message']), /timed out|leader|not capable/);
+    }
+  };
+  for (const port of members.ports) await untilAnswered(port, 'kv/put', { value });
+  await members.kill(0);
+  await members.restart(0);
+  for (const port of members.ports) {
+    const { kvs } = await untilAnswered(port, 'kv/range', {});
+    assert.ok((kvs as { value: string }[])[0]?.value === value);
+  }
+});

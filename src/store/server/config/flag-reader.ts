@@ -39,6 +39,9 @@ export const meantBy = (name: string): string | null =>
         names.filter((known) => !ignored.has(known)),
       );
 
+/** The flags that say where the data is, or who may reach it. etcd passes over a mistake in their names. */
+const guarding = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
+
 /** Each method throws a FlagFault that begins with the source. */
 export class FlagReader {
   readonly settings: Settings = new Map();
@@ -72,11 +75,12 @@ export class FlagReader {
   /** Notes a variable or key that is no flag. Images and scripts have their own, such as ETCD_VERSION. */
   noteUnknown(name: string, source: string, remark: Remark): void {
     const meant = meantBy(name);
-    if (meant !== null) this.#strangers.push({ source, meant });
-    this.remarks.push(remark);
+    if (meant === null) return void this.remarks.push(remark);
+    if (guarding.test(meant)) this.#strangers.push({ source, meant });
+    this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': meant } });
   }
 
-  /** Refuses an unknown name that looks like a flag, unless that flag is set too. */
+  /** Refuses an unknown name that looks like a flag which guards something, unless that flag is set too. */
   checkSpelling(): void {
     const wrong = this.#strangers.find(({ meant }) => !this.settings.has(meant));
     if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);

@@ -65,7 +65,7 @@ test('a command that an older member does not understand is refused until that i
 
 test('a command that is too long for an older member is refused', async () => {
   const { machine, put } = leader();
-  machine.roster.level = 3;
+  machine.roster.raise({ level: 3, members: [] });
   assert.equal(await put(), 'OK');
   assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
 });

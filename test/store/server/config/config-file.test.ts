@@ -94,12 +94,13 @@ test('a file replaces the flags and variables of etcd, but not those of the stor
 });
 
 test('what etcd passes over in silence gets a warning', () => {
-  const flags = read('name: a\nname: b\ncolour: red\nclient-cert-auth: true\n');
+  const flags = read('name: a\nname: b\ncolour: red\nclient-cert-auth: true\nnaem: c');
   assert.deepEqual([flags.name, flags.hasCertificateUsers], ['b', false]);
   assert.deepEqual(warnings(flags), [
     'etcd.yml:1: name: line 2 sets it again',
     'etcd.yml:3: colour: the store knows no such setting',
     'etcd.yml:4: client-cert-auth: etcd reads it only as client-transport-security.client-cert-auth',
+    'etcd.yml:5: naem: the store knows no such setting: name',
   ]);
   assert.deepEqual(warnings(read('# nothing\n')), ['--config-file: etcd.yml has no settings']);
 });

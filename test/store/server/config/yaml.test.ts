@@ -116,7 +116,7 @@ test('a damaged document is read as the library reads it, or refused', () => {
     const found = ours(text);
     if (found instanceof YamlFault) refused++;
     const expected = found instanceof YamlFault ? null : theirs(text);
-    // Like etcd, the reader does not mind the indentation inside brackets.
+    // Like etcd, the reader does not mind the indentation inside brackets and quotes.
     if (expected === null) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     compared++;
@@ -124,7 +124,8 @@ test('a damaged document is read as the library reads it, or refused', () => {
   assert.ok(compared > rounds / 4 && refused > rounds / 4, `${compared}, ${refused}`);
 });
 
-test('brackets may close at the start of a line, as in the sample of etcd', () => {
+test('lines inside brackets and quotes need no indentation, as for etcd', () => {
+  assert.deepEqual(ours('a: "b,\nc"'), { a: 'b, c' });
   assert.deepEqual(ours('a: [\n  b, # one\nc\n]\n'), { a: ['b', 'c'] });
 });
 

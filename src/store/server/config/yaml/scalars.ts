@@ -50,11 +50,11 @@ const escapes: { readonly [letter: string]: string } = {
 const escapeOrGap =
   /\\(?:x\p{AHex}{2}|u\p{AHex}{4}|U00(?:0\p{AHex}|10)\p{AHex}{4}|\n[ \t\n]*|.)|[ \t\n]+/gu;
 
-export function readQuoted(cursor: Cursor, indent: number | null): string {
+export function readQuoted(cursor: Cursor): string {
   const { line } = cursor;
   const quoted = cursor.take(/"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'(?!')/sy);
-  const outdented = new RegExp(String.raw`\n {0,${Math.max(0, indent ?? 0)}}[^ \n]`);
-  if (quoted === null || outdented.test(quoted)) {
+  // A missing quote must not swallow the next setting.
+  if (quoted === null || /\n *[\w-]+:[ \n]/.test(quoted)) {
     throw new YamlFault(line, 'the quote that opens here is not closed');
   }
   const text = quoted.slice(1, -1);

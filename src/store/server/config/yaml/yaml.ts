@@ -154,7 +154,7 @@ class Reader {
 
   #scalar(indent: number | null): Scalar {
     const isPlain = !this.#cursor.sees(/["']/y);
-    const text = (isPlain ? readPlain : readQuoted)(this.#cursor, indent);
+    const text = isPlain ? readPlain(this.#cursor, indent) : readQuoted(this.#cursor);
     return { kind: 'scalar', text, isPlain };
   }
 

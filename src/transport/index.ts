@@ -6,7 +6,7 @@ export type { Links, Network, NetworkPlace } from './network.ts';
 export type { BinaryFormat } from './packets.ts';
 export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type AskOptions, askNode, type Reply } from './tcp/ask.ts';
-export { handshakeFault } from './tcp/faults.ts';
+export { callerFault, handshakeFault } from './tcp/faults.ts';
 export { parseAddress, plainScheme } from './tcp/hello.ts';
 export type { TcpNetworkOptions, TcpObserver } from './tcp/options.ts';
 export { TcpNetwork } from './tcp-network.ts';

@@ -7,7 +7,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
-import { certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
+import { callerFault, certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
 import { type Frame, FrameFault, FrameReader, frame, headerBytes } from './frames.ts';
 import { type Address, type Hello, maxHelloBytes, parseHello, shown } from './hello.ts';
 import {
@@ -65,9 +65,11 @@ export class Callers {
   readonly #callers = new Map<string, Caller>();
   readonly #stopWatching: Cancel;
   #strangers = 0;
+  #checkCaller: NonNullable<TcpNetworkOptions['tls']>['checkCaller'];
 
   private constructor(options: CallersOptions) {
     this.#options = options;
+    this.#checkCaller = options.tls?.checkCaller;
     this.#stopWatching = options.clock.every(pingIntervalMs, () => this.#dropSilentPeers());
   }
 
@@ -76,6 +78,7 @@ export class Callers {
     for (const server of this.#servers) {
       if (server instanceof TlsServer) server.setSecureContext(tls);
     }
+    this.#checkCaller = tls.checkCaller;
   }
 
   /** @throws Error when an address cannot be used */
@@ -118,12 +121,12 @@ export class Callers {
 
   /** Node.js would hang up on a caller with a bad certificate, and neither side would learn why. */
   #createTlsServer(tls: NonNullable<TcpNetworkOptions['tls']>): Server {
+    const requestCert = tls.requestCert !== false;
     const server = createTlsServer(
-      { ...tls, requestCert: true, rejectUnauthorized: false, handshakeTimeout: helloTimeoutMs },
+      { ...tls, requestCert, rejectUnauthorized: false, handshakeTimeout: helloTimeoutMs },
       (socket) => {
-        const fault = tls.rejectUnauthorized === false ? null : distrustOf(socket);
-        if (fault === null) this.#called(socket);
-        else this.#refuseUntrusted(socket, fault);
+        if (requestCert && tls.rejectUnauthorized !== false) void this.#examine(socket);
+        else this.#called(socket);
       },
     );
     server.on('tlsClientError', (error, socket) => {
@@ -135,11 +138,17 @@ export class Callers {
     return server;
   }
 
-  /** Only reads the name from the first bytes. Such a caller does not take the place of a stranger. */
-  #refuseUntrusted(socket: Socket, reason: string): void {
+  /** Of an untrusted caller, only the name in the first bytes is read. It does not take the place of a stranger. */
+  async #examine(socket: TLSSocket): Promise<void> {
     const cancel = this.#options.clock.after(helloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
     socket.on('close', cancel);
+    const reason = distrustOf(socket) ?? (await callerFault(socket, this.#checkCaller));
+    if (socket.destroyed) return;
+    if (reason === null) {
+      cancel();
+      return this.#called(socket);
+    }
     socket.once('data', (chunk: Buffer) => {
       this.#noteTurnedAway(socket, reason, claimedName(chunk));
       socket.end(frame('refused', Buffer.from(reason)));

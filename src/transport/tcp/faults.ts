@@ -3,7 +3,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
+import { remoteHostOf } from '../../common/socket-address.ts';
 import { FrameFault } from './frames.ts';
+import type { TcpNetworkOptions } from './options.ts';
 
 const unknownAuthority = 'is signed by an authority that is not trusted';
 
@@ -34,6 +36,19 @@ export function certificateFault(
   const code = String(socket.authorizationError);
   if (code === 'INVALID_PURPOSE') return `does not allow ${purpose}`;
   return certificateFaults.get(code) ?? `cannot be verified (${code})`;
+}
+
+/** Why `check` refuses the certificate of a caller, or null. A check that throws refuses it. */
+export async function callerFault(
+  socket: TLSSocket,
+  check: NonNullable<TcpNetworkOptions['tls']>['checkCaller'],
+): Promise<string | null> {
+  try {
+    const fault = (await check?.(socket.getPeerCertificate(true), remoteHostOf(socket))) ?? null;
+    return fault === null ? null : `the certificate of the caller ${fault}`;
+  } catch (error) {
+    return `the certificate of the caller cannot be verified (${messageOf(error)})`;
+  }
 }
 
 /** OpenSSL's own message begins with addresses and the names of its source files. */

@@ -3,6 +3,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
+import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 /**
@@ -34,7 +35,6 @@ export interface Hello {
   readonly credentials?: string | undefined;
 }
 
-/** The certificate's authority is checked as usual. The hello says which node it is. */
 export function connectTo(
   address: Address,
   tls: TcpNetworkOptions['tls'],
@@ -42,7 +42,7 @@ export function connectTo(
 ): Socket {
   const { isPlain, ...place } = address;
   if (tls === undefined || isPlain) return connectTcp({ ...place, noDelay: true }, onOpen);
-  return connectTls({ ...place, ...tls, checkServerIdentity: () => undefined }, onOpen);
+  return connectTls({ ...place, ...callOptions(tls, place.host) }, onOpen);
 }
 
 export function helloBody(

@@ -1,6 +1,6 @@
 /** The options of a network over TCP. */
 
-import type { TlsOptions } from 'node:tls';
+import type { ConnectionOptions, DetailedPeerCertificate, TlsOptions } from 'node:tls';
 import type { OptionKinds } from '../../common/options.ts';
 
 /** The options of `TcpNetwork`. */
@@ -25,8 +25,31 @@ export interface TcpNetworkOptions {
    */
   readonly tls?: Pick<
     TlsOptions,
-    'key' | 'cert' | 'ca' | 'passphrase' | 'minVersion' | 'rejectUnauthorized'
-  >;
+    | 'key'
+    | 'cert'
+    | 'ca'
+    | 'passphrase'
+    | 'minVersion'
+    | 'maxVersion'
+    | 'ciphers'
+    | 'secureOptions'
+    | 'rejectUnauthorized'
+  > & {
+    /** False: callers need no certificate, so everyone can claim to be a node. Default: true. */
+    readonly requestCert?: boolean;
+    /** What this node shows when it calls another one. Default: `key` and `cert`. */
+    readonly asCaller?: Pick<TlsOptions, 'key' | 'cert'>;
+    /** Checks the certificate of a node that was called, as in node:tls. Default: no check. */
+    readonly checkServerIdentity?: ConnectionOptions['checkServerIdentity'];
+    /**
+     * Checks a caller's certificate after its authority. Resolves to null, or to the fault, such as
+     * "is revoked", which the caller is told.
+     */
+    readonly checkCaller?: (
+      certificate: DetailedPeerCertificate,
+      address: string | undefined,
+    ) => Promise<string | null>;
+  };
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
@@ -93,7 +116,14 @@ export const tlsOptionKinds: OptionKinds<NonNullable<TcpNetworkOptions['tls']>> 
   ca: 'any',
   passphrase: 'text',
   minVersion: 'text',
+  maxVersion: 'text',
+  ciphers: 'text',
+  secureOptions: 'number',
   rejectUnauthorized: 'boolean',
+  requestCert: 'boolean',
+  asCaller: 'object',
+  checkServerIdentity: 'function',
+  checkCaller: 'function',
 };
 
 export const tcpObserverKinds: OptionKinds<TcpObserver> = {

@@ -1,6 +1,7 @@
 /** Certificates for tests, made by openssl. */
 
 import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,6 +51,26 @@ export class Authority {
     const uses = usage ? `\nextendedKeyUsage=${usage}` : '';
     this.#sign(keyFile, certFile, name, `subjectAltName=${names}${uses}`, days);
     return { certFile, keyFile, cert: readFileSync(certFile), key: readFileSync(keyFile) };
+  }
+
+  /** A revocation list with these certificates, as PEM. */
+  revoke(...revoked: readonly { readonly cert: Buffer }[]): string {
+    const [index = '', config = '', list = ''] = ['index', 'config', 'list'].map((name) =>
+      join(this.#directory, `crl.${name}`),
+    );
+    const serials = revoked.map(({ cert }) => new X509Certificate(cert).serialNumber);
+    writeFileSync(
+      index,
+      serials
+        .map((it) => `R\t490101000000Z\t200101000000Z,superseded\t${it}\t-\t/CN=${it}\n`)
+        .join(''),
+    );
+    writeFileSync(config, `[ca]\ndefault_ca=it\n[it]\ndatabase=${index}\ndefault_md=sha256\n`);
+    openssl(
+      ...['ca', '-gencrl', '-config', config, '-crldays', '1', '-out', list],
+      ...['-cert', this.certFile, '-keyfile', this.#keyFile],
+    );
+    return readFileSync(list, 'utf8');
   }
 
   #sign(keyFile: string, certFile: string, name: string, extensions: string, days = 1): void {

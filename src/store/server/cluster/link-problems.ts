@@ -81,6 +81,31 @@ const passing: Remedies = [
 /** These do not end without a person. */
 const lasting: Remedies = [
   [
+    /certificate.* is revoked/,
+    ({ holder, checker }) =>
+      `if ${holder} is still trusted, give it a new certificate, which --peer-crl-file of ${checker} does not list`,
+  ],
+  [/revocation list cannot be used/, ({ checker }) => `repair --peer-crl-file of ${checker}`],
+  [
+    /common name that is not allowed/,
+    ({ holder, checker }) =>
+      `give ${holder} a certificate with a name in --peer-cert-allowed-cn of ${checker}, or add its name there`,
+  ],
+  [
+    /no host that is allowed/,
+    ({ holder, checker }) =>
+      `give ${holder} a certificate for a host in --peer-cert-allowed-hostname of ${checker}, or add its host there`,
+  ],
+  [
+    /is not for the address/,
+    ({ holder, checker }) =>
+      `give ${holder} a certificate for the address from which it calls, or start ${checker} with --peer-skip-client-san-verification`,
+  ],
+  [
+    /is not for the host/,
+    ({ holder, readdress }) => `give ${holder} a certificate for this host, or ${readdress}`,
+  ],
+  [
     /certificate.* has expired/,
     ({ holder, checker }) =>
       `renew --peer-cert-file of ${holder}. If it is valid, check its authority, and the clock of ${checker}`,
@@ -126,7 +151,8 @@ const lasting: Remedies = [
   ],
   [
     /TLS handshake|does not accept the certificate/,
-    () => 'compare the --peer- flags and --tls-min-version of both sides',
+    () =>
+      'compare the --peer- flags, --cipher-suites, --tls-min-version and --tls-max-version of both sides',
   ],
   [
     /this is the cluster/,

@@ -130,12 +130,12 @@ export class Peers {
     this.#addressBook.begin();
     machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
-    if (peerTls !== null && plain.length > 0) {
+    if (peerTls?.cert !== undefined && plain.length > 0) {
       problems.set('peer-tls', {
         what: 'members connect without certificates at an http address',
         cause: `this member has a peer certificate, but everyone can connect at ${plain.join()}`,
         remedy:
-          'when all members have certificates, move this one to https: see "TLS" in docs/store.md',
+          'when all members have certificates, move this one to https: see docs/tls.md',
       });
     }
     const look = (): void => {

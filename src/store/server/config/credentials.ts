@@ -19,7 +19,7 @@ export async function readCredentials({
   signing,
 }: MemberFlags): Promise<Credentials> {
   for (const files of [peerTls, clientTls]) {
-    if (files?.own) await makeCertificate(files, files.own);
+    if (files?.pair && files.own) await makeCertificate(files.pair, files.own);
   }
   return {
     peerTls: peerTls && readCertificates(peerTls),

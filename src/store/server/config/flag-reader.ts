@@ -13,8 +13,6 @@ const only: { readonly [name: string]: readonly string[] } = {
   logger: ['zap'],
   'log-format': ['json'],
   'log-outputs': ['default', 'stderr'],
-  'peer-client-cert-auth': ['true'],
-  'tls-min-version': ['TLS1.2', 'TLS1.3'],
   'enable-grpc-gateway': ['true'],
 };
 

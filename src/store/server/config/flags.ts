@@ -1,21 +1,16 @@
 /** The settings of a member, from flags with etcd's names. */
 
-import { join } from 'node:path';
 import { type LogLevel, logLevels } from '../log/logger.ts';
-import type { CertificateFiles } from '../tls/certificates.ts';
 import { type AddressFlags, addressesOf } from './address-flags.ts';
 import { type AuthFlags, authOf } from './auth-flags.ts';
-import { FlagFault, unitsMs } from './flag-values.ts';
+import { FlagFault } from './flag-values.ts';
 import type { Given, Remark } from './given.ts';
 import { type Environment, readFlags } from './read-flags.ts';
-import { tlsOf } from './tls-flags.ts';
+import { type TlsFlags, tlsOf } from './tls-flags.ts';
 import { type TuningFlags, tuningOf } from './tuning-flags.ts';
 
-export interface MemberFlags extends AddressFlags, TuningFlags, AuthFlags {
+export interface MemberFlags extends AddressFlags, TlsFlags, TuningFlags, AuthFlags {
   readonly dataDir: string;
-  /** Null: clients connect without TLS. */
-  readonly clientTls: CertificateFiles | null;
-  readonly peerTls: CertificateFiles | null;
   readonly clusterToken: string;
   /** If this member has lost its data, it rejoins under the same name. */
   readonly isRejoining: boolean;
@@ -47,21 +42,10 @@ export function parseMemberFlags(args: readonly string[], env: Environment): Mem
 
 function flagsOf(given: Given): MemberFlags {
   const addresses = addressesOf(given);
-  const { listenClientUrls, listenPeerUrls, advertisePeerUrls, initialCluster } = addresses;
-  const peerUrls = [
-    ...listenPeerUrls,
-    ...advertisePeerUrls,
-    ...[...initialCluster.values()].flat(),
-  ];
-  const own = {
-    directory: join(given.text('data-dir'), 'fixtures'),
-    validityMs: given.count('self-signed-cert-validity', 1, 100) * 365 * 24 * unitsMs.h,
-  };
   return {
     ...addresses,
     dataDir: given.text('data-dir'),
-    clientTls: tlsOf('', [...listenClientUrls, ...addresses.listenMetricsUrls], given, own),
-    peerTls: tlsOf('peer-', peerUrls, given, own),
+    ...tlsOf(given, addresses),
     isRejoining: given.isOn('rejoin'),
     isReconfigChecked: given.isOn('strict-reconfig-check'),
     clusterToken: given.text('initial-cluster-token'),

@@ -1,62 +1,188 @@
-/** The flags for certificates: those of clients, and with peer- before them those of members. */
+/** The flags for certificates: those of clients, and those of members. */
 
 import { join } from 'node:path';
-import type { CertificateFiles } from '../tls/certificates.ts';
-import { FlagFault } from './flag-values.ts';
+import type { Problem } from '../log/problems.ts';
+import type { CertificateFiles, KeyPair, Protocol } from '../tls/certificates.ts';
+import type { AddressFlags } from './address-flags.ts';
+import { protocolOf } from './cipher-flags.ts';
+import type { FlagName, ValueName } from './flag-table.ts';
+import { FlagFault, unitsMs } from './flag-values.ts';
 import type { Given } from './given.ts';
 import { hostOf, isSecure } from './urls.ts';
 
-type Name = 'auto-tls' | 'cert-file' | 'key-file' | 'trusted-ca-file' | 'client-cert-auth';
+export interface TlsFlags {
+  /** Null: no address for clients or metrics has TLS. */
+  readonly clientTls: CertificateFiles | null;
+  readonly peerTls: CertificateFiles | null;
+  /** The checks that flags ask for, and that other flags undo, as in etcd. By the key of each problem. */
+  readonly undoneChecks: ReadonlyMap<string, Problem>;
+}
 
-/**
- * @param urls all addresses that these certificates are for
- * @param own the settings shared by all certificates that the member creates itself
- */
-export function tlsOf(
-  whose: '' | 'peer-',
-  urls: readonly string[],
-  given: Given,
-  own: { readonly directory: string; readonly validityMs: number },
-): CertificateFiles | null {
-  const file = (name: Name): string =>
-    given.has(`${whose}${name}`) ? given.text(`${whose}${name}`) : '';
-  const isOwn = file('auto-tls') === 'true';
-  // Members cannot check certificates that each of them has made.
-  const checks: Name[] = whose === 'peer-' ? ['trusted-ca-file', 'client-cert-auth'] : [];
-  const other = (['cert-file', 'key-file', ...checks] as const).find((name) => file(name) !== '');
-  if (isOwn && other !== undefined) {
-    throw new FlagFault(`--${whose}auto-tls makes certificates: leave out --${whose}${other}`);
-  }
-  const secure = urls.filter(isSecure);
-  if (secure.length === 0) {
-    const flags: Name[] = ['auto-tls', 'cert-file', 'key-file', 'trusted-ca-file'];
-    if (whose === '') flags.push('client-cert-auth');
-    const flag = flags.find((name) => !['', 'false'].includes(file(name)));
-    if (flag === undefined) return null;
-    // Every client could connect although certificates were asked for. Members get theirs before the
-    // first of them moves to https.
-    if (whose === '') throw new FlagFault(`--${flag} is for https, and the address is ${urls[0]}`);
-  }
-  const isCaNeeded = whose === '' ? given.isOn('client-cert-auth') : !isOwn;
-  const needed: Name[] = [
-    ...(isOwn ? [] : (['cert-file', 'key-file'] as const)),
-    ...(isCaNeeded ? (['trusted-ca-file'] as const) : []),
-  ];
-  const missing = needed.filter((name) => file(name) === '').map((name) => `--${whose}${name}`);
-  if (missing.length > 0) {
-    throw new FlagFault(`${secure[0] ?? 'TLS between members'} needs ${missing.join(' and ')}`);
-  }
-  const directory = join(own.directory, whose === '' ? 'client' : 'peer');
-  const hosts = [
-    ...new Set(
-      (secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')),
-    ),
-  ];
+type Side = 'client' | 'peer';
+
+const namesOf = (side: Side) => {
+  const whose = side === 'peer' ? 'peer-' : '';
   return {
-    cert: isOwn ? join(directory, 'cert.pem') : file('cert-file'),
-    key: isOwn ? join(directory, 'key.pem') : file('key-file'),
-    ca: file('trusted-ca-file') || null,
-    minVersion: given.text('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
-    own: isOwn ? { hosts, validityMs: own.validityMs } : null,
+    auto: `${whose}auto-tls`,
+    cert: `${whose}cert-file`,
+    key: `${whose}key-file`,
+    ca: `${whose}trusted-ca-file`,
+    auth: `${whose}client-cert-auth`,
+    crl: `${side}-crl-file`,
+    commonNames: `${side}-cert-allowed-cn`,
+    hosts: `${side}-cert-allowed-hostname`,
+  } as const;
+};
+
+/** @throws FlagFault */
+export function tlsOf(given: Given, addresses: AddressFlags): TlsFlags {
+  const { listenClientUrls, listenMetricsUrls, listenPeerUrls } = addresses;
+  const protocol = protocolOf(given);
+  const clientTls = clientTlsOf(given, [...listenClientUrls, ...listenMetricsUrls], protocol);
+  const peerTls = peerTlsOf(given, addresses, protocol);
+  const undoneChecks = new Map<string, Problem>();
+  for (const [side, files, urls] of [
+    ['client', clientTls, listenClientUrls],
+    ['peer', peerTls, listenPeerUrls],
+  ] as const) {
+    const problem = undoneCheck(side, given, files, urls);
+    if (problem !== null) undoneChecks.set(`unchecked:${side}`, problem);
+    else if (files !== null && urls.some(isSecure)) remarkOnOpenness(side, given, files);
+  }
+  return { clientTls, peerTls, undoneChecks };
+}
+
+/** Config files name all settings, also those that are off. */
+const isSet = (given: Given, name: FlagName): boolean => !['', 'false'].includes(given.text(name));
+
+function ignore(given: Given, names: readonly FlagName[], reason: string): void {
+  for (const name of names) if (isSet(given, name)) given.ignore(name, reason);
+}
+
+function clientTlsOf(
+  given: Given,
+  urls: readonly string[],
+  protocol: Protocol,
+): CertificateFiles | null {
+  ignore(given, ['client-cert-file', 'client-key-file'], 'the gateway needs no connection');
+  if (!urls.some(isSecure)) {
+    ignore(given, ['auto-tls', 'cert-file', 'key-file'], 'no address for clients is https');
+    return null;
+  }
+  const files = filesOf('client', given, urls, protocol);
+  // etcd forgets the authority with --auto-tls. That would let in clients that are refused today.
+  const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
+  return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
+}
+
+function peerTlsOf(
+  given: Given,
+  { listenPeerUrls, advertisePeerUrls, initialCluster }: AddressFlags,
+  protocol: Protocol,
+): CertificateFiles | null {
+  const called = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
+  const files = filesOf('peer', given, listenPeerUrls, protocol);
+  const { pair, ca, rules, own } = files;
+  if (own !== null) {
+    const none = { ...rules, commonNames: [], hosts: [] };
+    const hosts = hostsOf([...listenPeerUrls, ...called]);
+    return { ...files, ca: null, crl: null, rules: none, own: { ...own, hosts } };
+  }
+  const callerPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
+  // Members get their certificates before the first of them moves to https.
+  if (pair === null && !called.some(isSecure)) return null;
+  const skips = 'peer-skip-client-san-verification';
+  const isStrict = given.has(skips) && !given.isOn(skips);
+  return {
+    ...{ ...files, callerPair, trustsSystem: ca === null },
+    isDemanded: ca !== null || given.isOn('peer-client-cert-auth'),
+    // Everyone can get a certificate of a public authority, but only for their own host.
+    rules: { ...rules, checksCalledHost: isStrict || ca === null, checksCallerAddress: isStrict },
   };
+}
+
+/** What both sides have in common. Nothing is demanded or trusted yet. */
+function filesOf(
+  side: Side,
+  given: Given,
+  listenUrls: readonly string[],
+  protocol: Protocol,
+): CertificateFiles {
+  const names = namesOf(side);
+  const pair = pairOf(given, names.cert, names.key);
+  if (pair !== null) ignore(given, [names.auto], `--${names.cert} is given`);
+  const isOwn = pair === null && given.isOn(names.auto);
+  const secure = listenUrls.find(isSecure);
+  if (secure !== undefined && pair === null && !isOwn) {
+    throw new FlagFault(`${secure} needs --${names.cert} and --${names.key}`);
+  }
+  const [commonNames, hosts] = [given.list(names.commonNames), given.list(names.hosts)];
+  if (pair !== null && commonNames.length > 0 && hosts.length > 0) {
+    throw new FlagFault(`--${names.commonNames} and --${names.hosts} exclude each other`);
+  }
+  const fixture = (name: string): string => join(given.text('data-dir'), 'fixtures', side, name);
+  // In a config file, 0 stands for the default.
+  const years = given.count('self-signed-cert-validity', 0, 1000) || 1;
+  return {
+    pair: isOwn ? { cert: fixture('cert.pem'), key: fixture('key.pem') } : pair,
+    ...{ callerPair: null, isDemanded: false, trustsSystem: false, protocol },
+    ca: given.text(names.ca) || null,
+    crl: given.text(names.crl) || null,
+    rules: { commonNames, hosts, checksCalledHost: false, checksCallerAddress: false },
+    own: isOwn ? { hosts: hostsOf(listenUrls), validityMs: years * 365 * 24 * unitsMs.h } : null,
+  };
+}
+
+function hostsOf(urls: readonly string[]): string[] {
+  const secure = urls.filter(isSecure);
+  return [...new Set((secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')))];
+}
+
+function pairOf(given: Given, certName: ValueName, keyName: ValueName): KeyPair | null {
+  const [cert, key] = [given.text(certName), given.text(keyName)];
+  if (cert !== '' && key !== '') return { cert, key };
+  if (cert === key) return null;
+  const [has, lacks] = cert === '' ? [keyName, certName] : [certName, keyName];
+  throw new FlagFault(`--${has} needs --${lacks}`);
+}
+
+function undoneCheck(
+  side: Side,
+  given: Given,
+  files: CertificateFiles | null,
+  listenUrls: readonly string[],
+): Problem | null {
+  const { auto, cert, key, ca, auth, crl, commonNames, hosts } = namesOf(side);
+  const asked = [auth, ca, crl, commonNames, hosts].filter((name) => isSet(given, name));
+  const isEncrypted = listenUrls.some(isSecure);
+  // `Peers` reports a member with a certificate at an http address.
+  const isMoving = side === 'peer' && !isEncrypted && files?.pair;
+  if (asked.length === 0 || isMoving || (isEncrypted && files?.isDemanded)) return null;
+  const [reason, remedy] = !isEncrypted
+    ? [`no address in --listen-${side}-urls is https`, `use https, with --${cert} and --${key}`]
+    : files?.own
+      ? [`--${auto} is on`, `use --${cert}, --${key} and --${ca} instead of --${auto}`]
+      : [`there is no --${ca}`, `give --${ca}`];
+  const flags = asked.map((name) => `--${name}`).join(', ');
+  return {
+    what: 'callers need no certificate, although flags ask for one',
+    cause: `everyone who reaches the ${side} port can connect in spite of ${flags}, because ${reason}`,
+    remedy: `${remedy}. If the port is meant to be open, leave out ${flags}`,
+  };
+}
+
+/** Warns of an https address that protects less than it seems to. */
+function remarkOnOpenness(side: Side, given: Given, files: CertificateFiles): void {
+  const { isDemanded, trustsSystem, rules } = files;
+  const { ca } = namesOf(side);
+  const hasNames = rules.commonNames.length + rules.hosts.length > 0;
+  const warn = (msg: string, cause: string): void => {
+    const remedy = `give --${ca}, with an authority that signs only for this cluster`;
+    given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
+  };
+  if (isDemanded && trustsSystem && !hasNames) {
+    warn('every authority of the system is trusted', `the ${side} port has no --${ca}`);
+  } else if (!isDemanded && side === 'peer' && files.own === null) {
+    warn('everyone who reaches the peer port can act as a member', `there is no --${ca}`);
+  }
 }

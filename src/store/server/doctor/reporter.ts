@@ -88,7 +88,11 @@ export class Reporter {
       compactRevision: keyspace.compactRevision,
       compactsRegularly: flags.retention !== null,
       uncompactedSeconds: Math.floor((clock.now() - this.#compaction.atMs) / 1000),
-      certificateEnd: firstEnd([flags.peerTls, flags.clientTls].flatMap((tls) => tls?.cert ?? [])),
+      certificateEnd: firstEnd(
+        [flags.peerTls?.pair, flags.peerTls?.callerPair, flags.clientTls?.pair].flatMap(
+          (pair) => pair?.cert ?? [],
+        ),
+      ),
       members: this.#members(status),
       problems: reported(problems.open),
     };

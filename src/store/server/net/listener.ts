@@ -5,7 +5,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net';
-import { createServer as createTlsServer, TLSSocket, type TlsOptions } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { listenAt, type SocketAddress } from '../../../common/socket-address.ts';
 import { realClock } from '../../../replica/index.ts';
 import {
@@ -22,7 +22,7 @@ import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { watchHandshakes } from '../tls/handshakes.ts';
+import { SecureServer } from '../tls/secure-server.ts';
 import { addressOf, carrierOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
@@ -61,9 +61,6 @@ const silenceMs = 30_000;
 
 /** The most requests that a connection of HTTP/1.1 may send ahead of its answers. */
 const maxOpenRequests = 100;
-
-/** The time limit of a TLS handshake, in milliseconds. */
-const handshakeMs = 10_000;
 
 /** The first byte of a TLS connection. No request of HTTP begins with it. */
 const tlsHandshake = 0x16;
@@ -158,8 +155,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       });
     });
   };
-  const tls = options.tls && createTlsServer(tlsOptions(options.tls), onConnection);
-  if (tls && options.problems) watchHandshakes(tls, options.problems);
+  const tls = options.tls && new SecureServer(options.tls, options.problems, onConnection);
   const tcp = createTcpServer({ noDelay: true }, (socket) => {
     const client = options.clients.admit(socket);
     if (client === null) return void socket.destroy();
@@ -182,7 +178,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   await listenAt(tcp, options);
   return {
     port: options.path === undefined ? (tcp.address() as AddressInfo).port : 0,
-    renewTls: (renewed) => tls?.setSecureContext(tlsOptions(renewed)),
+    renewTls: (renewed) => tls?.renew(renewed),
     async close(graceMs) {
       const closed = new Promise<void>((resolve) => tcp.close(() => resolve()));
       isClosing = true;
@@ -195,17 +191,6 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
       await closed;
       cancel();
     },
-  };
-}
-
-function tlsOptions(tls: Certificates): TlsOptions {
-  return {
-    ...tls,
-    noDelay: true,
-    ALPNProtocols: ['h2', 'http/1.1'],
-    handshakeTimeout: handshakeMs,
-    requestCert: tls.ca !== undefined,
-    rejectUnauthorized: true,
   };
 }
 

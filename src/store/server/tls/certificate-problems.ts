@@ -1,25 +1,27 @@
 /** What is wrong with a member's own certificates, or will be soon. */
 
 import { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import type { Problem } from '../log/problems.ts';
 import { type CertificateFiles, type Certificates, certificatesIn } from './certificates.ts';
+import { isFor } from './names.ts';
 
-export interface Chain {
-  /** The member's certificate, and then those of intermediate authorities. */
-  readonly own: readonly X509Certificate[];
-  readonly authority: X509Certificate | undefined;
-}
-
+/** One certificate of a member, and what it is used for. */
 export interface CertificateUse {
   readonly side: 'peer' | 'client';
   readonly files: CertificateFiles;
-  readonly chain: Chain;
-  /** The addresses that the member advertises for this side. */
+  /** The file of this certificate. */
+  readonly cert: string;
+  /** The certificate, and then those of intermediate authorities. */
+  readonly chain: readonly X509Certificate[];
+  readonly authority: X509Certificate | undefined;
+  readonly needed: readonly Purpose[];
+  /** The advertised addresses at which it is shown. */
   readonly urls: readonly string[];
   /** Whether the files were replaced while the member ran. */
   readonly isRenewed: boolean;
 }
+
+type Purpose = keyof typeof purposes;
 
 const dayMs = 24 * 60 * 60_000;
 
@@ -32,14 +34,27 @@ const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
 
 const dateText = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
 
-/** When the certificate of a member ends, for its log. */
-export const validUntil = ({ cert }: Certificates): string =>
-  dateText(endOf(new X509Certificate(cert)));
+/** When a certificate ends, for the log. */
+export const validUntil = (certificate: X509Certificate): string => dateText(endOf(certificate));
 
-/** The certificates that a member depends on. Reading a long list of authorities takes time, so this is done once. */
-export function chainOf({ cert, ca = '' }: Certificates): Chain {
-  const own = parse(cert);
-  return { own, authority: authorityOf(own, parse(ca)) };
+/** The certificates of one side. Reading a long list of authorities takes time, so this is done once. */
+export function usesOf(
+  place: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
+  { cert = '', asCaller, ca = [] }: Certificates,
+): CertificateUse[] {
+  const { side, files } = place;
+  const { pair, callerPair } = files;
+  const trusted = files.ca === null ? [] : ca.flatMap(parse);
+  const use = (file: string, contents: string, needed: Purpose[]): CertificateUse => {
+    const chain = parse(contents);
+    const urls = needed.includes('serverAuth') ? place.urls : [];
+    return { ...place, cert: file, chain, authority: authorityOf(chain, trusted), needed, urls };
+  };
+  const calling: Purpose[] = side === 'peer' && files.isDemanded ? ['clientAuth'] : [];
+  return [
+    ...(pair ? [use(pair.cert, cert, ['serverAuth', ...(asCaller ? [] : calling)])] : []),
+    ...(callerPair && asCaller ? [use(callerPair.cert, asCaller.cert, calling)] : []),
+  ];
 }
 
 /**
@@ -56,13 +71,13 @@ export function certificateProblems(
 }
 
 function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
-  const { side, files, chain } = use;
-  const [first] = chain.own;
+  const { side, files, cert, chain, authority } = use;
+  const [first] = chain;
   // Members do not check the certificates that they make themselves.
   if (first === undefined || (side === 'peer' && files.own !== null)) return [];
   return [
-    ...chain.own.flatMap((certificate) => dateProblems(use, files.cert, certificate, nowMs)),
-    ...(files.ca && chain.authority ? dateProblems(use, files.ca, chain.authority, nowMs) : []),
+    ...chain.flatMap((certificate) => dateProblems(use, cert, certificate, nowMs)),
+    ...(files.ca && authority ? dateProblems(use, files.ca, authority, nowMs) : []),
     ...purposeProblems(use, first),
     ...hostProblems(use, first),
   ];
@@ -84,8 +99,8 @@ function authorityOf(
   return [...(issuers.length > 0 ? issuers : trusted)].sort((a, b) => endOf(b) - endOf(a))[0];
 }
 
-function replace({ files }: CertificateUse, file: string, by: string): string {
-  return files.own !== null && file === files.cert
+function replace({ files, cert }: CertificateUse, file: string, by: string): string {
+  return files.own !== null && file === cert
     ? `remove ${file}, and start the member again: it then makes a new one`
     : `replace ${file} by ${by}. The member loads it without a restart`;
 }
@@ -98,7 +113,7 @@ function dateProblems(
 ): Finding[] {
   const [fromMs, toMs] = [Date.parse(certificate.validFrom), endOf(certificate)];
   const subject = (certificate.subject ?? '').replaceAll('\n', ', ');
-  const named = `the ${file === use.files.cert ? 'certificate' : 'authority'} "${subject}" in ${file}`;
+  const named = `the ${file === use.cert ? 'certificate' : 'authority'} "${subject}" in ${file}`;
   const remedy = replace(use, file, 'a renewed one');
   if (nowMs > toMs) {
     const cause = `${named} expired at ${dateText(toMs)}, so new connections fail`;
@@ -123,39 +138,34 @@ function dateProblems(
 }
 
 function purposeProblems(use: CertificateUse, own: X509Certificate): Finding[] {
-  const { side, files } = use;
-  const needed =
-    side === 'peer' ? (['serverAuth', 'clientAuth'] as const) : (['serverAuth'] as const);
+  const { side, cert, needed } = use;
   // Despite its name, this is the extended key usage. A certificate without one allows everything.
   const allowed: readonly string[] | undefined = own.keyUsage;
   const lacking = needed.filter((purpose) => allowed?.includes(purposes[purpose]) === false);
   if (lacking.length === 0) return [];
   const problem = {
     what: 'a certificate does not allow its use',
-    cause: `${files.cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
-    remedy: replace(use, files.cert, `one whose extended key usage has ${needed.join(' and ')}`),
+    cause: `${cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
+    remedy: replace(use, cert, `one whose extended key usage has ${needed.join(' and ')}`),
   };
-  return [{ file: files.cert, rank: 1, problem }];
+  return [{ file: cert, rank: 1, problem }];
 }
 
 function hostProblems(use: CertificateUse, own: X509Certificate): Finding[] {
-  const { side, files, urls } = use;
+  const { side, files, cert, urls } = use;
   const hosts = urls
     .map((url) => URL.parse(url))
     .flatMap((url) => (url?.protocol === 'https:' ? url.hostname.replace(/^\[|\]$/g, '') : []))
     .filter((host) => host !== '0.0.0.0' && host !== '::');
-  // Go's clients ignore the common name.
-  const fits = (host: string): boolean =>
-    (isIP(host) === 0 ? own.checkHost(host, { subject: 'never' }) : own.checkIP(host)) !==
-    undefined;
-  const lacking = [...new Set(hosts)].filter((host) => !fits(host)).join(', ');
+  const lacking = [...new Set(hosts)].filter((host) => !isFor(own, host)).join(', ');
   if (lacking === '') return [];
   const flag = side === 'peer' ? '--initial-advertise-peer-urls' : '--advertise-client-urls';
-  const effect = side === 'peer' ? 'Members accept it anyway' : 'Clients that check it refuse it';
+  const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
+  const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not fit the advertised host',
-    cause: `${files.cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
-    remedy: `correct ${flag}, or ${replace(use, files.cert, `one with ${lacking} among its subject alternative names`)}`,
+    cause: `${cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
+    remedy: `correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
   };
-  return [{ file: files.cert, rank: side === 'peer' ? 4 : 3, problem }];
+  return [{ file: cert, rank: side === 'peer' ? 4 : 3, problem }];
 }

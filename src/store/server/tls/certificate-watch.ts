@@ -11,7 +11,7 @@ import type { Problem, Problems } from '../log/problems.ts';
 import {
   type CertificateUse,
   certificateProblems,
-  chainOf,
+  usesOf,
   validUntil,
 } from './certificate-problems.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
@@ -19,7 +19,7 @@ import { type CertificateFiles, type Certificates, readCertificates } from './ce
 export interface CertificateWatchOptions {
   readonly flags: Pick<
     MemberFlags,
-    'peerTls' | 'clientTls' | 'advertisePeerUrls' | 'advertiseClientUrls'
+    'peerTls' | 'clientTls' | 'undoneChecks' | 'advertisePeerUrls' | 'advertiseClientUrls'
   >;
   /** The certificates that are in use. */
   readonly peerTls: Certificates | null;
@@ -49,14 +49,15 @@ export function watchCertificates(options: CertificateWatchOptions): void {
     } as const;
     sides.push(new Side(place, clientTls, options.renewClientTls, log));
   }
+  for (const [key, problem] of flags.undoneChecks) problems.set(key, problem);
   let reported = new Map<string, Problem>();
   const look = (): void => {
-    const unusable = sides.map((side) => [side.use.files.cert, side.load()] as const);
+    const unusable = sides.flatMap((side) => side.look());
     const found = certificateProblems(
-      sides.map(({ use }) => use),
+      sides.flatMap(({ uses }) => uses),
       timeOfDayMs(),
     );
-    for (const [file, problem] of unusable) if (problem !== null) found.set(file, problem);
+    for (const [file, problem] of unusable) found.set(file, problem);
     for (const file of new Set([...reported.keys(), ...found.keys()])) {
       problems.set(`certificate:${file}`, found.get(file) ?? null);
     }
@@ -66,45 +67,55 @@ export function watchCertificates(options: CertificateWatchOptions): void {
   clock.every(lookMs, look);
 }
 
+type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
+
 /** The certificates for members, or those for clients. */
 class Side {
-  use: CertificateUse;
+  uses: readonly CertificateUse[];
   #certificates: Certificates;
+  readonly #place: Place;
   readonly #renew: (renewed: Certificates) => void;
   readonly #log: Log;
   /** The state of the files when they were last loaded. */
   #seen = '';
   #hasFailed = false;
+  #isRenewed = false;
 
   constructor(
-    place: Pick<CertificateUse, 'side' | 'files' | 'urls'>,
+    place: Place,
     certificates: Certificates,
     renew: (renewed: Certificates) => void,
     log: Log,
   ) {
-    this.use = { chain: chainOf(certificates), isRenewed: false, ...place };
+    this.uses = usesOf({ isRenewed: false, ...place }, certificates);
     this.#certificates = certificates;
+    this.#place = place;
     this.#renew = renew;
     this.#log = log;
   }
 
-  /** Uses the files if they have changed. Returns why that is impossible, or null. */
-  load(): Problem | null {
-    const { files } = this.use;
-    const old = this.#certificates;
+  /** Uses the files if they have changed. Returns those that cannot be used, each with its problem. */
+  look(): (readonly [file: string, problem: Problem])[] {
+    const { files } = this.#place;
+    const [first = ''] = namesOf(files);
+    const problem = this.#load();
+    const serials = this.#certificates.revocations?.serials;
+    return [
+      ...(problem === null ? [] : [[first, problem] as const]),
+      ...(files.crl && serials instanceof Error ? [[files.crl, unlisted(serials)] as const] : []),
+    ];
+  }
+
+  #load(): Problem | null {
+    const { files } = this.#place;
     const hadFailed = this.#hasFailed;
     try {
       const now = stateOf(files);
       this.#hasFailed = false;
       if (now === this.#seen) return null;
       const certificates = readCertificates(files);
-      if (JSON.stringify(certificates) !== JSON.stringify(old)) {
-        this.#renew(certificates);
-        const isRenewed = this.use.isRenewed || certificates.cert !== old.cert;
-        this.use = { ...this.use, chain: chainOf(certificates), isRenewed };
-        this.#certificates = certificates;
-        const fields = { file: files.cert, validUntil: validUntil(certificates) };
-        this.#log('info', 'new certificate', fields);
+      if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates)) {
+        this.#use(certificates);
       }
       this.#seen = now;
       return null;
@@ -119,11 +130,32 @@ class Side {
       return { what: 'the earlier certificate stays in use', cause, remedy };
     }
   }
+
+  #use(certificates: Certificates): void {
+    const { cert, asCaller } = this.#certificates;
+    this.#renew(certificates);
+    this.#isRenewed ||=
+      certificates.cert !== cert || certificates.asCaller?.cert !== asCaller?.cert;
+    this.uses = usesOf({ isRenewed: this.#isRenewed, ...this.#place }, certificates);
+    this.#certificates = certificates;
+    for (const { cert: file, chain } of this.uses) {
+      this.#log('info', 'new certificate', { file, validUntil: chain[0] && validUntil(chain[0]) });
+    }
+  }
 }
 
+const unlisted = ({ message }: Error): Problem => ({
+  what: 'a revocation list cannot be used',
+  cause: `${message}. So every certificate is refused`,
+  remedy: 'put a complete list there that the member may read. No restart is needed',
+});
+
+const namesOf = ({ pair, callerPair, ca }: CertificateFiles): string[] =>
+  [pair?.cert, pair?.key, callerPair?.cert, callerPair?.key, ca].flatMap((file) => file ?? []);
+
 /** @throws Error of the file system */
-const stateOf = ({ cert, key, ca }: CertificateFiles): string =>
-  [cert, key, ca ?? cert]
+const stateOf = (files: CertificateFiles): string =>
+  namesOf(files)
     .map((file) => statSync(file))
     .map(({ ino, mtimeMs, size }) => [ino, mtimeMs, size].join())
     .join(' ');

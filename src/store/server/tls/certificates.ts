@@ -1,20 +1,46 @@
 /** The certificates of a member, from files that may be replaced while it runs. */
 
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext, type SecureVersion } from 'node:tls';
 import { messageOf } from '../../../common/message-of.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
+import { type Checks, checksOf, type Rules } from './checks.ts';
+import { RevocationList } from './revocations.ts';
 import { selfSigned, trustedAuthority } from './self-signed.ts';
+import { orNone, readSystemAuthorities } from './system-authorities.ts';
 
-export interface CertificateFiles {
+/** A certificate and its key: their files, or their contents. */
+export interface KeyPair {
   readonly cert: string;
   readonly key: string;
-  /** The authorities whose certificates the other side must show; null: it need not show any. */
-  readonly ca: string | null;
+}
+
+/** As in node:tls. */
+export interface Protocol {
   readonly minVersion: SecureVersion;
+  readonly maxVersion?: SecureVersion;
+  readonly ciphers?: string;
+}
+
+/** The settings of TLS for clients, or for members. */
+export interface CertificateFiles {
+  /** Null for a member that calls https addresses, and listens at none. */
+  readonly pair: KeyPair | null;
+  /** Shown instead of `pair` when this member calls another one. */
+  readonly callerPair: KeyPair | null;
+  /** Whether callers must show a certificate. */
+  readonly isDemanded: boolean;
+  /** The file of the trusted authorities. */
+  readonly ca: string | null;
+  /** Whether the authorities of the operating system take the place of that file. */
+  readonly trustsSystem: boolean;
+  /** The file of the revoked certificates. */
+  readonly crl: string | null;
+  readonly rules: Rules;
+  readonly protocol: Protocol;
   /** Set if the member creates the certificate itself; null if the operator provides it. */
   readonly own: OwnCertificate | null;
 }
@@ -24,77 +50,102 @@ export interface OwnCertificate {
   readonly validityMs: number;
 }
 
-export interface Certificates {
-  readonly cert: string;
-  readonly key: string;
-  readonly ca?: string;
-  readonly minVersion: SecureVersion;
+/** The options for node:tls, and for the `tls` of a `TcpNetwork`. */
+export interface Certificates extends Partial<KeyPair>, Protocol, Checks {
+  readonly asCaller?: KeyPair;
+  /** Node.js takes an empty list for no authority, but an empty text for all that it knows. */
+  readonly ca?: string[];
+  readonly requestCert?: boolean;
   /** Members cannot check certificates that they have made themselves. */
-  readonly rejectUnauthorized?: false;
+  readonly rejectUnauthorized?: boolean;
+  readonly revocations?: RevocationList;
+  readonly secureOptions?: number;
 }
 
 /** @throws Error naming the file that cannot be used */
 export function readCertificates(files: CertificateFiles): Certificates {
-  const read = (file: string, check: (contents: string) => void): string => {
-    try {
-      const contents = readFileSync(file, 'utf8');
-      check(contents);
-      return contents;
-    } catch (error) {
-      throw new Error(`cannot use ${file}: ${messageOf(error)}`);
-    }
+  const { pair, callerPair, ca, crl, own } = files;
+  const authorities = ca !== null ? read(ca, parse) : files.trustsSystem ? ofSystem() : null;
+  const revocations = crl === null ? null : new RevocationList(crl);
+  return {
+    ...files.protocol,
+    ...(pair && readPair(pair)),
+    ...(callerPair && { asCaller: readPair(callerPair) }),
+    ...(authorities && { ca: authorities.map(({ trusted }) => trusted) }),
+    requestCert: files.isDemanded,
+    rejectUnauthorized: own === null,
+    // A session that is resumed has lost its intermediate authorities, which may be revoked.
+    ...(revocations && { revocations, secureOptions: constants.SSL_OP_NO_TICKET }),
+    ...checksOf(files.rules, revocations, authorities?.map(({ parsed }) => parsed) ?? []),
   };
-  const { ca, minVersion, own } = files;
-  const certificates = {
-    ...{ cert: read(files.cert, checkCertificates), key: read(files.key, checkKey), minVersion },
-    ...(ca !== null && { ca: trusted(read(ca, checkCertificates)) }),
-    ...(own !== null && { rejectUnauthorized: false as const }),
-  };
-  const { cert, key } = certificates;
+}
+
+function read<Result>(file: string, take: (contents: string) => Result): Result {
+  try {
+    // Editors begin a file with a byte order mark, and such files are joined.
+    return take(readFileSync(file, 'utf8').replaceAll('\ufeff', ''));
+  } catch (error) {
+    throw new Error(`cannot use ${file}: ${messageOf(error)}`);
+  }
+}
+
+function readPair(files: KeyPair): KeyPair {
+  const chain = read(files.cert, parse).map(({ parsed }) => parsed);
+  const pair = { cert: chain.join(''), key: read(files.key, checkedKey) };
   // Node.js notices this only if both are of the same type.
-  if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
+  if (!chain[0]?.checkPrivateKey(createPrivateKey(pair.key))) {
     throw new Error(`the key in ${files.key} is not that of the certificate in ${files.cert}`);
   }
-  createSecureContext(certificates);
-  return certificates;
+  createSecureContext(pair);
+  return pair;
+}
+
+interface Parsed {
+  readonly parsed: X509Certificate;
+  /** As PEM for an authority, which need not be a root, as in etcd. */
+  readonly trusted: string;
 }
 
 /**
- * Files may be read while they are written. From an empty one, Node.js would conclude that all
- * authorities are trusted which it knows.
+ * Files may be read while they are written.
  *
  * @throws Error when there is no certificate, or one cannot be read
  */
-function checkCertificates(contents: string): void {
-  const certificates = certificatesIn(contents);
-  if (certificates.length === 0) throw new Error('it has no certificate');
-  for (const certificate of certificates) new X509Certificate(certificate);
+function parse(contents: string): Parsed[] {
+  const texts = certificatesIn(contents);
+  if (texts.length === 0) throw new Error('it has no certificate');
+  return texts.map((text) => {
+    const parsed = new X509Certificate(text);
+    // This format already states the purposes of the trust.
+    const isTrusted = text.startsWith('-----BEGIN TRUSTED ');
+    return { parsed, trusted: isTrusted ? text : trustedAuthority(parsed.raw) };
+  });
 }
 
 /** The certificates in a file, each as PEM. */
 export const certificatesIn = (contents: string): readonly string[] =>
   contents.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN .*CERTIFICATE-----/.test(part));
 
-/** As in etcd, the authorities need not be roots. */
-function trusted(authorities: string): string {
-  const all = certificatesIn(authorities).map((authority) =>
-    // This format already states the purposes of the trust.
-    authority.startsWith('-----BEGIN TRUSTED ')
-      ? authority
-      : trustedAuthority(new X509Certificate(authority).raw),
+let systemAuthorities: Parsed[] | undefined;
+
+/** As in Go, they are read once. Most are in several files. */
+function ofSystem(): Parsed[] {
+  systemAuthorities ??= [...new Set(readSystemAuthorities().flatMap(certificatesIn))].flatMap(
+    (text) => orNone(() => parse(text)),
   );
-  return all.join('');
+  return systemAuthorities;
 }
 
 /** @throws Error when the key cannot be used */
-function checkKey(contents: string): void {
+function checkedKey(contents: string): string {
   if (/\bENCRYPTED\b/.test(contents)) throw new Error('the key must not need a password');
   createPrivateKey(contents);
+  return contents;
 }
 
 /** Makes a certificate, unless there is one that is still valid. */
 export async function makeCertificate(
-  { cert, key }: CertificateFiles,
+  { cert, key }: KeyPair,
   { hosts, validityMs }: OwnCertificate,
 ): Promise<void> {
   const fromMs = timeOfDayMs();

@@ -9,6 +9,22 @@ import { carrierOf } from '../net/address.ts';
 
 /** Each kind of failure is one series of events, however many clients have it. The first that fits counts. */
 const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[] = [
+  [
+    'revoked',
+    /is revoked/,
+    'if the client is still trusted, give it a new certificate, which --client-crl-file does not list',
+  ],
+  ['revocation-list', /revocation list/, 'repair --client-crl-file'],
+  [
+    'common-name',
+    /common name that is not allowed/,
+    'give the client a certificate with a name in --client-cert-allowed-cn, or add its name there',
+  ],
+  [
+    'host',
+    /no host that is allowed/,
+    'give the client a certificate for a host in --client-cert-allowed-hostname, or add its host there',
+  ],
   ['plain', /does not speak TLS/, 'let the client use https'],
   [
     'no-certificate',
@@ -40,7 +56,7 @@ const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[]
 const other = [
   'other',
   null,
-  'compare the TLS settings of the client with --tls-min-version',
+  'compare the TLS settings of the client with --cipher-suites, --tls-min-version and --tls-max-version',
 ] as const;
 
 export function watchHandshakes(server: Server, problems: Problems): void {
@@ -48,16 +64,18 @@ export function watchHandshakes(server: Server, problems: Problems): void {
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
     const fault = handshakeFault(socket, error);
-    const host = hostOf(socket);
+    if (fault !== null) noteRefusal(problems, socket, fault);
     // Node.js leaves it open after the time limit of the handshake.
     socket.destroy();
-    if (fault === null) return;
-    const [kind, , remedy] = kinds.find(([, cause]) => cause.test(fault)) ?? other;
-    problems.note(`client-tls:${kind}`, {
-      what: 'the TLS handshake of a client has failed',
-      cause: `${fault} (a caller from ${host})`,
-      remedy,
-    });
+  });
+}
+
+export function noteRefusal(problems: Problems, socket: TLSSocket, fault: string): void {
+  const [kind, , remedy] = kinds.find(([, cause]) => cause.test(fault)) ?? other;
+  problems.note(`client-tls:${kind}`, {
+    what: 'the TLS handshake of a client has failed',
+    cause: `${fault} (a caller from ${hostOf(socket)})`,
+    remedy,
   });
 }
 

@@ -103,21 +103,6 @@ test('a retention is a time, or a number of revisions', () => {
   assert.deepEqual(byRevision, { mode: 'revision', revisions: 1000 });
 });
 
-test('certificates that a member makes are for all its addresses, and in its data directory', () => {
-  const listen = 'https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378';
-  const args = ['--auto-tls', '--data-dir=/data', '--listen-client-urls', listen];
-  const { clientTls, peerTls } = parseMemberFlags(args, { ETCD_SELF_SIGNED_CERT_VALIDITY: '2' });
-  assert.equal(peerTls, null);
-  assert.deepEqual(clientTls, {
-    ...{ cert: '/data/fixtures/client/cert.pem', key: '/data/fixtures/client/key.pem' },
-    ...{ ca: null, minVersion: 'TLSv1.2' },
-    own: { hosts: ['10.0.0.1', '[::1]'], validityMs: 2 * 365 * 86_400_000 },
-  });
-  const withUsers = [...args, '--client-cert-auth'];
-  assert.throws(() => parseMemberFlags(withUsers, {}), /needs --trusted-ca-file$/);
-  assert.equal(parseMemberFlags([...withUsers, '--trusted-ca-file=ca'], {}).clientTls?.ca, 'ca');
-});
-
 test('elections are quick, unless they are to wait', () => {
   const settings = (args: string[]) =>
     raftSettings(1000, parseMemberFlags(args, {}).electionTimes, 1e6);
@@ -143,18 +128,6 @@ test('members remember tokens, or sign them', () => {
 
 test('what is not supported or not right is refused by name', () => {
   const wrong: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
-    [['--cert-file', 'x'], {}, /^--cert-file is for https, and the address is http:/],
-    [['--auto-tls'], {}, /^--auto-tls is for https, and the address is http:/],
-    [['--client-cert-auth'], {}, /^--client-cert-auth is for https/],
-    [['--peer-trusted-ca-file', 'x'], {}, /needs --peer-cert-file and --peer-key-file$/],
-    [
-      ['--auto-tls', '--key-file', 'x'],
-      {},
-      /^--auto-tls makes certificates: leave out --key-file$/,
-    ],
-    [['--peer-auto-tls', '--peer-trusted-ca-file=x'], {}, /leave out --peer-trusted-ca-file$/],
-    [['--peer-auto-tls', '--peer-client-cert-auth'], {}, /leave out --peer-client-cert-auth$/],
-    [['--self-signed-cert-validity', '0'], {}, /^--self-signed-cert-validity is a whole number/],
     [[], { ETCD_WAL_DIR: '1' }, /^ETCD_WAL_DIR is not supported/],
     [['--heartbeat-interval', '300'], {}, /^--election-timeout is at least five times/],
     [
@@ -177,7 +150,6 @@ test('what is not supported or not right is refused by name', () => {
       {},
       /^https:.* needs --peer-cert-file/,
     ],
-    [['--listen-peer-urls', 'https://h:1'], {}, /needs .*--peer-trusted-ca-file$/],
     [['--listen-client-urls', '127.0.0.1:2379'], {}, /addresses such as http:/],
     [['--initial-cluster', 'a=http://h:1'], {}, /does not name this member/],
     [['--max-txn-ops', ''], {}, /^--max-txn-ops is a whole number from 0, and not $/],

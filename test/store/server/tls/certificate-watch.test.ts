@@ -13,6 +13,7 @@ import { parseAddress } from '../../../../src/transport/index.ts';
 import { foreign, own, serverOnly } from '../../../transport/certificates.ts';
 import { addressOf, listening, until } from '../../../transport/tcp-world.ts';
 import { ended, told } from '../log/told.ts';
+import { filesOf, flagsOf } from './settings.ts';
 
 type Pair = typeof own;
 
@@ -35,12 +36,20 @@ function watched(t: TestContext, first: Pair, authorities = own.cert) {
   const world = told();
   write(first);
   writeFileSync(ca, authorities);
-  const files = { cert, key, ca, minVersion: 'TLSv1.2', own: null } as const;
+  const shown = { certFile: cert, keyFile: key };
+  const peerTls = filesOf('peer', flagsOf('peer', shown, ca));
+  const clientTls = filesOf('client', flagsOf('client', shown, ca));
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
   watchCertificates({
-    ...{ ...world, peerTls: readCertificates(files), clientTls: readCertificates(files) },
+    ...{ ...world, peerTls: readCertificates(peerTls), clientTls: readCertificates(clientTls) },
     ...{ renewPeerTls: () => {}, renewClientTls: () => {} },
-    flags: { peerTls: files, clientTls: files, advertisePeerUrls: [], advertiseClientUrls: urls },
+    flags: {
+      peerTls,
+      clientTls,
+      undoneChecks: new Map(),
+      advertisePeerUrls: [],
+      advertiseClientUrls: urls,
+    },
   });
   const textAbout = (file: string) => (): string => world.textOf(`certificate:${file}`);
   return { ...world, write, key, aboutCert: textAbout(cert), aboutAuthority: textAbout(ca) };

@@ -13,6 +13,7 @@ import { repositoryFile, run } from '../../../process.ts';
 import { foreign, own } from '../../../transport/certificates.ts';
 import { Authority } from '../../client/certificates.ts';
 import { Members } from '../members.ts';
+import { filesOf, flagsOf } from './settings.ts';
 
 /** Asks for a member's health. Resolves to the answer, and the name in the member's certificate. */
 function health(
@@ -77,8 +78,12 @@ test('a member does not use files that are empty, cut off, or do not belong toge
     const file = (name: 'cert' | 'key' | 'ca'): string => join(directory, name);
     const all = { cert: own.cert, key: own.key, ca: own.cert + foreign.cert, ...contents };
     for (const [name, text] of Object.entries(all)) writeFileSync(join(directory, name), text);
-    const files = { cert: file('cert'), key: file('key'), ca: file('ca'), own: null };
-    return readCertificates({ ...files, minVersion: 'TLSv1.2' });
+    return readCertificates(
+      filesOf(
+        'client',
+        flagsOf('client', { certFile: file('cert'), keyFile: file('key') }, file('ca')),
+      ),
+    );
   };
   read({});
   // Otherwise, certificates of all authorities would do that Node.js knows.

@@ -1,0 +1,67 @@
+/** The flags that choose the versions of TLS and its cipher suites, for clients and members alike. */
+
+import type { Protocol } from '../tls/certificates.ts';
+import { FlagFault } from './flag-values.ts';
+import { type Given, withoutEffect } from './given.ts';
+
+/** As in Go, these are always on. OpenSSL has the same names for them. */
+const ofTls13 = [
+  'TLS_AES_256_GCM_SHA384',
+  'TLS_CHACHA20_POLY1305_SHA256',
+  'TLS_AES_128_GCM_SHA256',
+];
+
+const ephemeral = (cipher: string): string[] =>
+  ['ECDSA', 'RSA'].map((key) => `TLS_ECDHE_${key}_WITH_${cipher}`);
+
+/** Go's suites of TLS 1.2, the best first. As in Go, the order in the flag does not count. */
+const ofTls12 = [
+  ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ephemeral),
+  ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ephemeral),
+  ...['128_GCM_SHA256', '256_GCM_SHA384', '128_CBC_SHA', '256_CBC_SHA', '128_CBC_SHA256'].map(
+    (cipher) => `TLS_RSA_WITH_AES_${cipher}`,
+  ),
+  ...ephemeral('AES_128_CBC_SHA256'),
+];
+
+/** Go has these, and Node.js does not. */
+const broken = [
+  ...ephemeral('RC4_128_SHA'),
+  'TLS_RSA_WITH_RC4_128_SHA',
+  'TLS_RSA_WITH_3DES_EDE_CBC_SHA',
+  'TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA',
+];
+
+/** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA. */
+const openSslName = (suite: string): string =>
+  suite
+    .replace(/^TLS_(?:RSA_)?|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, '')
+    .replaceAll('_', '-');
+
+/** @throws FlagFault */
+export function protocolOf(given: Given): Protocol {
+  const versionOf = (name: 'tls-min-version' | 'tls-max-version'): string =>
+    given.text(name) && given.choice(name, ['TLS1.2', 'TLS1.3']);
+  const minVersion = versionOf('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
+  const maxVersion = versionOf('tls-max-version') === 'TLS1.2' ? 'TLSv1.2' : 'TLSv1.3';
+  if (minVersion > maxVersion) throw new FlagFault('--tls-min-version is above --tls-max-version');
+  const suites = given.list('cipher-suites').map((it) => it.replace(/POLY1305$/, '$&_SHA256'));
+  if (suites.length === 0) return { minVersion, maxVersion };
+  if (minVersion === 'TLSv1.3') {
+    throw new FlagFault('--cipher-suites is for TLS 1.2, which --tls-min-version=TLS1.3 turns off');
+  }
+  for (const suite of suites) {
+    if (broken.includes(suite)) {
+      given.remarks.push(withoutEffect(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'));
+    } else if (!ofTls12.includes(suite) && !ofTls13.includes(suite)) {
+      throw new FlagFault(
+        `--cipher-suites has Go's names, such as ${ofTls12[0]}, and not ${suite}`,
+      );
+    }
+  }
+  const chosen = ofTls12.filter((suite) => suites.includes(suite)).map(openSslName);
+  if (chosen.length > 0)
+    return { minVersion, maxVersion, ciphers: [...ofTls13, ...chosen].join(':') };
+  if (maxVersion === 'TLSv1.3') return { minVersion: maxVersion, maxVersion };
+  throw new FlagFault('--cipher-suites has no suite for --tls-max-version=TLS1.2');
+}

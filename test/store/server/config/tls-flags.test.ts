@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { getCiphers } from 'node:tls';
+import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
+import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+
+const parse = (line: string): MemberFlags => parseMemberFlags(line.trim().split(/\s+/), {});
+
+const clients = '--listen-client-urls=https://h:1';
+const peers = '--listen-peer-urls=https://h:2';
+const clientPair = '--cert-file=c --key-file=k';
+const peerPair = '--peer-cert-file=c --peer-key-file=k';
+
+test('certificates that a member makes are for all its addresses, and in its data directory', () => {
+  const { clientTls, peerTls } = parse(`--auto-tls --data-dir=/data --self-signed-cert-validity=2
+    --listen-client-urls=https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378`);
+  assert.equal(peerTls, null);
+  assert.equal(clientTls?.pair?.key, '/data/fixtures/client/key.pem');
+  assert.deepEqual(clientTls?.own, {
+    hosts: ['10.0.0.1', '[::1]'],
+    validityMs: 2 * 365 * 86_400_000,
+  });
+});
+
+test('files take the place of certificates that a member makes', () => {
+  const flags = parse(`${clients} ${peers} --auto-tls --peer-auto-tls ${clientPair} ${peerPair}`);
+  assert.deepEqual([flags.clientTls?.own, flags.peerTls?.own], [null, null]);
+});
+
+test('empty values ask for nothing, and cause no line in the log', () => {
+  const { clientTls, peerTls, undoneChecks, remarks } = parse(`--cert-file= --key-file=
+    --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-cert-file= --client-crl-file=
+    --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
+    --cipher-suites= --tls-min-version= --tls-max-version= --self-signed-cert-validity=0`);
+  assert.deepEqual([clientTls, peerTls, undoneChecks.size, remarks], [null, null, 0, []]);
+});
+
+test('callers need a certificate as in etcd, and a port that is open against a flag is a problem', () => {
+  const table: [flags: string, side: 'client' | 'peer', isDemanded: boolean, told: RegExp][] = [
+    [`${clients} ${clientPair}`, 'client', false, /^$/],
+    [`${clients} ${clientPair} --trusted-ca-file=a`, 'client', true, /^$/],
+    [`${clients} ${clientPair} --client-cert-auth`, 'client', true, /^every authority/],
+    [`${clients} ${clientPair} --client-crl-file=r`, 'client', false, /no --trusted-ca-file/],
+    [`${clients} --auto-tls --client-cert-auth`, 'client', false, /--auto-tls is on/],
+    [`${clients} --auto-tls --trusted-ca-file=a`, 'client', true, /^$/],
+    [`${clientPair} --client-cert-auth`, 'client', false, /of --client-cert-auth, .* is https/],
+    ['--cert-file=c', 'client', false, /^$/],
+    [`${peers} ${peerPair}`, 'peer', false, /^everyone who reaches the peer port can act/],
+    [`${peers} ${peerPair} --peer-cert-allowed-cn=n`, 'peer', false, /no --peer-trusted-ca/],
+    [`${peers} ${peerPair} --peer-client-cert-auth`, 'peer', true, /^every authority/],
+    [`${peers} ${peerPair} --peer-trusted-ca-file=a --peer-client-cert-auth=0`, 'peer', true, /^$/],
+    [`${peers} --peer-auto-tls --peer-trusted-ca-file=a`, 'peer', false, /--peer-auto-tls is on/],
+    ['--peer-client-cert-auth --peer-trusted-ca-file=a', 'peer', false, /is https/],
+  ];
+  for (const [line, side, isDemanded, told] of table) {
+    const flags = parse(line);
+    assert.equal(flags[`${side}Tls`]?.isDemanded ?? false, isDemanded, line);
+    const warnings = flags.remarks.flatMap(({ level, msg }) => (level === 'warn' ? msg : []));
+    const causes = [...flags.undoneChecks.values()].map(({ cause }) => cause);
+    assert.match([...warnings, ...causes].join(), told, line);
+  }
+});
+
+test('metrics may have TLS alone, and so may the calls of a member behind a proxy', () => {
+  assert.ok(parse(`--listen-metrics-urls=https://h:1 ${clientPair}`).clientTls);
+  const { peerTls } = parse('--initial-advertise-peer-urls=https://proxy:1');
+  assert.deepEqual([peerTls?.pair, peerTls?.rules.checksCalledHost], [null, true]);
+});
+
+test('Node.js knows each suite of Go, and the best comes first', () => {
+  const suites = `TLS_RSA_WITH_AES_128_CBC_SHA TLS_RSA_WITH_AES_256_CBC_SHA
+    TLS_RSA_WITH_AES_128_CBC_SHA256 TLS_RSA_WITH_AES_128_GCM_SHA256 TLS_RSA_WITH_AES_256_GCM_SHA384
+    TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA
+    TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA
+    TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256 TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256
+    TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384
+    TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
+    TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305 TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256
+    TLS_AES_128_GCM_SHA256 TLS_RSA_WITH_3DES_EDE_CBC_SHA`.split(/\s+/);
+  const { clientTls, remarks } = parse(`${clients} ${clientPair} --cipher-suites=${suites}`);
+  const names = clientTls?.protocol.ciphers?.toLowerCase().split(':') ?? [];
+  assert.equal(new Set(names.filter((name) => getCiphers().includes(name))).size, 3 + 17);
+  assert.equal(names[3], 'ecdhe-ecdsa-aes128-gcm-sha256');
+  assert.match(JSON.stringify(remarks), /no effect.*3DES/);
+});
+
+test('settings of TLS that etcd refuses are refused by name', () => {
+  const suite = '--cipher-suites=TLS_AES_128_GCM_SHA256';
+  for (const [line, reason] of [
+    ['--cipher-suites=AES128-SHA', /^--cipher-suites has Go's names, .* and not AES128-SHA$/],
+    [`${suite} --tls-min-version=TLS1.3`, /^--cipher-suites is for TLS 1.2/],
+    [`${suite} --tls-max-version=TLS1.2`, /^--cipher-suites has no suite/],
+    ['--tls-min-version=TLS1.3 --tls-max-version=TLS1.2', /is above/],
+    ['--tls-max-version=TLS1.1', /^--tls-max-version can only be TLS1.2 or TLS1.3/],
+    [`${clients} --auto-tls --key-file=k`, /^--key-file needs --cert-file$/],
+    ['--listen-metrics-urls=https://h:1', /needs --cert-file and --key-file$/],
+    [`${peerPair} --peer-client-cert-file=c`, /needs --peer-client-key-file$/],
+    [`${peerPair} --peer-cert-allowed-cn=a --peer-cert-allowed-hostname=b`, /exclude each other/],
+  ] as const) {
+    const fits = (error: unknown) => error instanceof FlagFault && reason.test(error.message);
+    assert.throws(() => parse(line), fits, line);
+  }
+});

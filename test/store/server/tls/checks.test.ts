@@ -1,0 +1,291 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { type ConnectionOptions, connect, createServer } from 'node:tls';
+import { linkProblem } from '../../../../src/store/server/cluster/link-problems.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
+import {
+  type Certificates,
+  readCertificates,
+} from '../../../../src/store/server/tls/certificates.ts';
+import { isFor, mayCallFrom } from '../../../../src/store/server/tls/names.ts';
+import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
+import { SecureServer } from '../../../../src/store/server/tls/secure-server.ts';
+import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { askNode, parseAddress } from '../../../../src/transport/index.ts';
+import {
+  addressOf,
+  freeAddresses,
+  listening,
+  openStation,
+  stoppedClock,
+  until,
+} from '../../../transport/tcp-world.ts';
+import { Authority, type Certificate } from '../../client/certificates.ts';
+import { told } from '../log/told.ts';
+import { filesOf, flagsOf } from './settings.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-checks-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function written(name: string, contents: string | Buffer): string {
+  writeFileSync(join(directory, name), contents);
+  return join(directory, name);
+}
+
+const root = new Authority();
+const intermediate = new Authority(root);
+const good = root.issue('good', { names: 'IP:127.0.0.1,DNS:*.db.example' });
+const bad = root.issue('bad', { names: 'IP:192.0.2.1' });
+const below = intermediate.issue('below');
+const chained = { key: below.key, cert: Buffer.concat([below.cert, intermediate.cert]) };
+const listsBad = root.revoke(bad);
+const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*/g, ''), 'base64');
+
+// This process has no other use for the system's authorities.
+process.env['SSL_CERT_FILE'] = root.certFile;
+process.env['SSL_CERT_DIR'] = join(directory, 'none');
+
+/** A port for clients. `call` resolves to the version and suite of a connection that is accepted, or null. */
+async function clientPort(t: TestContext, flags: readonly string[]) {
+  const { problems, textOf } = told();
+  const tls = readCertificates(
+    filesOf('client', [...flagsOf('client', good, root.certFile), ...flags]),
+  );
+  const server = new SecureServer(tls, problems, (socket) => socket.end('welcome'));
+  t.after(() => server.close());
+  const { host, port } = parseAddress(addressOf(await listening(server)));
+  /** Each call tries to resume the session of the last one with this certificate. */
+  const sessions = new Map<object, Buffer>();
+  const call = (options: ConnectionOptions): Promise<string | null> =>
+    new Promise((resolve) => {
+      const session = sessions.get(options);
+      const socket = connect({
+        host,
+        port,
+        ca: root.cert,
+        ...options,
+        ...(session && { session }),
+      });
+      socket.on('session', (made) => sessions.set(options, made));
+      socket.on('data', () => resolve(`${socket.getProtocol()} ${socket.getCipher().name}`));
+      socket.on('error', () => {}).on('close', () => resolve(null));
+    });
+  return { call, textOf };
+}
+
+test('the versions and suites of the flags are the only ones', async (t) => {
+  const old = { ...good, maxVersion: 'TLSv1.2' } as const;
+  const one = await clientPort(t, ['--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305']);
+  assert.equal(await one.call(old), 'TLSv1.2 ECDHE-ECDSA-CHACHA20-POLY1305');
+  assert.equal(await one.call({ ...old, ciphers: 'ECDHE-ECDSA-AES128-GCM-SHA256' }), null);
+  assert.match(String(await one.call(good)), /^TLSv1.3/);
+  const newest = await clientPort(t, ['--cipher-suites=TLS_AES_128_GCM_SHA256']);
+  assert.equal(await newest.call({ ...old }), null);
+  const capped = await clientPort(t, ['--tls-max-version=TLS1.2']);
+  assert.match(String(await capped.call(good)), /^TLSv1.2/);
+});
+
+test('a revoked client is refused as soon as the list has it, and all are while there is no list', async (t) => {
+  const file = written('clients.crl', root.revoke());
+  const { call, textOf } = await clientPort(t, [`--client-crl-file=${file}`]);
+  assert.ok(await call(bad));
+  writeFileSync(file, derOf(listsBad));
+  assert.equal(await call(bad), null);
+  assert.match(textOf('client-tls:revoked'), /is revoked \(serial number \w+\).*--client-crl-file/);
+  for (const each of [good, chained, chained]) assert.ok(await call(each));
+  rmSync(file);
+  assert.equal(await call(good), null);
+  assert.match(textOf('client-tls:revocation-list'), /repair/);
+});
+
+test('a revoked authority revokes its clients, also in a session that they resume', async (t) => {
+  const file = written('both.crl', listsBad + root.revoke(intermediate));
+  const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
+  for (const each of [chained, chained, bad]) assert.equal(await call(each), null);
+  assert.ok(await call(good));
+});
+
+test('a certificate that has only the name of a revoked authority does not hide it', async () => {
+  const flags = [
+    ...flagsOf('client', good, root.certFile),
+    `--client-crl-file=${written('a.crl', listsBad)}`,
+  ];
+  const { checkCaller } = readCertificates(filesOf('client', flags));
+  const [shown, issuerCertificate] = [below, new Authority(root)].map(({ cert }) =>
+    new X509Certificate(cert).toLegacyObject(),
+  );
+  const fault = await checkCaller?.({ ...shown, issuerCertificate } as never, undefined);
+  assert.match(String(fault), /cannot be verified/);
+});
+
+test('a list that is cut off, or is no list, revokes everything and is reported', () => {
+  const der = derOf(listsBad);
+  const wrong = [root.cert, derOf(String(root.cert)), listsBad.slice(0, -60)];
+  for (let length = 0; length < der.length; length += 7) wrong.push(der.subarray(0, length));
+  for (const contents of wrong) {
+    assert.match(String(new RevocationList(written('cut.crl', contents)).serials), /no complete/);
+  }
+  const world = told();
+  const file = join(directory, 'cut.crl');
+  const files = filesOf('peer', [
+    ...flagsOf('peer', good, root.certFile),
+    `--peer-crl-file=${file}`,
+  ]);
+  watchCertificates({
+    ...{ ...world, peerTls: readCertificates(files), clientTls: null },
+    ...{ renewPeerTls: () => {}, renewClientTls: () => {} },
+    flags: {
+      peerTls: files,
+      clientTls: null,
+      undoneChecks: new Map(),
+      advertisePeerUrls: [],
+      advertiseClientUrls: [],
+    },
+  });
+  assert.match(world.textOf(`certificate:${file}`), /list cannot be used.*every certificate/);
+});
+
+test('only clients for an allowed host get in, also with the authorities of the system', async (t) => {
+  const { call, textOf } = await clientPort(t, [
+    ...['--trusted-ca-file=', '--client-cert-auth'],
+    '--client-cert-allowed-hostname=other,A.db.example',
+  ]);
+  assert.ok(await call(good));
+  for (const each of [bad, bad, {}]) assert.equal(await call(each), null);
+  assert.match(textOf('client-tls:host'), /but for IP Address:192.0.2.1/);
+});
+
+test('a file may have certificate and key, CRLF and byte order marks', async (t) => {
+  const parts = [below.key, below.cert, intermediate.cert].map((part) => `\ufeff${part}`);
+  const both = written('both.pem', parts.join('').replaceAll('\n', '\r\n'));
+  const ca = written('ca.pem', `\ufeff${root.cert}`.replaceAll('\n', '\r\n'));
+  const { call } = await clientPort(t, flagsOf('client', { certFile: both, keyFile: both }, ca));
+  assert.ok(await call(good));
+});
+
+const member = (shown: Certificate, ...flags: readonly string[]): Certificates =>
+  readCertificates(filesOf('peer', [...flagsOf('peer', shown, root.certFile), ...flags]));
+
+/** What a member is told that asks another one for its introduction, or opens a link to it. */
+async function outcome(caller: Certificates, called: Certificates): Promise<string> {
+  const addresses = await freeAddresses('a', 'b');
+  const clock = stoppedClock;
+  const b = await openStation('b', addresses, {
+    tls: called,
+    clock,
+    introduction: async () => 'welcome',
+  });
+  const a = await openStation('a', addresses, { tls: caller, clock });
+  const address = parseAddress(addresses['b'] ?? '');
+  const reply = await askNode({
+    address,
+    cluster: 'test',
+    from: 'a',
+    tls: caller,
+    clock,
+    timeoutMs: 1,
+  });
+  const text = reply.kind === 'answer' ? reply.text : reply.reason;
+  const ofLink = (): string | undefined =>
+    a.told.find((line) => /^(\w*connected|refused by) b/.test(line));
+  await until('the link has an outcome', () => ofLink() !== undefined);
+  const link = ofLink() ?? '';
+  await Promise.all([a.links.close(), b.links.close()]);
+  assert.ok(link.endsWith(text === 'welcome' ? 'connected b' : text), link);
+  if (reply.kind === 'answer') return text;
+  return `${text} | ${linkProblem(reply, { name: 'b', url: 'https://b:1' }, true).remedy}`;
+}
+
+for (const [flag, refusal] of [
+  [`--peer-crl-file=${written('peers.crl', listsBad)}`, /is revoked.*--peer-crl-file/],
+  ['--peer-cert-allowed-cn=other,good', /not allowed: "bad".*--peer-cert-allowed-cn/],
+  ['--peer-cert-allowed-hostname=a.db.example', /no host that.*--peer-cert-allowed-hostname/],
+  ['--peer-skip-client-san-verification=false', /not for the \w+ 127.0.0.1.*a certificate for/],
+] as const) {
+  test(`members check each other in both directions: ${flag.split('=', 1)}`, async () => {
+    const strict = member(good, flag);
+    assert.equal(await outcome(strict, strict), 'welcome');
+    assert.match(await outcome(member(bad), strict), refusal);
+    assert.match(await outcome(strict, member(bad)), refusal);
+  });
+}
+
+test('by default, members do not compare certificates with addresses', async () => {
+  assert.equal(await outcome(member(bad), member(bad)), 'welcome');
+});
+
+test('a member may call with another certificate', async () => {
+  const caller = member(
+    bad,
+    `--peer-client-cert-file=${good.certFile}`,
+    `--peer-client-key-file=${good.keyFile}`,
+  );
+  assert.equal(await outcome(caller, member(good, '--peer-cert-allowed-cn=good')), 'welcome');
+});
+
+test("without an authority, callers need no certificate, and check the host with the system's", async () => {
+  const { peerTls } = parseMemberFlags(['--initial-advertise-peer-urls=https://proxy:1'], {});
+  assert.ok(peerTls);
+  const anonymous = readCertificates(peerTls);
+  const without = '--peer-trusted-ca-file=';
+  assert.equal(await outcome(anonymous, member(good, without)), 'welcome');
+  assert.match(await outcome(anonymous, member(bad, without)), /not for the host/);
+  assert.match(await outcome(anonymous, member(below, without)), /not trusted/);
+  assert.match(await outcome(anonymous, member(good)), /has no certificate/);
+});
+
+test('a member tells the name that it calls, and no address', async (t) => {
+  const names: unknown[] = [];
+  const server = createServer(good, (socket) => {
+    names.push((socket as { readonly servername?: unknown }).servername);
+    socket.destroy();
+  });
+  t.after(() => server.close());
+  const { port } = parseAddress(addressOf(await listening(server)));
+  for (const host of ['localhost', '127.0.0.1']) {
+    const address = { host, port, isPlain: false };
+    await askNode({
+      address,
+      cluster: '',
+      from: '',
+      tls: member(good),
+      clock: stoppedClock,
+      timeoutMs: 1,
+    });
+  }
+  assert.deepEqual(names, ['localhost', false]);
+});
+
+const certificateFor = (...hosts: readonly string[]): X509Certificate =>
+  new X509Certificate(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert);
+
+test('a wildcard stands for one label, and a comma in a name does not make two', () => {
+  const certificate = certificateFor('*.Local', '[::1]', 'x, DNS:forged');
+  const hosts = ['a.local.', '[::1]', '0::1', 'a.b.local', 'local', 'forged', '127.0.0.1'];
+  assert.deepEqual(
+    hosts.filter((host) => isFor(certificate, host)),
+    hosts.slice(0, 3),
+  );
+});
+
+test('a caller fits its address by a name in either direction, without waiting for other names', async () => {
+  const resolver = {
+    addressesOf: (name: string) =>
+      name === 'slow'
+        ? new Promise<never>(() => {})
+        : Promise.resolve([name === 'a' ? '192.0.2.1' : '']),
+    nameOf: async (address: string) =>
+      address === '192.0.2.2' ? 'b.pods.example' : Promise.reject(new Error('unknown')),
+  };
+  const may = (address: string, ...hosts: string[]) =>
+    mayCallFrom(certificateFor(...hosts), address, resolver);
+  assert.ok(await may('192.0.2.1', 'slow', 'a'));
+  assert.ok(await may('192.0.2.2', '*.example'));
+  assert.ok(await mayCallFrom(new X509Certificate(root.cert), '192.0.2.3', resolver));
+  assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
+});

@@ -40,7 +40,10 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
                                  the certificates for https addresses of members
   --auto-tls, --peer-auto-tls    make certificates for https addresses, which nobody can check
   --self-signed-cert-validity N  for how many years (1)
-  --tls-min-version V            TLS1.2 or TLS1.3 (TLS1.2)
+  --client-crl-file F, --peer-crl-file F     refuse these revoked certificates
+  --peer-cert-allowed-cn NAMES   members must have one of these common names
+  --tls-min-version V, --tls-max-version V   TLS1.2 or TLS1.3 (both are on)
+  --cipher-suites NAMES          the suites of TLS 1.2, as Go names them
   --auth-token jwt,sign-method=M,priv-key=F,pub-key=F,ttl=D
                                  sign tokens, which all members with the key know (simple)
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)

@@ -70,7 +70,7 @@ function clientTlsOf(
     return null;
   }
   const files = filesOf('client', given, urls, protocol);
-  // etcd forgets the authority with --auto-tls. That would let in clients that are refused today.
+  // etcd forgets the authority with --auto-tls. The store keeps the check that it asks for.
   const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
   return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
 }
@@ -135,7 +135,11 @@ function filesOf(
 
 function hostsOf(urls: readonly string[]): string[] {
   const secure = urls.filter(isSecure);
-  return [...new Set((secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')))];
+  return [
+    ...new Set(
+      (secure.length > 0 ? secure : urls).map((url) => hostOf(url).replace(/^.*\/|:\d+$/g, '')),
+    ),
+  ];
 }
 
 function pairOf(given: Given, certName: ValueName, keyName: ValueName): KeyPair | null {
@@ -177,12 +181,15 @@ function remarkOnOpenness(side: Side, given: Given, files: CertificateFiles): vo
   const { ca } = namesOf(side);
   const hasNames = rules.commonNames.length + rules.hosts.length > 0;
   const warn = (msg: string, cause: string): void => {
-    const remedy = `give --${ca}, with an authority that signs only for this cluster`;
+    const remedy = `use certificates of an authority that signs only for this cluster, and name it in --${ca}`;
     given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
   };
   if (isDemanded && trustsSystem && !hasNames) {
     warn('every authority of the system is trusted', `the ${side} port has no --${ca}`);
-  } else if (!isDemanded && side === 'peer' && files.own === null) {
-    warn('everyone who reaches the peer port can act as a member', `there is no --${ca}`);
+  } else if (!isDemanded && side === 'peer') {
+    const cause = files.own
+      ? 'no member can check certificates of --peer-auto-tls'
+      : `there is no --${ca}`;
+    warn('everyone who reaches the peer port can act as a member', cause);
   }
 }

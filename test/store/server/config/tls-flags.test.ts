@@ -50,6 +50,7 @@ test('callers need a certificate as in etcd, and a port that is open against a f
     [`${peers} ${peerPair} --peer-client-cert-auth`, 'peer', true, /^every authority/],
     [`${peers} ${peerPair} --peer-trusted-ca-file=a --peer-client-cert-auth=0`, 'peer', true, /^$/],
     [`${peers} --peer-auto-tls --peer-trusted-ca-file=a`, 'peer', false, /--peer-auto-tls is on/],
+    [`${peers} --peer-auto-tls`, 'peer', false, /^everyone who reaches the peer port can act/],
     ['--peer-client-cert-auth --peer-trusted-ca-file=a', 'peer', false, /is https/],
   ];
   for (const [line, side, isDemanded, told] of table) {

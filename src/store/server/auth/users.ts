@@ -67,8 +67,11 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
   };
   /** Without a leader, operators still learn what is wrong. */
   const isOfOperator = forOperators.has(path) || path === snapshotPath;
+  /** The log that a member applies after its start may turn the check of users on. */
+  const mayCheckUsers = (): boolean =>
+    !member.hasCaughtUp && !machine.access.isEnabled && !forOperators.has(path);
   const mustWait = (): boolean =>
-    (machine.isRestorePending || !member.takesPart) &&
+    (machine.isRestorePending || !member.takesPart || mayCheckUsers()) &&
     !(isOfOperator && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
     if (path === watchPath) return checkLocalToken(call);

@@ -108,7 +108,7 @@ export function historyFindings(picture: Picture): Finding[] {
   const isLeft = isNever || main.uncompactedSeconds >= abandonedSeconds;
   if (main.isBrief || main.compactsRegularly || !isLeft) return [];
   const isLarge = shareOf(fullestOf(picture)) >= longHistory.share;
-  if (length < notableRevisions && !isLarge) return [];
+  if (length === 0 || (length < notableRevisions && !isLarge)) return [];
   const since = counted(Math.floor(main.uncompactedSeconds / 3600), 'hour');
   return [
     {

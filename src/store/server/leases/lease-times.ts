@@ -173,6 +173,8 @@ export class LeaseTimes {
     if (logging !== null) {
       return void logging.then((isLogged) => isLogged && this.#answer(isRenewal, ids, done));
     }
+    // The read below may wait behind a long deletion. Meanwhile the leases must not end.
+    if (isRenewal) for (const id of ids) leaseClock.renew(id);
     const isLate = (): boolean => clock.now() - startMs > allowanceMs;
     const read = (): void => {
       // A later leader may have begun to count since the confirmation.

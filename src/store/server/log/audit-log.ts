@@ -168,7 +168,7 @@ export class AuditLog {
         all.delete(revocation);
         if (all.size === 0) this.#revocations.delete(id);
         const keys = end.outcome === 'done' ? revocation.get(end.revision) : undefined;
-        this.#write(request, end, { ...request.subject, ...keys });
+        this.#write(request, end, { lease: hexOf(id), ...keys });
       };
       // A follower may get the leader's answer before it has applied the command.
       if (end.outcome !== 'done' || revocation.has(end.revision)) write();

@@ -47,6 +47,7 @@ test('a certificate tells the user of a stream that has begun before users are c
     ...{ node: 'n1', cluster: 'c', machine: machine as unknown as StoreMachine },
     replica: { status: () => ({ currentTerm: 1 }) } as unknown as MemberOptions['replica'],
   });
+  member.hasCaughtUp = true;
   const call = { certificateName: root, metadata: () => undefined } as unknown as StreamCall;
   const handle = () => ({ onMessage() {}, onEnd() {} });
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
@@ -57,6 +58,21 @@ test('a certificate tells the user of a stream that has begun before users are c
   access.grantRole(root, root);
   access.enable();
   member.rightsOf(call)?.demandRoot();
+});
+
+test('after a restart, no stream begins before the log has said whether users are checked', () => {
+  const waiting: (() => void)[] = [];
+  const member = {
+    ...{ takesPart: true, hasCaughtUp: false, replica: { leader: null } },
+    machine: { access: new AccessControl(), roster: { corrupt: new Set() } },
+    query: (read: () => void) => waiting.push(read),
+  } as unknown as Member;
+  const handle = () => assert.fail('it has begun');
+  const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
+  const method = withUsers([['/Observe', { kind: 'stream', handle }]], options).get('/Observe');
+  assert.equal(method?.kind, 'stream');
+  method.handle({ metadata: () => undefined } as unknown as StreamCall);
+  assert.equal(waiting.length, 1);
 });
 
 test('a stream whose early message is malformed frees what its earlier messages have begun', () => {

@@ -151,6 +151,8 @@ test('a history that nothing compacts is a note, and later needs attention', () 
   assert.deepEqual(outline(three({ revision: 200_000 })), ['attention', 1, never]);
   assert.deepEqual(outline(three({ stateBytes: 300_000 })), ['attention', 1, never]);
   assert.deepEqual(outline(three({ revision: 200_000, compactsRegularly: true })), ['well', 1]);
+  const idle = { revision: 5, compactRevision: 5, uncompactedSeconds: 30 * 3600 };
+  assert.deepEqual(outline(three({ ...idle, stateBytes: 300_000 })), ['well', 1]);
   const byClients = { revision: 200_000, compactRevision: 5 };
   assert.deepEqual(outline(three(byClients)), ['well', 1]);
   assert.deepEqual(outline(three({ ...byClients, uncompactedSeconds: 30 * 3600 })), [

@@ -8,6 +8,8 @@ import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
+import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
+import type { Member } from '../../../../src/store/server/member.ts';
 import { countRetained } from '../../../retained.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
@@ -52,6 +54,27 @@ test('a lease ends after its time, and later if it is renewed', async () => {
   assert.equal(keyspace.leases.size, 1);
   await clock.advance(510);
   assert.equal(keyspace.leases.size, 0);
+});
+
+test('a lease that is being renewed does not end while reads wait behind a long command', async () => {
+  const { clock, keyspace, leaseClock, grant } = start();
+  const member = { node: 'a', replica: { leader: 'a' }, machine: { keyspace }, query() {} };
+  const times = new LeaseTimes({
+    member: member as unknown as Member,
+    leaseClock,
+    clock,
+    tell() {},
+  });
+  leaseClock.lead(1);
+  grant(1n, 2);
+  times.ask(
+    true,
+    1n,
+    () => assert.fail('answered'),
+    () => {},
+  );
+  await clock.advance(6000);
+  assert.equal(keyspace.leases.size, 1);
 });
 
 test('whatever happens, each lease lasts as long as promised, and ends in the end', async () => {

@@ -135,6 +135,23 @@ test('each kind of change gets one line without its value, and a restart repeats
   assert.deepEqual(linesIn(file), before);
 });
 
+test('a lock without a lease that is given up is logged as a deletion', async () => {
+  const file = join(directory, 'lock');
+  const members = await Members.start(1, ['--audit-log', file]);
+  const [port = 0] = members.ports;
+  const next = follow(file);
+  const lock = { name: base64('l') };
+  await post(port, 'lock/lock', lock);
+  await next(2);
+  const giveUp = new AbortController();
+  const request = { method: 'POST', body: JSON.stringify(lock), signal: giveUp.signal };
+  const waiting = fetch(`http://127.0.0.1:${port}/v3/lock/lock`, request);
+  await next(2);
+  giveUp.abort();
+  await assert.rejects(waiting);
+  assert.match(JSON.stringify(await next()), /"keys":\[\{"action":"delete","key":"l\/\w+"\}\]/);
+});
+
 test('a flood of refused requests is counted, and not listed', async () => {
   const file = join(directory, 'flood');
   const members = await Members.start(1, ['--audit-log', file]);

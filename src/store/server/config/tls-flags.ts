@@ -36,9 +36,9 @@ const namesOf = (side: Side) => {
 
 /** @throws FlagFault */
 export function tlsOf(given: Given, addresses: AddressFlags): TlsFlags {
-  const { listenClientUrls, listenMetricsUrls, listenPeerUrls } = addresses;
+  const { listenClientUrls, listenPeerUrls } = addresses;
   const protocol = protocolOf(given);
-  const clientTls = clientTlsOf(given, [...listenClientUrls, ...listenMetricsUrls], protocol);
+  const clientTls = clientTlsOf(given, addresses, protocol);
   const peerTls = peerTlsOf(given, addresses, protocol);
   const undoneChecks = new Map<string, Problem>();
   for (const [side, files, urls] of [
@@ -61,15 +61,16 @@ function ignore(given: Given, names: readonly FlagName[], reason: string): void 
 
 function clientTlsOf(
   given: Given,
-  urls: readonly string[],
+  { listenClientUrls, listenMetricsUrls, advertiseClientUrls }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
+  const urls = [...listenClientUrls, ...listenMetricsUrls];
   ignore(given, ['client-cert-file', 'client-key-file'], 'the gateway needs no connection');
   if (!urls.some(isSecure)) {
     ignore(given, ['auto-tls', 'cert-file', 'key-file'], 'no address for clients is https');
     return null;
   }
-  const files = filesOf('client', given, urls, protocol);
+  const files = filesOf('client', given, urls, advertiseClientUrls, protocol);
   // etcd forgets the authority with --auto-tls. The store keeps the check that it asks for.
   const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
   return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
@@ -81,12 +82,11 @@ function peerTlsOf(
   protocol: Protocol,
 ): CertificateFiles | null {
   const called = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
-  const files = filesOf('peer', given, listenPeerUrls, protocol);
+  const files = filesOf('peer', given, listenPeerUrls, called, protocol);
   const { pair, ca, rules, own } = files;
   if (own !== null) {
     const none = { ...rules, commonNames: [], hosts: [] };
-    const hosts = hostsOf([...listenPeerUrls, ...called]);
-    return { ...files, ca: null, crl: null, rules: none, own: { ...own, hosts } };
+    return { ...files, ca: null, crl: null, rules: none };
   }
   const callerPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
   // Members get their certificates before the first of them moves to https.
@@ -106,6 +106,7 @@ function filesOf(
   side: Side,
   given: Given,
   listenUrls: readonly string[],
+  calledUrls: readonly string[],
   protocol: Protocol,
 ): CertificateFiles {
   const names = namesOf(side);
@@ -129,7 +130,9 @@ function filesOf(
     ca: given.text(names.ca) || null,
     crl: given.text(names.crl) || null,
     rules: { commonNames, hosts, checksCalledHost: false, checksCallerAddress: false },
-    own: isOwn ? { hosts: hostsOf(listenUrls), validityMs: years * 365 * 24 * unitsMs.h } : null,
+    own: isOwn
+      ? { hosts: hostsOf([...listenUrls, ...calledUrls]), validityMs: years * 365 * 24 * unitsMs.h }
+      : null,
   };
 }
 

@@ -57,7 +57,10 @@ export function watchCertificates(options: CertificateWatchOptions): void {
       sides.flatMap(({ uses }) => uses),
       timeOfDayMs(),
     );
-    for (const [file, problem] of unusable) found.set(file, problem);
+    for (const [file, problem] of unusable) {
+      // The certificate that stays in use keeps its own problem.
+      found.set(found.has(file) ? `${file}:new` : file, problem);
+    }
     for (const file of new Set([...reported.keys(), ...found.keys()])) {
       problems.set(`certificate:${file}`, found.get(file) ?? null);
     }

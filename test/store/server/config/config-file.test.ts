@@ -105,6 +105,11 @@ test('what etcd passes over in silence gets a warning', () => {
   assert.deepEqual(warnings(read('# nothing\n')), ['--config-file: etcd.yml has no settings']);
 });
 
+test('the names that certificates need are lists', () => {
+  const { clientTls } = read(byHand.replace('auto-tls: false', 'allowed-cn:\n  - a\n  - b'));
+  assert.deepEqual(clientTls?.rules.commonNames, ['a', 'b']);
+});
+
 test('what is wrong is refused with its file and line', () => {
   const wrong: [contents: string | Buffer, reason: RegExp][] = [
     ['name: a\n\tdata-dir: b', /etcd.yml:2: indent with spaces/],

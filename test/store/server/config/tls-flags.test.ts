@@ -13,11 +13,12 @@ const peerPair = '--peer-cert-file=c --peer-key-file=k';
 
 test('certificates that a member makes are for all its addresses, and in its data directory', () => {
   const { clientTls, peerTls } = parse(`--auto-tls --data-dir=/data --self-signed-cert-validity=2
-    --listen-client-urls=https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378`);
+    --listen-client-urls=https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378
+    --advertise-client-urls=https://db:2379`);
   assert.equal(peerTls, null);
   assert.equal(clientTls?.pair?.key, '/data/fixtures/client/key.pem');
   assert.deepEqual(clientTls?.own, {
-    hosts: ['10.0.0.1', '[::1]'],
+    hosts: ['10.0.0.1', '[::1]', 'db'],
     validityMs: 2 * 365 * 86_400_000,
   });
 });

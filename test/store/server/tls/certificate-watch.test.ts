@@ -99,6 +99,19 @@ test('files that cannot be used are reported, unless the next look finds them wh
   assert.equal(aboutCert(), '');
 });
 
+test('a renewal that fails does not hide that the earlier certificate expires', async (t) => {
+  const { clock, key, problems } = watched(t, valid(-340, 25));
+  rmSync(key);
+  await clock.advance(10_000);
+  assert.match(
+    problems.open
+      .map(({ what }) => what)
+      .sort()
+      .join(),
+    /expires soon.*stays in use/,
+  );
+});
+
 test('each kind of failed handshake of clients is one problem, and a probe is none', async (t) => {
   const { problems, textOf } = told();
   const server = createServer({ ...own, ca: own.cert, requestCert: true });

@@ -63,6 +63,7 @@ const product: { readonly [folder: string]: Rule } = {
         'store/api',
         'store/mvcc',
         'store/bolt',
+        'store/client',
         'lsm',
         'identity',
         'transport',

@@ -22,7 +22,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --config-file FILE             etcd's YAML or JSON, instead of its flags and variables
   --name NAME                    this member's name (default)
   --data-dir DIR                 its data (raftwright.data)
-  --listen-client-urls URLS      where it serves clients (http://127.0.0.1:2379)
+  --listen-client-urls URLS      where it serves clients: http, https, unix, unixs (http://127.0.0.1:2379)
   --advertise-client-urls URLS   where clients reach it, if that differs
   --listen-client-http-urls URLS more addresses for clients, for example for HTTP alone
   --listen-metrics-urls URLS     more addresses for /metrics and health checks, without keys
@@ -31,6 +31,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --initial-cluster-state S      existing for a member that was added to a running cluster (new)
   --initial-cluster-token TEXT   the cluster's own name, if several run on one network
   --initial-advertise-peer-urls URLS  where other members reach it (as in --initial-cluster)
+  --discovery-srv DOMAIN         find the members in the SRV records _etcd-server[-ssl]._tcp.DOMAIN
+  --discovery-endpoints LIST, --discovery-token TEXT
+                                 find the members at another store, where each one registers
   --rejoin                       if its data is lost or outdated, replace its former self
   --strict-reconfig-check=false  also change members if that leaves no working majority
   --cert-file F, --key-file F    the certificate for https addresses of clients
@@ -52,6 +55,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --preferred-leader NAME        this member leads whenever it is up to date
   --snapshot-count N             take a snapshot after about N log entries (100000)
   --max-request-bytes N          the longest request (1572864)
+  --max-concurrent-streams N     the most open calls of one connection (50000)
+  --grpc-keepalive-interval D, --grpc-keepalive-timeout D
+                                 ping a client after this silence (2h), and wait so long (20s)
   --max-txn-ops N                the most operations in a transaction (128)
   --quota-backend-bytes N        how large the state may become; -1: no limit (2147483648)
   --memory-bytes SIZE            the memory that it may use, such as 512MiB (the limit of its

@@ -75,7 +75,7 @@ export class GrpcClient {
 
   /** Makes the server send something. */
   ping(): void {
-    this.#connection.output.ping(Buffer.alloc(8), false);
+    this.#connection.ping();
   }
 
   /** @throws GrpcError when the call fails */

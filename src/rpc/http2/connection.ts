@@ -27,6 +27,7 @@ import {
   maxUnreadBytes,
   streamWindowBytes,
 } from './limits.ts';
+import { PingMeter } from './ping-meter.ts';
 import {
   ConnectionFault,
   defaultWindowBytes,
@@ -53,7 +54,14 @@ export interface ConnectionOptions {
   readonly streams?: Share;
   /** The other side takes no more streams. Those with which it has not begun are reset next. */
   readonly onGoAway?: () => void;
+  /** The most streams that a client may have open, if that is below the usual limit. */
+  readonly maxStreams?: number | undefined;
+  /** The least time between two pings of a client that gets no data, in milliseconds. Default: 0. */
+  readonly pingPauseMs?: number | undefined;
 }
+
+/** Tells the answer to this ping from those to others. */
+const closingPing = Buffer.from('closing.');
 
 export class Connection implements StreamConnection {
   readonly #socket: Socket;
@@ -71,6 +79,8 @@ export class Connection implements StreamConnection {
   #receiveWindow = connectionWindowBytes;
   readonly #idleFrames = new FloodMeter(maxIdleFrames);
   readonly #cancelled = new FloodMeter(maxCancelled);
+  readonly #pings: PingMeter;
+  readonly #maxStreams: number;
   #isClosing = false;
   #isEnded = false;
   #onPong: (() => void) | null = null;
@@ -78,6 +88,8 @@ export class Connection implements StreamConnection {
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#pings = new PingMeter(options.pingPauseMs ?? 0);
+    this.#maxStreams = Math.min(options.maxStreams ?? maxStreams, maxStreams);
     this.ids = new StreamIds(options.isServer);
     this.output = new FrameWriter(socket);
     // Before the intake looks whether the socket is still busy.
@@ -87,7 +99,9 @@ export class Connection implements StreamConnection {
     if (!options.isServer) this.output.bytes(Buffer.from(preface));
     this.output.settings([
       [settings.initialWindowSize, streamWindowBytes],
-      options.isServer ? [settings.maxConcurrentStreams, maxStreams] : [settings.enablePush, 0],
+      options.isServer
+        ? [settings.maxConcurrentStreams, this.#maxStreams]
+        : [settings.enablePush, 0],
     ]);
     this.output.windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
@@ -148,7 +162,10 @@ export class Connection implements StreamConnection {
     }
     this.#blocks.check(frame);
     // The other side answers what it gets, by credit and pings.
-    if (this.output.hasNewData()) this.#idleFrames.clear();
+    if (this.output.hasNewData()) {
+      this.#idleFrames.clear();
+      this.#pings.clear();
+    }
     if (this.#idleFrames.add()) {
       throw new ConnectionFault(errors.enhanceYourCalm, 'too many frames without a use');
     }
@@ -182,14 +199,26 @@ export class Connection implements StreamConnection {
       case frames.pushPromise:
         throw new ConnectionFault(errors.protocolError, 'nothing can be pushed');
       case frames.ping:
-        if (frame.flags & flags.ack) return this.#onPong?.();
-        return this.output.ping(bytes.subarray(from, from + 8), true);
+        return this.#ping(bytes.subarray(from, from + 8), (frame.flags & flags.ack) !== 0);
       case frames.goAway:
         return this.#goneAway(uint31At(bytes, from));
       case frames.windowUpdate:
         return this.#windowUpdate(id, uint31At(bytes, from));
       default: // must be ignored
     }
+  }
+
+  #ping(payload: Buffer, isAnswer: boolean): void {
+    if (!isAnswer) {
+      this.output.ping(payload, true);
+      // gRPC's clients slow down when they read this text.
+      if (this.#pings.add()) throw new ConnectionFault(errors.enhanceYourCalm, 'too_many_pings');
+    } else if (payload.equals(closingPing)) this.#onPong?.();
+  }
+
+  /** Asks the other side for a sign of life. */
+  ping(): void {
+    this.output.ping(Buffer.alloc(8), false);
   }
 
   /** The other side ignores the streams after the last, and would never answer. */
@@ -270,7 +299,7 @@ export class Connection implements StreamConnection {
     if (known !== undefined) return this.#moreHeaders(known, headers, isEnd);
     if (this.ids.isLate(id)) return;
     this.ids.addRemote(id);
-    if (this.#isClosing || this.#streams.size >= maxStreams) {
+    if (this.#isClosing || this.#streams.size >= this.#maxStreams) {
       throw new StreamFault(errors.refusedStream, 'no more streams are taken');
     }
     if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
@@ -377,7 +406,7 @@ export class Connection implements StreamConnection {
       this.output.goAway(this.ids.lastRemote, errors.noError, '');
       this.#closeIfDone();
     };
-    this.output.ping(Buffer.from('closing.'), false);
+    this.output.ping(closingPing, false);
   }
 
   #closeIfDone(): void {

@@ -24,6 +24,7 @@ import { type Connection, connect } from '../../transport/index.ts';
 import { type Bootstrap, findBootstrap } from './cluster/bootstrap.ts';
 import { caughtUp } from './cluster/caught-up.ts';
 import { discardStore } from './cluster/discard.ts';
+import { withDiscovered } from './cluster/discovery.ts';
 import { DiskWatch } from './cluster/disk-watch.ts';
 import { Leadership } from './cluster/leadership.ts';
 import { Peers } from './cluster/peers.ts';
@@ -81,9 +82,10 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
   const credentials = await readCredentials(flags);
   const start = async (callers: readonly string[]): Promise<Running> => {
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
-    const bootstrap = await findBootstrap(flags, credentials.peerTls, clock, log, callers);
+    const whole = await withDiscovered(flags, clock, log);
+    const bootstrap = await findBootstrap(whole, credentials.peerTls, clock, log, callers);
     const running = new Running({
-      flags,
+      flags: whole,
       log,
       version,
       bootstrap,
@@ -173,6 +175,7 @@ class Running implements RunningMember {
     const { keysBytes, memtableBytes, tableBytes, cacheBytes } = memory;
     this.#clients = new Clients({
       memory,
+      keepalive: flags.keepalive,
       descriptors: () => descriptorsForClients(setup.maxFiles, this.#state.tableCount),
       clock: this.#timers,
       problems: this.#problems,
@@ -370,6 +373,8 @@ class Running implements RunningMember {
     const listener = await listen({
       ...address,
       hasPlain,
+      maxStreams: flags.maxStreams,
+      pingPauseMs: flags.pingPauseMs,
       methods,
       maxMessageBytes: maxRequestBytes + grpcOverheadBytes,
       observer: this.#metrics.calls,

@@ -121,7 +121,7 @@ async function searchCluster(
   callers: readonly string[],
   search: Search,
 ): Promise<Bootstrap> {
-  const { name, dataDir, initialCluster, isJoining } = flags;
+  const { founder: name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   const untilMs = clock.now() + searchMs;
   for (let asked = 1; ; asked++) {
@@ -187,7 +187,7 @@ async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
 
 function statedBootstrap({
   clusterToken: cluster,
-  name: node,
+  founder: node,
   initialCluster,
 }: MemberFlags): Bootstrap {
   return {

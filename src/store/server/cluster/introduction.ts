@@ -64,7 +64,7 @@ export async function ask(
 
 /** Finds the member that these flags describe. A rejoining member may have a new address, so its name also matches. */
 export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
-  const own = [...(flags.initialCluster.get(flags.name) ?? []), ...flags.advertisePeerUrls].map(
+  const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(
     hostOf,
   );
   return (

@@ -81,7 +81,7 @@ export class PeerDiscovery {
     }
     if (this.#isAsking || clock.now() < this.#nextRoundMs) return;
     const stated = [...flags.initialCluster].flatMap(([name, urls]) =>
-      name === flags.name ? [] : urls,
+      name === flags.founder ? [] : urls,
     );
     const isMissing = connected.length < addressBook.peers.size;
     const urls = new Set([

@@ -23,7 +23,7 @@ export interface PublishOptions {
 export function publish({ member, flags, clock, log, hasEnded }: PublishOptions): void {
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
-  const publication = { node, name, clientURLs, peerURLs: initialCluster.get(name) };
+  const publication = { node, name, clientURLs, peerURLs: initialCluster.get(flags.founder) };
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {
     if (hasEnded()) return;

@@ -1,8 +1,11 @@
 /** The flags that say where a member listens, and where the others are. */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
 import { unixAddress } from '../../../common/socket-address.ts';
 import { defaultHost } from './default-host.ts';
+import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
@@ -19,6 +22,10 @@ export interface AddressFlags {
   readonly advertisePeerUrls: readonly string[];
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
+  /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
+  readonly founder: string;
+  /** Not null: `initialCluster` has only this member until the others are discovered. */
+  readonly discovery: Discovery | null;
   /** The cluster runs already, and this member was added to it. */
   readonly isJoining: boolean;
   /** The permissions of Unix sockets for clients: those that the umask at the start allows. */
@@ -29,15 +36,19 @@ export interface AddressFlags {
 const defaultCluster = 'default=http://localhost:2380';
 
 /** @throws FlagFault */
-export function addressesOf(given: Given): AddressFlags {
+export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const name = given.text('name');
   const clientUrls = urlsOf(given, 'listen-client-urls');
   const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
   const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
-  const isDefault = given.text('initial-cluster') === defaultCluster && name !== 'default';
-  const stated = clusterOf(isDefault ? [] : given.list('initial-cluster'), isJoining);
-  if (stated.size > 0 && !stated.has(name)) {
-    throw new FlagFault(`--initial-cluster does not name this member, which is ${name}`);
+  const isDefault = given.text('initial-cluster') === defaultCluster;
+  const stated = clusterOf(given.list('initial-cluster'), isJoining);
+  const isStated = stated.size > 0 && !isDefault;
+  let discovery = discoveryOf(given, isStated);
+  if (isStated && !stated.has(name)) {
+    const reason = `--initial-cluster does not name this member, which is ${name}`;
+    if (!existsSync(join(dataDir, 'members.json'))) throw new FlagFault(reason);
+    discovery = { kind: 'impossible', reason };
   }
   const peers = urlsOf(given, 'initial-advertise-peer-urls');
   const advertisePeerUrls =
@@ -52,7 +63,9 @@ export function addressesOf(given: Given): AddressFlags {
     listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
     listenPeerUrls,
     advertisePeerUrls,
-    initialCluster: stated.size > 0 ? stated : new Map([[name, advertisePeerUrls]]),
+    initialCluster: isStated && stated.has(name) ? stated : new Map([[name, advertisePeerUrls]]),
+    founder: name,
+    discovery,
     isJoining,
     socketMode: 0o777 & ~process.umask(),
   };
@@ -88,8 +101,11 @@ function reachable(url: string): string {
   return url.replace(/^http:\/\/0\.0\.0\.0:/, () => `http://${defaultHost()}:`);
 }
 
-/** @param parts each as NAME=URL */
-function clusterOf(parts: readonly string[], isJoining: boolean): Map<string, string[]> {
+/**
+ * @param parts each as NAME=URL
+ * @throws FlagFault
+ */
+export function clusterOf(parts: readonly string[], isJoining: boolean): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const part of parts) {
     // `member add` prints earlier members without a name if they have never started.

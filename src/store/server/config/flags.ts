@@ -3,13 +3,19 @@
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import { type AddressFlags, addressesOf } from './address-flags.ts';
 import { type AuthFlags, authOf } from './auth-flags.ts';
+import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given, Remark } from './given.ts';
 import { type Environment, readFlags } from './read-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 import { type TuningFlags, tuningOf } from './tuning-flags.ts';
 
-export interface MemberFlags extends AddressFlags, TlsFlags, TuningFlags, AuthFlags {
+export interface MemberFlags
+  extends AddressFlags,
+    ConnectionFlags,
+    TlsFlags,
+    TuningFlags,
+    AuthFlags {
   readonly dataDir: string;
   readonly clusterToken: string;
   /** If this member has lost its data, it rejoins under the same name. */
@@ -41,14 +47,15 @@ export function parseMemberFlags(args: readonly string[], env: Environment): Mem
 }
 
 function flagsOf(given: Given): MemberFlags {
-  const addresses = addressesOf(given);
+  const addresses = addressesOf(given, given.text('data-dir'));
   return {
     ...addresses,
+    ...connectionsOf(given),
     dataDir: given.text('data-dir'),
     ...tlsOf(given, addresses),
     isRejoining: given.isOn('rejoin'),
     isReconfigChecked: given.isOn('strict-reconfig-check'),
-    clusterToken: given.text('initial-cluster-token'),
+    clusterToken: given.text('discovery-token') || given.text('initial-cluster-token'),
     ...tuningOf(given),
     ...authOf(given),
     logLevel: given.choice('log-level', logLevels),

@@ -68,6 +68,8 @@ export class Client implements Account {
   socket: ClientSocket;
   /** The bytes that wait for the client outside the socket. */
   queuedBytes: () => number = () => 0;
+  /** Null unless the client speaks HTTP/2. */
+  ping: (() => void) | null = null;
   hasCalled = false;
   /** When it was last seen to be in use. */
   activeMs: number;
@@ -76,6 +78,8 @@ export class Client implements Account {
   #readBytes = 0;
   #takenBytes = 0;
   #unreadBytes = 0;
+  #signOfLife = 0;
+  #silentLooks = 0;
   #isClosed = false;
 
   constructor(socket: ClientSocket, pools: Pools, nowMs: number, events: ClientEvents) {
@@ -118,6 +122,18 @@ export class Client implements Account {
     this.#takenBytes = takenBytes;
     this.#readBytes = bytesRead;
     this.progressMs = nowMs;
+  }
+
+  /**
+   * To be called regularly. Returns for how many calls the client has been silent. Progress in reading counts too,
+   * because the member reads nothing from a client that is far behind.
+   */
+  countSilence(): number {
+    const { bytesRead, bytesWritten, writableLength } = this.socket;
+    const sign = bytesRead + Math.floor((bytesWritten - writableLength) / progressBytes);
+    this.#silentLooks = sign === this.#signOfLife ? this.#silentLooks + 1 : 0;
+    this.#signOfLife = sign;
+    return this.#silentLooks;
   }
 
   closed(): void {

@@ -8,6 +8,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import { guaranteedBytes, Pool } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
+import type { Keepalive } from '../config/connection-flags.ts';
 import type { MemoryLimits } from '../config/memory.ts';
 import type { Problems } from '../log/problems.ts';
 import { Client, type ClientSocket, type Pools } from './client.ts';
@@ -28,6 +29,8 @@ export interface ClientsOptions {
   readonly memory: MemoryLimits;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
+  /** Left out or null: clients get no pings. */
+  readonly keepalive?: Keepalive | null;
   readonly clock: Pick<Clock, 'now' | 'every'>;
   readonly problems: Pick<Problems, 'note'>;
 }
@@ -118,6 +121,7 @@ export class Clients {
   #look(): void {
     const nowMs = this.#options.clock.now();
     for (const client of this.#open) client.look(nowMs);
+    this.#closeSilent();
     const { requests, answers } = this.#pools;
     if (requests.wasShort || answers.wasShort) this.#closeStalled(nowMs);
     requests.wasShort = false;
@@ -127,6 +131,21 @@ export class Clients {
     if (excess <= 0) return;
     const byUse = [...this.#open].sort((a, b) => a.activeMs - b.activeMs);
     for (const client of byUse.slice(0, excess)) this.#close(client);
+  }
+
+  /** Counts looks and not time, so that a pause of this process is not the silence of its clients. */
+  #closeSilent(): void {
+    const { keepalive } = this.#options;
+    if (!keepalive) return;
+    const looksOf = (ms: number): number => Math.max(2, Math.ceil(ms / lookMs));
+    const pingLooks = looksOf(keepalive.intervalMs);
+    const closeLooks = pingLooks + looksOf(keepalive.timeoutMs);
+    for (const client of this.#open) {
+      if (client.ping === null) continue;
+      const looks = client.countSilence();
+      if (looks === pingLooks) client.ping();
+      else if (looks >= closeLooks) this.#close(client);
+    }
   }
 
   /** Stalled clients may keep a quarter of the memory for requests and answers. Those with the most go first. */

@@ -16,7 +16,7 @@ import {
   serveCall,
 } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { Connection } from '../../../rpc/http2/connection.ts';
+import { Connection, type ConnectionOptions } from '../../../rpc/http2/connection.ts';
 import { preface } from '../../../rpc/http2/protocol.ts';
 import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
@@ -29,6 +29,7 @@ import type { Clients } from './clients.ts';
 
 export interface ListenerOptions
   extends SocketAddress,
+    Pick<ConnectionOptions, 'maxStreams' | 'pingPauseMs'>,
     Omit<GrpcServerOptions, 'openStreams' | 'account'> {
   readonly clients: Pick<Clients, 'admit'>;
   /** Left out: connections are not encrypted. */
@@ -240,6 +241,8 @@ function serveHttp2(
   const connection = new Connection(socket, {
     isServer: true,
     streams: client.calls,
+    maxStreams: options.maxStreams,
+    pingPauseMs: options.pingPauseMs,
     onClose,
     onStream(stream, headers) {
       client.hasCalled = true;
@@ -250,5 +253,6 @@ function serveHttp2(
     },
   });
   client.queuedBytes = () => connection.queuedBytes;
+  client.ping = () => connection.ping();
   return connection;
 }

@@ -1,0 +1,29 @@
+/** Notices a client that pings more often than it may, by the rule of gRPC's servers. */
+
+/** More early pings than this end a connection. */
+const maxEarlyPings = 2;
+
+export class PingMeter {
+  readonly #pauseMs: number;
+  #earlyPings = 0;
+  #lastMs: number | null = null;
+
+  /** @param pauseMs the least time between two pings */
+  constructor(pauseMs: number) {
+    this.#pauseMs = pauseMs;
+  }
+
+  /** Counts a ping. Returns whether there were too many. */
+  add(): boolean {
+    const nowMs = performance.now();
+    if (this.#lastMs !== null && nowMs - this.#lastMs < this.#pauseMs) this.#earlyPings++;
+    this.#lastMs = nowMs;
+    return this.#earlyPings > maxEarlyPings;
+  }
+
+  /** Called after data was sent. Clients answer data with pings, to measure the network. */
+  clear(): void {
+    this.#earlyPings = 0;
+    this.#lastMs = null;
+  }
+}

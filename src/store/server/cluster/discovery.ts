@@ -1,0 +1,37 @@
+/** Finds the first members of a cluster, if the flags do not name them. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Log } from '../log/logger.ts';
+import { Problems } from '../log/problems.ts';
+import { membersFile } from './bootstrap.ts';
+import { membersInDns } from './dns-discovery.ts';
+import { membersAtService } from './service-discovery.ts';
+
+/**
+ * The flags as if they had named the members. As in etcd, a member that has data discovers nothing.
+ *
+ * @throws Error saying what the operator can do
+ */
+export async function withDiscovered(
+  flags: MemberFlags,
+  clock: Clock,
+  log: Log,
+): Promise<MemberFlags> {
+  const { discovery } = flags;
+  if (discovery === null || existsSync(join(flags.dataDir, membersFile))) return flags;
+  if (discovery.kind === 'impossible') throw new Error(discovery.reason);
+  const timers = new TimerScope(clock);
+  const finding =
+    discovery.kind === 'dns'
+      ? membersInDns(discovery, flags.advertisePeerUrls)
+      : membersAtService(discovery, flags, timers, new Problems(timers, log));
+  const found = await finding.finally(() => timers.end());
+  log('info', 'the members were discovered', {
+    members: [...found.initialCluster.values()].join(),
+  });
+  return { ...flags, ...found };
+}

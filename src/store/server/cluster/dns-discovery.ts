@@ -1,0 +1,93 @@
+/** Reads the members of a cluster from SRV records, as etcd's --discovery-srv does. */
+
+import type { SrvRecord } from 'node:dns';
+import dns from 'node:dns/promises';
+import { readFile } from 'node:fs/promises';
+import { messageOf } from '../../../common/message-of.ts';
+import type { AddressFlags } from '../config/address-flags.ts';
+import type { DnsDiscovery } from '../config/discovery-flags.ts';
+import { hostOf, isPeerUrl, isSecure, socketAddressOf, urlOf } from '../config/urls.ts';
+
+export interface Names {
+  readonly resolveSrv: (name: string) => Promise<readonly SrvRecord[]>;
+  /** The IP addresses of a host. */
+  readonly lookup: (host: string) => Promise<readonly string[]>;
+  /** The text of resolv.conf. */
+  readonly settings: () => Promise<string>;
+}
+
+const systemNames: Names = {
+  resolveSrv: (name) => dns.resolveSrv(name),
+  lookup: async (host) => (await dns.lookup(host, { all: true })).map(({ address }) => address),
+  settings: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
+};
+
+/**
+ * Records have no names of members, and all members must agree on the node ids. So a node's id is its host and port.
+ * A host that does not resolve yet counts too, because otherwise members would found different clusters.
+ *
+ * @param advertised this member's peer URLs
+ * @throws Error when there are no records, or not exactly one of this member
+ */
+export async function membersInDns(
+  { domain, suffix }: DnsDiscovery,
+  advertised: readonly string[],
+  names: Names = systemNames,
+): Promise<Pick<AddressFlags, 'initialCluster' | 'founder'>> {
+  const settings = await names.settings();
+  const members = new Map<string, string>();
+  const faults: string[] = [];
+  // If a host has both kinds of records, this member's own scheme counts.
+  for (const hasTls of advertised.some(isSecure) ? [false, true] : [true, false]) {
+    const service = `_etcd-server${hasTls ? '-ssl' : ''}${suffix}._tcp.${domain}`;
+    for (const name of searched(service, settings)) {
+      const records = await names.resolveSrv(name).catch((error: unknown) => {
+        faults.push(messageOf(error));
+        return [];
+      });
+      const urls = records.map(({ name: host, port }) => urlOf(`${host}:${port}`, hasTls));
+      for (const url of urls.filter(isPeerUrl)) members.set(hostOf(url), url);
+      if (records.length > 0) break;
+    }
+  }
+  if (members.size === 0) {
+    throw new Error(`--discovery-srv finds no members in ${domain}: ${faults.join(', ')}`);
+  }
+  const founder = await ownOf([...members.values()], advertised, names);
+  const nodes = [...members].sort(([a], [b]) => (a < b ? -1 : 1));
+  return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
+}
+
+/** The names to try in turn (resolv.conf(5)). Node.js only uses the search list for addresses. */
+function searched(name: string, settings: string): string[] {
+  if (name.endsWith('.')) return [name];
+  const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
+  const longer = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
+  const leastDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
+  return name.split('.').length > leastDots ? [name, ...longer] : [...longer, name];
+}
+
+/** The node whose record has an advertised address, or else resolves to one. */
+async function ownOf(
+  urls: readonly string[],
+  advertised: readonly string[],
+  names: Names,
+): Promise<string> {
+  const matching = async (formsOf: (url: string) => Promise<string[]>): Promise<string[]> => {
+    const own = (await Promise.all(advertised.map(formsOf))).flat();
+    const forms = await Promise.all(urls.map(formsOf));
+    return urls.filter((_, at) => forms[at]?.some((form) => own.includes(form)));
+  };
+  const resolved = async (url: string): Promise<string[]> => {
+    const { host, port } = socketAddressOf(url);
+    const addresses = await names.lookup(host).catch(() => []);
+    return addresses.map((address) => `${isSecure(url)} ${address} ${port}`);
+  };
+  const named = await matching(async (url) => [urlOf(hostOf(url), isSecure(url))]);
+  const [own, ...more] = named.length > 0 ? named : await matching(resolved);
+  if (own !== undefined && more.length === 0) return hostOf(own);
+  throw new Error(
+    `--discovery-srv finds ${urls.join()}, and ${own === undefined ? 'none' : 'more than one'} of them is this ` +
+      `member, which is at ${advertised.join()}: correct the SRV records or --initial-advertise-peer-urls`,
+  );
+}

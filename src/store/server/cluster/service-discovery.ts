@@ -1,0 +1,105 @@
+/**
+ * etcd's v3 discovery. The operator puts the size of the cluster into another store, each member registers there, and
+ * the first ones are the cluster.
+ */
+
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import { isLasting } from '../../client/errors.ts';
+import { connect, type Entry, type StoreClient, StoreError } from '../../client/index.ts';
+import { type AddressFlags, clusterOf } from '../config/address-flags.ts';
+import type { ServiceDiscovery } from '../config/discovery-flags.ts';
+import type { Problems } from '../log/problems.ts';
+import { wait } from '../state/pauses.ts';
+
+type Self = Pick<AddressFlags, 'name' | 'advertisePeerUrls'>;
+
+/** The time between two looks at the registry, in milliseconds. */
+const pauseMs = 500;
+
+/**
+ * Waits until all members have registered, as long as it takes.
+ *
+ * @throws Error when the service refuses, has no size, or the cluster is full
+ */
+export async function membersAtService(
+  discovery: ServiceDiscovery,
+  self: Self,
+  clock: Clock,
+  problems: Pick<Problems, 'set'>,
+): Promise<Pick<AddressFlags, 'initialCluster'>> {
+  const store = clientOf(discovery);
+  try {
+    for (;;) {
+      const found = await register(store, discovery.token, self).catch((error: unknown) => {
+        if (!(error instanceof StoreError)) throw error;
+        if (isLasting(error)) throw new Error(`the discovery service refuses: ${error.message}`);
+        return error.message;
+      });
+      if (typeof found !== 'string') {
+        problems.set('discovery', null);
+        return { initialCluster: found };
+      }
+      problems.set('discovery', {
+        what: 'the members are not discovered yet',
+        cause: found,
+        remedy: 'start all members with this --discovery-token, and check --discovery-endpoints',
+      });
+      await wait(clock, pauseMs);
+    }
+  } finally {
+    store.close();
+  }
+}
+
+function clientOf(discovery: ServiceDiscovery): StoreClient<string> {
+  const { endpoints, timeoutMs, files, auth, isSecure, isVerified } = discovery;
+  const read = Object.entries(files).flatMap(([name, path]) =>
+    path ? [[name, readFileSync(path)]] : [],
+  );
+  const tls = { ...Object.fromEntries(read), rejectUnauthorized: isVerified };
+  const hasTls = isSecure && !endpoints.some((endpoint) => endpoint.startsWith('http://'));
+  return connect({ endpoints, timeoutMs, ...(hasTls && { tls }), ...(auth && { auth }) });
+}
+
+/** Returns the members, or why they are not known yet. */
+async function register(
+  store: StoreClient<string>,
+  token: string,
+  { name, advertisePeerUrls: urls }: Self,
+): Promise<AddressFlags['initialCluster'] | string> {
+  const registry = posix.join('/_etcd/registry', token, '/');
+  const size = Number(await store.get(`${registry}_config/size`));
+  if (!Number.isInteger(size) || size < 1) {
+    throw new Error(`the discovery service needs the number of members in ${registry}_config/size`);
+  }
+  const prefix = `${registry}members/`;
+  // A member that starts again finds its own key.
+  const key =
+    prefix +
+    createHash('sha1')
+      .update([...urls].sort().join('') + token)
+      .digest('hex')
+      .slice(0, 16);
+  const value = urls.map((url) => `${name}=${url}`).join();
+  if ((await store.get(key)) !== value) await store.put(key, value);
+  const all: Entry<string>[] = [];
+  for await (const entry of store.range({ prefix })) if (entry.value.includes('=')) all.push(entry);
+  const first = all.sort((a, b) => a.createRevision - b.createRevision).slice(0, size);
+  if (first.length < size) return `${first.length} of ${size} members have registered`;
+  if (!first.some((entry) => entry.key === key)) {
+    throw new Error(
+      `the cluster of this --discovery-token is full: it has ${size} members already`,
+    );
+  }
+  const members = clusterOf(
+    first.flatMap((entry) => entry.value.trim().split(',')),
+    false,
+  );
+  if (members.size === size) return members;
+  throw new Error(
+    'members have registered under the same --name: give each its own, and use a new --discovery-token',
+  );
+}

@@ -1,0 +1,37 @@
+/** The flags for the connections of clients. */
+
+import type { ValueName } from './flag-table.ts';
+import type { Given } from './given.ts';
+
+/** When a silent connection of HTTP/2 gets a ping, and how long it has to answer. In milliseconds. */
+export interface Keepalive {
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+}
+
+export interface ConnectionFlags {
+  /** Null: clients get no pings. */
+  readonly keepalive: Keepalive | null;
+  /** The least time between two pings of a client, in milliseconds; 0 for any. */
+  readonly pingPauseMs: number;
+  /** The most streams that one connection may have open. */
+  readonly maxStreams: number;
+}
+
+const mostStreams = 2 ** 32 - 1;
+
+/** @throws FlagFault */
+export function connectionsOf(given: Given): ConnectionFlags {
+  given.ignore('socket-reuse-address', 'a port can always be used again at once after a restart');
+  given.ignore('socket-reuse-port', 'each port belongs to one process');
+  const msOf = (name: ValueName): number =>
+    given.text(name).startsWith('-') ? 0 : given.duration(name, 0);
+  const intervalMs = msOf('grpc-keepalive-interval');
+  const timeoutMs = msOf('grpc-keepalive-timeout');
+  return {
+    keepalive: intervalMs > 0 && timeoutMs > 0 ? { intervalMs, timeoutMs } : null,
+    // etcd's default cuts off clients that do no harm. Floods of pings are limited in any case.
+    pingPauseMs: given.has('grpc-keepalive-min-time') ? msOf('grpc-keepalive-min-time') : 0,
+    maxStreams: given.count('max-concurrent-streams', 0, mostStreams) || mostStreams,
+  };
+}

@@ -1,0 +1,87 @@
+/** The flags that say how a member without data finds the others, if --initial-cluster does not name them. */
+
+import { FlagFault } from './flag-values.ts';
+import type { Given } from './given.ts';
+
+/** The SRV records of a domain name the members. */
+export interface DnsDiscovery {
+  readonly kind: 'dns';
+  readonly domain: string;
+  /** What follows `_etcd-server` and `_etcd-server-ssl`. */
+  readonly suffix: string;
+}
+
+/** The members register at another store. */
+export interface ServiceDiscovery {
+  readonly kind: 'service';
+  readonly endpoints: readonly string[];
+  readonly token: string;
+  readonly timeoutMs: number;
+  /** Whether an endpoint without a scheme has TLS. */
+  readonly isSecure: boolean;
+  readonly isVerified: boolean;
+  /** Their paths; empty for none. */
+  readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
+  readonly auth: { readonly name: string; readonly password: string } | null;
+}
+
+/** Flags that cannot found a cluster. They do no harm on a member that has data. */
+interface NoDiscovery {
+  readonly kind: 'impossible';
+  readonly reason: string;
+}
+
+export type Discovery = DnsDiscovery | ServiceDiscovery | NoDiscovery;
+
+const ways = ['initial-cluster', 'discovery-srv', 'discovery-endpoints', 'discovery'] as const;
+
+/**
+ * @param isStated whether --initial-cluster names members
+ * @throws FlagFault
+ */
+export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
+  const [way, other] = ways.filter((name) =>
+    name === 'initial-cluster' ? isStated : given.list(name).length > 0,
+  );
+  if (other !== undefined) {
+    throw new FlagFault(`--${way} and --${other} both say who the members are: give one`);
+  }
+  for (const name of ['discovery-fallback', 'discovery-proxy'] as const) {
+    given.ignore(name, 'there is no v2 discovery');
+  }
+  for (const name of ['dial-timeout', 'keepalive-time', 'keepalive-timeout'] as const) {
+    given.ignore(`discovery-${name}`, 'the client of the discovery service has its own times');
+  }
+  if (way === 'discovery-endpoints') return serviceOf(given);
+  if (given.text('discovery-token') !== '') {
+    throw new FlagFault('--discovery-token needs --discovery-endpoints');
+  }
+  if (way === 'discovery') {
+    const reason =
+      '--discovery needs the v2 API, which the store lacks: use --initial-cluster, --discovery-srv or --discovery-endpoints';
+    return { kind: 'impossible', reason };
+  }
+  if (way !== 'discovery-srv') return null;
+  const name = given.text('discovery-srv-name');
+  return { kind: 'dns', domain: given.text(way), suffix: name && `-${name}` };
+}
+
+function serviceOf(given: Given): ServiceDiscovery {
+  const token = given.text('discovery-token');
+  if (token === '') throw new FlagFault('--discovery-endpoints needs --discovery-token');
+  const [user, secret] = [given.text('discovery-user'), given.text('discovery-password')];
+  const [name = '', password = ''] = secret === '' ? user.split(/:(.*)/s) : [user, secret];
+  const files = {
+    ca: given.text('discovery-cacert'),
+    cert: given.text('discovery-cert'),
+    key: given.text('discovery-key'),
+  };
+  const isVerified = !given.isOn('discovery-insecure-skip-tls-verify');
+  const hasFiles = Object.values(files).some((file) => file !== '');
+  return {
+    ...{ kind: 'service', endpoints: given.list('discovery-endpoints'), token, files, isVerified },
+    timeoutMs: given.duration('discovery-request-timeout', 1),
+    isSecure: hasFiles || !isVerified || !given.isOn('discovery-insecure-transport'),
+    auth: name === '' ? null : { name, password },
+  };
+}

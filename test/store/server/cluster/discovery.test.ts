@@ -1,0 +1,122 @@
+/** Members that the flags do not name. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
+import { connect } from '../../../../src/store/client/index.ts';
+import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
+import { membersInDns, type Names } from '../../../../src/store/server/cluster/dns-discovery.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { hangMs } from '../../../process.ts';
+import { Members } from '../members.ts';
+
+const empty = mkdtempSync(join(tmpdir(), 'discovery-'));
+after(() => rmSync(empty, { recursive: true }));
+
+const parse = (...args: string[]) =>
+  parseMemberFlags([`--data-dir=${join(empty, 'none')}`, ...args], {});
+const discover = (...args: string[]) => withDiscovered(parse(...args), realClock, () => {});
+
+/** @param records the hosts of each name, all with port 1 */
+function names(records: { [name: string]: string[] }, settings = ''): Names {
+  const hosts: { [host: string]: string[] } = { a: ['10.0.0.1'], alias: ['10.0.0.1'] };
+  return {
+    resolveSrv: async (name) =>
+      records[name]?.map((host) => ({ name: host, port: 1, priority: 0, weight: 0 })) ??
+      Promise.reject(new Error(`no ${name}`)),
+    lookup: async (host) => (/^\d/.test(host) ? [host] : (hosts[host] ?? Promise.reject())),
+    settings: async () => settings,
+  };
+}
+
+const dns = { kind: 'dns', domain: 'x', suffix: '' } as const;
+
+test('all members find the same nodes in DNS, also those whose hosts do not resolve yet', async () => {
+  const records = names({ '_etcd-server._tcp.x': ['late', 'a'], '_etcd-server-ssl._tcp.x': ['B'] });
+  const nodes = { 'a:1': ['http://a:1'], 'b:1': ['https://B:1'], 'late:1': ['http://late:1'] };
+  const selves = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
+  for (const [url, node] of Object.entries(selves)) {
+    const { founder, initialCluster } = await membersInDns(dns, [url], records);
+    assert.deepEqual([founder, [...initialCluster]], [node, Object.entries(nodes)]);
+  }
+});
+
+test('a domain is completed by the search list, and a service by its name', async () => {
+  const records = { '_etcd-server-y._tcp.x.svc': ['a'], '_etcd-server-y._tcp.x': ['a', 'b'] };
+  const { discovery } = parse('--discovery-srv=x', '--discovery-srv-name=y');
+  assert.ok(discovery?.kind === 'dns');
+  const count = async (settings: string): Promise<number> =>
+    (await membersInDns(discovery, ['http://a:1'], names(records, settings))).initialCluster.size;
+  assert.equal(await count('search ns.svc svc.\noptions ndots:5\n'), 1);
+  assert.equal(await count('search ns.svc svc\n'), 2);
+});
+
+test('a member founds nothing unless exactly one record is its own', async () => {
+  const find = (url: string, hosts: string[]) =>
+    membersInDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
+  await assert.rejects(find('http://a:1', []), /finds no members in x: no _etcd-server-ssl/);
+  await assert.rejects(find('http://a:2', ['a']), /finds http:\/\/a:1, and none of them is this/);
+  await assert.rejects(find('https://a:1', ['a']), /none of them/);
+  await assert.rejects(find('http://10.0.0.1:1', ['a', 'alias']), /more than one of them/);
+});
+
+test('a member from DNS has the node id that the others give it', async () => {
+  const flags = {
+    ...parse('--name=n1'),
+    founder: 'a:1',
+    initialCluster: new Map([['a:1', ['http://a:1']]]),
+  };
+  const { node, first } = await findBootstrap(flags, null, realClock);
+  assert.deepEqual([node, first], ['a:1', ['a:1']]);
+});
+
+test('empty flags and the options of discovery ask for nothing, and two ways are refused', () => {
+  const idle = ['discovery=', 'discovery-srv=', 'discovery-fallback=proxy', 'discovery-user=u'];
+  assert.equal(parse(...idle.map((flag) => `--${flag}`)).discovery, null);
+  const srv = '--discovery-srv=x';
+  assert.ok(parse(srv, '--initial-cluster=default=http://localhost:2380').discovery);
+  assert.throws(() => parse(srv, '--initial-cluster=default=http://h:1'), /give one/);
+  assert.throws(() => parse('--discovery-token=t'), /needs --discovery-endpoints/);
+  assert.throws(() => parse('--discovery-endpoints=h:1'), /needs --discovery-token/);
+});
+
+test('flags that cannot found a cluster do no harm once there is data', async () => {
+  const v2 = '--discovery=http://127.0.0.1:1/token';
+  await assert.rejects(discover(v2), /needs the v2 API/);
+  writeFileSync(join(empty, 'members.json'), '{}');
+  await discover(v2, `--data-dir=${empty}`);
+  const others = parse('--initial-cluster=other=http://h:1', `--data-dir=${empty}`);
+  await withDiscovered(others, realClock, () => {});
+  rmSync(join(empty, 'members.json'));
+  await assert.rejects(
+    withDiscovered(others, realClock, () => {}),
+    /does not name this member/,
+  );
+});
+
+test('the first members that register at a service are the cluster', async () => {
+  const { endpoints } = await Members.start(1);
+  const register = (token: string, name: string, port: number) =>
+    discover(
+      ...[`--discovery-endpoints=${endpoints}`, `--discovery-token=${token}`, `--name=${name}`],
+      `--initial-advertise-peer-urls=http://h:${port}`,
+    );
+  await assert.rejects(
+    register('t', 'a', 1),
+    /number of members in \/_etcd\/registry\/t\/_config\/size/,
+  );
+  const store = connect({ endpoints: [endpoints], timeoutMs: hangMs });
+  for (const token of ['t', 'u']) await store.put(`/_etcd/registry/${token}/_config/size`, '2');
+  store.close();
+  const [a, b] = await Promise.all([register('t', 'a', 1), register('t', 'b', 2)]);
+  assert.deepEqual(Object.fromEntries(a.initialCluster), { a: ['http://h:1'], b: ['http://h:2'] });
+  assert.deepEqual([...b.initialCluster], [...a.initialCluster]);
+  assert.equal(a.clusterToken, 't');
+  await assert.rejects(register('t', 'c', 3), /is full/);
+  assert.deepEqual((await register('t', 'a', 1)).initialCluster, a.initialCluster);
+  await Promise.all([1, 2].map((port) => assert.rejects(register('u', 'a', port), /same --name/)));
+});

@@ -1,0 +1,106 @@
+/** Pings in both directions, and the limit of streams. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type ClientHttp2Session, connect } from 'node:http2';
+import { after, test } from 'node:test';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { Clients } from '../../../../src/store/server/net/clients.ts';
+import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
+import { hangMs } from '../../../process.ts';
+import { clientsOf, FakeSocket } from './accounts.ts';
+
+const parse = (...args: string[]) => parseMemberFlags(args, {});
+
+/** Clients whose time passes when the test says so. */
+function watched(...args: string[]): { clients: Clients; pass: (ms: number) => void } {
+  const { memory, keepalive } = parse(...args);
+  let pass = (_: number): void => {};
+  const every = (lookMs: number, look: () => void) => {
+    pass = (ms) => {
+      for (let left = ms; left >= lookMs; left -= lookMs) look();
+    };
+    return () => {};
+  };
+  const [clock, problems] = [{ now: () => 0, every }, { note: () => {} }];
+  return {
+    clients: new Clients({ memory, keepalive, descriptors: () => 9, clock, problems }),
+    pass,
+  };
+}
+
+async function session(options: Partial<ListenerOptions>): Promise<ClientHttp2Session> {
+  const listener = await listen({
+    ...{ host: '127.0.0.1', port: 0, clients: clientsOf(), maxMessageBytes: 1000 },
+    ...{ methods: new Map(), ready: Promise.resolve() },
+    onRequest(exchange) {
+      exchange.begin(200, {});
+      exchange.write('data');
+      exchange.end();
+    },
+    ...options,
+  });
+  after(() => listener.close(0));
+  const client = connect(`http://127.0.0.1:${listener.port}`).on('error', () => {});
+  await once(client, 'remoteSettings');
+  return client;
+}
+
+test('the flags have the defaults of etcd, and 0 turns each off', () => {
+  assert.deepEqual(parse().keepalive, { intervalMs: 7_200_000, timeoutMs: 20_000 });
+  assert.equal(parse('--grpc-keepalive-interval=0').keepalive, null);
+  assert.equal(parse('--grpc-keepalive-timeout=0s').keepalive, null);
+  assert.equal(parse('--grpc-keepalive-min-time=10s').pingPauseMs, 10_000);
+  assert.equal(parse('--max-concurrent-streams=0').maxStreams, parse().maxStreams);
+  assert.equal(parse('--socket-reuse-port', '--socket-reuse-address').remarks.length, 2);
+});
+
+test('a silent client gets one ping, and is closed unless it answers or reads', () => {
+  const { clients, pass } = watched('--grpc-keepalive-interval=10s', '--grpc-keepalive-timeout=3s');
+  const sockets = [new FakeSocket(), new FakeSocket(), new FakeSocket(), new FakeSocket()] as const;
+  const [, answering, reading, http1] = sockets;
+  let pings = 0;
+  for (const socket of sockets) {
+    const client = clients.admit(socket);
+    if (client !== null && socket !== http1) client.ping = () => pings++;
+  }
+  pass(9500);
+  assert.equal(pings, 0);
+  pass(3000);
+  assert.equal(pings, 3);
+  assert.ok(sockets.every(({ isClosed }) => !isClosed));
+  answering.bytesRead += 17;
+  reading.bytesWritten += 100_000;
+  pass(500);
+  assert.deepEqual(
+    sockets.map(({ isClosed }) => isClosed),
+    [true, false, false, false],
+  );
+});
+
+test('the ping reaches a client of HTTP/2', { timeout: hangMs }, async () => {
+  const { clients, pass } = watched('--grpc-keepalive-interval=1s', '--grpc-keepalive-timeout=1h');
+  const client = await session({ clients });
+  pass(1500);
+  await once(client, 'ping');
+});
+
+test('a client that pings too often is told so, unless it got data', {
+  timeout: hangMs,
+}, async () => {
+  const client = await session({ pingPauseMs: 2 ** 30 });
+  const ping = () => new Promise((resolve) => client.ping(resolve));
+  for (let round = 0; round < 2; round++) {
+    await once(client.request({ ':path': '/' }).resume(), 'end');
+    for (let count = 0; count < 3; count++) assert.equal(await ping(), null);
+  }
+  void ping();
+  const [code, , reason] = await once(client, 'goaway');
+  assert.deepEqual([code, String(reason)], [11, 'too_many_pings']);
+});
+
+test('clients are told the limit of streams, which cannot be raised', async () => {
+  const limitWith = async (maxStreams: number) =>
+    (await session({ maxStreams })).remoteSettings.maxConcurrentStreams;
+  assert.deepEqual([await limitWith(3), await limitWith(parse().maxStreams)], [3, 50_000]);
+});

@@ -12,7 +12,7 @@ import { loadBackup } from './load-backup.ts';
 import { checkIsNew, writeLogStore, writeNewDirectory } from './new-directory.ts';
 import { readBackup } from './read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from './read-directory.ts';
-import type { OnProgress, RestoredState } from './restoring.ts';
+import { type OnProgress, type RestoredState, RestoreFault } from './restoring.ts';
 
 export interface RestoreOptions {
   /** A backup, or the data directory of a stopped member. */
@@ -44,6 +44,10 @@ export async function restore(options: RestoreOptions, flags: MemberFlags): Prom
       return found(path, state, bumpRevision, flags).finally(() => state.files.close());
     });
   checkIsNew(flags.dataDir);
+  // Otherwise each member would become a cluster of its own.
+  if (flags.discovery !== null) {
+    throw new RestoreFault('a restore discovers no members: name them in --initial-cluster');
+  }
   if (statSync(source).isDirectory()) {
     await checkIsDataDirectory(source);
     return write((directory) => readDirectory(source, directory, onProgress));

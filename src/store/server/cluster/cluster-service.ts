@@ -14,7 +14,7 @@ import {
   memberListResponse,
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
-import { isPeerUrl } from '../config/urls.ts';
+import { isPeerUrl, tidy } from '../config/urls.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import type { Answering, Member } from '../member.ts';
@@ -149,8 +149,8 @@ export function clusterService(
     [
       '/etcdserverpb.Cluster/MemberAdd',
       unary((bytes, call) => {
-        const { peerURLs, isLearner } = memberAddRequest.decode(bytes);
-        checkURLs(peerURLs);
+        const { peerURLs: stated, isLearner } = memberAddRequest.decode(bytes);
+        const peerURLs = checkedURLs(stated);
         if (isChecked) checkAddition(voters(), isLearner);
         const node = randomBytes(8).toString('hex');
         change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
@@ -187,8 +187,8 @@ export function clusterService(
     [
       '/etcdserverpb.Cluster/MemberUpdate',
       unary((bytes, call) => {
-        const { ID, peerURLs } = memberUpdateRequest.decode(bytes);
-        checkURLs(peerURLs);
+        const { ID, peerURLs: stated } = memberUpdateRequest.decode(bytes);
+        const peerURLs = checkedURLs(stated);
         change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
       }),
     ],
@@ -215,6 +215,8 @@ export function clusterService(
 }
 
 /** @throws GrpcError when these are no addresses, such as http://10.0.0.1:2380 */
-function checkURLs(urls: readonly string[]): void {
+function checkedURLs(stated: readonly string[]): string[] {
+  const urls = stated.map(tidy);
   if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
+  return urls;
 }

@@ -63,7 +63,9 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
-    const isMoved = isChanged && !isSame(listed, peerURLs);
+    // A guess changes without the operator, so it must not undo `member update` either.
+    const isCorrected = flags.isPeerUrlGuessed && !isSame(listed, published?.peerURLs);
+    const isMoved = isChanged && !isCorrected && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);
     if (!isMoved && !isReplaced) return addressBook.notePublished(now);
     isBusy = true;

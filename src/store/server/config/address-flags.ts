@@ -9,7 +9,7 @@ import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
-import { isPeerUrl } from './urls.ts';
+import { isPeerUrl, tidy } from './urls.ts';
 
 export interface AddressFlags {
   readonly name: string;
@@ -20,6 +20,8 @@ export interface AddressFlags {
   readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
+  /** Whether no flag says where that is. */
+  readonly isPeerUrlGuessed: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
@@ -63,6 +65,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
     listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
     listenPeerUrls,
     advertisePeerUrls,
+    isPeerUrlGuessed: peers.length === 0 && !stated.has(name) && listenPeerUrls.some(isWildcard),
     initialCluster: isStated && stated.has(name) ? stated : new Map([[name, advertisePeerUrls]]),
     founder: name,
     discovery,
@@ -73,10 +76,6 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
 
 const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
 
-/** With the scheme in lower case, and without a slash after the port. */
-const tidy = (url: string): string =>
-  url.replace(/^\w+:/, (scheme) => scheme.toLowerCase()).replace(/^(http.*:\d+)\/$/, '$1');
-
 /** As in etcd, an empty list stands for the default. */
 function urlsOf(given: Given, flag: ValueName): string[] {
   const parts = given.list(flag);
@@ -85,7 +84,7 @@ function urlsOf(given: Given, flag: ValueName): string[] {
 }
 
 function checked(flag: ValueName, text: string): string {
-  const url = tidy(text);
+  const url = tidy(text).replace(/^(http.*:\d+)\/$/, '$1');
   try {
     if (unixAddress(url) !== null || isPeerUrl(url)) return url;
   } catch (error) {
@@ -97,9 +96,10 @@ function checked(flag: ValueName, text: string): string {
 }
 
 /** Other machines cannot connect to 0.0.0.0. With TLS it stays, because a certificate need not fit a guess. */
-function reachable(url: string): string {
-  return url.replace(/^http:\/\/0\.0\.0\.0:/, () => `http://${defaultHost()}:`);
-}
+const isWildcard = (url: string): boolean => url.startsWith('http://0.0.0.0:');
+
+const reachable = (url: string): string =>
+  isWildcard(url) ? url.replace('0.0.0.0', defaultHost()) : url;
 
 /**
  * @param parts each as NAME=URL

@@ -15,6 +15,12 @@ const tlsKeys = [
   ...['client-cert-auth', 'trusted-ca-file', 'auto-tls'],
 ];
 
+const discoveryKeys = [
+  ...['endpoints', 'request-timeout', 'dial-timeout', 'keepalive-time', 'keepalive-timeout'],
+  ...['secure.cert', 'secure.key', 'secure.cacert', 'auth.username', 'auth.password'],
+  ...['secure.insecure-transport', 'secure.insecure-skip-tls-verify'],
+];
+
 /** The keys in sections, and their flags. */
 const nested = new Map<string, string>([
   ...tlsKeys.map((key) => [`client-transport-security.${key}`, key] as const),
@@ -27,7 +33,10 @@ const nested = new Map<string, string>([
   ['socket-options.reuse-port', 'socket-reuse-port'],
   ['socket-options.reuse-address', 'socket-reuse-address'],
   ['discovery-config.token', 'discovery-token'],
-  ['discovery-config.client.endpoints', 'discovery-endpoints'],
+  ...discoveryKeys.map(
+    (key) =>
+      [`discovery-config.client.${key}`, `discovery-${key.replace(/^\w+\.|name$/g, '')}`] as const,
+  ),
 ]);
 
 const isSection = (path: string): boolean =>

@@ -12,6 +12,10 @@ const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
+/** Without spaces around it, and with the scheme in lower case. */
+export const tidy = (url: string): string =>
+  url.trim().replace(/^\w+:/, (scheme) => scheme.toLowerCase());
+
 /** Port 0 stands for any free one. */
 export function socketAddressOf(url: string): SocketAddress {
   const unix = unixAddress(url);

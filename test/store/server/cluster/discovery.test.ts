@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
+import { restore } from '../../../../src/store/server/backup/restore.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
 import { membersInDns, type Names } from '../../../../src/store/server/cluster/dns-discovery.ts';
@@ -82,6 +83,24 @@ test('empty flags and the options of discovery ask for nothing, and two ways are
   assert.throws(() => parse(srv, '--initial-cluster=default=http://h:1'), /give one/);
   assert.throws(() => parse('--discovery-token=t'), /needs --discovery-endpoints/);
   assert.throws(() => parse('--discovery-endpoints=h:1'), /needs --discovery-token/);
+});
+
+test('a configuration file says how to reach the service', () => {
+  const file = join(empty, 'etcd.json');
+  const client = {
+    endpoints: ['h:1'],
+    secure: { cacert: 'ca' },
+    auth: { username: 'u', password: 'p' },
+  };
+  writeFileSync(file, JSON.stringify({ 'discovery-config': { token: 't', client } }));
+  const { discovery } = parseMemberFlags(['--config-file', file], {});
+  assert.ok(discovery?.kind === 'service');
+  assert.deepEqual([discovery.files.ca, discovery.auth], ['ca', { name: 'u', password: 'p' }]);
+});
+
+test('a restore needs the members by name', async () => {
+  const options = { source: empty, skipHashCheck: false, bumpRevision: 0, onProgress: () => {} };
+  await assert.rejects(restore(options, parse('--discovery-srv=x')), /discovers no members/);
 });
 
 test('flags that cannot found a cluster do no harm once there is data', async () => {

@@ -3,6 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addressText } from '../../../../src/common/socket-address.ts';
+import {
+  type KeepPublishedOptions,
+  keepPublished,
+} from '../../../../src/store/server/cluster/publish.ts';
 import { defaultHost } from '../../../../src/store/server/config/default-host.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import {
@@ -18,7 +22,7 @@ import { parseAddress } from '../../../../src/transport/index.ts';
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
 test('lists may have spaces, empty parts, duplicates and schemes in capitals', () => {
-  const list = ' HTTP://b:1/, http://a:2,,http://b:1,';
+  const list = ' HTTP://b:1, http://a:2,,http://b:1,';
   const flags = parse(
     ...[
       'listen-client',
@@ -75,6 +79,27 @@ test('a member that listens at 0.0.0.0 advertises the address of its machine', (
   );
   assert.deepEqual(flags.advertiseClientUrls, [`http://${defaultHost()}:1`]);
   assert.deepEqual(flags.advertisePeerUrls, [`http://${defaultHost()}:2`]);
+});
+
+test('a guessed address replaces an earlier guess, but not what `member update` has set', () => {
+  const isPublishedOver = (listed: string): boolean => {
+    let isPublished = false;
+    const member = {
+      ...{ node: 'default', hasCaughtUp: true, supports: () => true },
+      machine: { roster: new Map([['default', { peerURLs: [listed] }]]) },
+      command() {
+        isPublished = true;
+      },
+    };
+    const published = { name: 'default', peerURLs: ['http://0.0.0.0:2'], generation: 0 };
+    keepPublished({
+      ...{ member, flags: parse('--listen-peer-urls=http://0.0.0.0:2'), guard: { cluster: null } },
+      clock: { every: (_: number, look: () => void) => look() },
+      addressBook: { published, notePublished: () => {} },
+    } as unknown as KeepPublishedOptions);
+    return isPublished;
+  };
+  assert.deepEqual(['http://0.0.0.0:2', 'http://h:2'].map(isPublishedOver), [true, false]);
 });
 
 test('addresses share a socket, but none gets a protocol that was not asked for', () => {

@@ -11,6 +11,7 @@ const integration: readonly string[] = [
   'upgrade',
   // Restore.
   'restore',
+  'directory/directory',
   // The client under failover.
   'client/chaos',
   'client/failures',
@@ -19,6 +20,7 @@ const integration: readonly string[] = [
   // The comparison with etcd and bbolt.
   'bolt/bolt',
   'restore-etcd',
+  'takeover-etcd',
   'client/client',
   'client/login',
   'client/tls',

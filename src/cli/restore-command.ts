@@ -1,11 +1,17 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
+import { escapeControls } from '../common/escape-controls.ts';
 import { messageOf } from '../common/message-of.ts';
 import { withRemedy } from '../common/system-remedy.ts';
 import { timeOfDayMs } from '../common/time-of-day.ts';
 import { EngineFault } from '../lsm/index.ts';
+import { ProtobufFault } from '../rpc/protobuf/reader.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import { type RestoreReport, restore } from '../store/server/backup/restore.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restore,
+} from '../store/server/backup/restore.ts';
 import { RestoreFault } from '../store/server/backup/restoring.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
@@ -17,10 +23,16 @@ import { withProgress } from './progress.ts';
 const help = `Usage: raftwright restore FILE [flags]
 
 Makes a data directory for raftwright serve from FILE: a backup that \`etcdctl snapshot save\` has
-taken of this store or of etcd, or the data directory of a member that has ended. On a cluster of
+taken of this store or of etcd, or the data directory of a member or an etcd that has ended. A
+backup may be packed with gzip or zip, and - reads it from the standard input. On a cluster of
 several members, run it on each, with the same file and the same flags as for serve.
 
-  --data-dir DIR                      the new directory (raftwright.data). It must be empty
+To take over from etcd, stop all its members, and name the own directory on each, with etcd's flags.
+Members, revisions and history then stay as they are, and so do the files of etcd.
+
+  --data-dir DIR                      the new directory (raftwright.data): empty, or that of etcd
+  --wal-dir DIR                       where etcd has its log, if not in its directory
+  --force-new-cluster                 this member is the only one
   --name NAME                         this member's name (default)
   --initial-cluster LIST              all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…
   --initial-advertise-peer-urls URLS  where other members reach this one, if it is the only one
@@ -29,10 +41,10 @@ several members, run it on each, with the same file and the same flags as for se
   --bump-revision N                   begin N revisions above the backup, whatever the time is
   --mark-compacted=false              keep revisions and history as they are
 
-The new cluster takes its first revision from the time of day, and all earlier ones count as
-compacted. So clients with a cache, such as Kubernetes' controllers, notice every restore and read
-everything again. With the last two flags, revisions can repeat, and such clients can stay out of
-date. docs/backup.md says more.
+Otherwise, or with --mark-compacted, the new cluster takes its first revision from the time of day,
+and all earlier ones count as compacted. So clients with a cache, such as Kubernetes' controllers,
+notice every restore and read everything again. With the last two flags, revisions can repeat, and
+such clients can stay out of date. docs/backup.md says more.
 `;
 
 export async function restoreCommand(args: readonly string[]): Promise<number> {
@@ -56,11 +68,13 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     const report = await withProgress((onProgress) =>
       restore({ source, skipHashCheck, bumpRevision, onProgress }, flags),
     );
-    process.stdout.write(summary(flags, report, bumpRevision));
+    process.stdout.write(summary(flags, report));
     return exitStatus.valid;
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
-    const isKnown = [RestoreFault, StoreRefusal, EngineFault].some((kind) => error instanceof kind);
+    const isKnown = [RestoreFault, StoreRefusal, EngineFault, ProtobufFault].some(
+      (kind) => error instanceof kind,
+    );
     if (!isOfFileSystem && !isKnown) throw error;
     // The advice in a failure of the disk is for a running member.
     const isOfDisk = error instanceof EngineFault && error.problem === 'failed';
@@ -70,13 +84,11 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-function summary(
-  { dataDir }: MemberFlags,
-  { keys, from, cluster, lockedOut }: RestoreReport,
-  bump: number | null,
-): string {
+function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
+  const { keys, from, bumpRevision, cluster, lockedOut } = report;
   const lines = [
-    `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bump)}.`,
+    `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bumpRevision)}.`,
+    ...takeoverLines(report),
     ...lockedOut.map(
       (user) => `The store cannot check the password of ${user}: give this user a new one.`,
     ),
@@ -84,6 +96,26 @@ function summary(
     'Start it by raftwright serve with the same flags.',
   ];
   return `${lines.join('\n')}\n`;
+}
+
+function takeoverLines({ etcd, members }: RestoreReport): string[] {
+  if (etcd === undefined) return [];
+  const { last, lateEntries, isTorn, voters } = etcd;
+  const lines = [
+    `etcd's log ends in term ${last.term} at entry ${last.index}.`,
+    lateEntries < 0
+      ? 'Its database is ahead of that. Unless etcd has crashed, the log is an old one: check --wal-dir.'
+      : `Entries that were not yet in its database: ${lateEntries}.`,
+  ];
+  if (isTorn) lines.push('The log ends with an incomplete write, as a crash leaves it.');
+  if (voters.length === 1) return lines;
+  return [
+    ...lines,
+    `etcd had ${voters.length} voters. The members are now: ${escapeControls(members.join(', '))}.`,
+    members.length < voters.length
+      ? 'Writes that only the other voters had are missing.'
+      : 'The next line must be the same on all of them. If it is not, see docs/backup.md.',
+  ];
 }
 
 function nextRevision(from: number, bump: number | null): string {
@@ -107,9 +139,10 @@ interface Separated {
 
 /** The file comes first or last. */
 function separated(args: readonly string[]): Separated {
-  const isFirst = args[0] !== undefined && !args[0].startsWith('-');
+  const isFlag = (arg: string): boolean => /^-./s.test(arg);
+  const isFirst = args[0] !== undefined && !isFlag(args[0]);
   const source = args.at(isFirst ? 0 : -1) ?? '';
-  if (source === '' || source.startsWith('-')) {
+  if (source === '' || isFlag(source)) {
     throw new UsageError('name a backup: raftwright restore FILE --data-dir DIR');
   }
   const own = new Map<string, string>();
@@ -131,9 +164,10 @@ function separated(args: readonly string[]): Separated {
   return { source, own, others };
 }
 
-/** Raised revisions are only safe together with the mark. Null: the time of day decides. */
-function bumpOf(own: ReadonlyMap<string, string>): number | null {
+/** Raised revisions are only safe together with the mark. */
+function bumpOf(own: ReadonlyMap<string, string>): RestoreOptions['bumpRevision'] {
   const [bump, mark] = [own.get('bump-revision'), own.get('mark-compacted')];
+  if (bump === undefined && mark === undefined) return undefined;
   if (bump === undefined) return mark === 'false' ? 0 : null;
   const revisions = integerFlag('bump-revision', bump, 0, 1e12);
   if (mark !== undefined && (mark === 'true') !== revisions > 0) {

@@ -22,6 +22,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --config-file FILE             etcd's YAML or JSON, instead of its flags and variables
   --name NAME                    this member's name (default)
   --data-dir DIR                 its data (raftwright.data)
+  --wal-dir DIR                  its Raft log, for example on a faster disk (in --data-dir)
   --listen-client-urls URLS      where it serves clients: http, https, unix, unixs (http://127.0.0.1:2379)
   --advertise-client-urls URLS   where clients reach it, if that differs
   --listen-client-http-urls URLS more addresses for clients, for example for HTTP alone
@@ -35,6 +36,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --discovery-endpoints LIST, --discovery-token TEXT
                                  find the members at another store, where each one registers
   --rejoin                       if its data is lost or outdated, replace its former self
+  --force-new-cluster            go on alone with its data, after a majority is lost
   --strict-reconfig-check=false  also change members if that leaves no working majority
   --cert-file F, --key-file F    the certificate for https addresses of clients
   --trusted-ca-file F            clients must show a certificate of this authority

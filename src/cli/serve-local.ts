@@ -12,6 +12,7 @@ export async function runLocal(
   {
     local,
     dataDir,
+    walDir,
     listenClientUrls,
     logLevel,
     isWithoutSync,
@@ -36,6 +37,7 @@ export async function runLocal(
       ...['--initial-cluster', cluster, '--log-level', logLevel],
       ...['--audit-log', auditLog ?? '', '--preferred-leader', preferredLeader ?? ''],
       ...['--warning-unary-request-duration', `${slowMs}ms`],
+      ...(walDir === null ? [] : ['--wal-dir', join(walDir, `n${member}`)]),
       ...(isWithoutSync ? ['--unsafe-no-fsync'] : []),
     ]),
   );

@@ -8,11 +8,13 @@ import { examineState } from '../identity/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Examination, examineStore } from '../storage/examine.ts';
 import { identityFile } from '../storage/identity.ts';
-import { nodeDisk, userOf } from '../storage/node-disk.ts';
+import { userOf } from '../storage/node-disk.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
 import { repairStore } from '../storage/repair.ts';
 import { planRepair, type RepairPlan } from '../storage/repair-plan.ts';
 import { contentsOf } from '../storage/store-reading.ts';
+import { RestoreFault } from '../store/server/backup/restoring.ts';
+import { dataDirectoryOf, logStoreDisk } from '../store/server/directory/log-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag, parseFlags } from './flags.ts';
 import { examinationJson, recordJson } from './wal-json.ts';
@@ -196,7 +198,15 @@ async function storeIn(
   const stat = statSync(directory, { throwIfNoEntry: false });
   if (stat === undefined) throw new UsageError(`${directory} does not exist`);
   if (!stat.isDirectory()) throw new UsageError(`${directory} is no directory`);
-  const disk = nodeDisk(directory);
+  const owner = dataDirectoryOf(directory);
+  if (owner !== null)
+    throw new UsageError(`${directory} has only the log: name its data directory, ${owner}`);
+  let disk: Disk;
+  try {
+    disk = logStoreDisk(directory);
+  } catch (error) {
+    throw error instanceof RestoreFault ? new UsageError(error.message) : error;
+  }
   const contents = contentsOf(await disk.list());
   if (contents === 'nothing') throw new UsageError(noStore(directory));
   return { disk, user: await userOf(directory) };

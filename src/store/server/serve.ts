@@ -33,6 +33,8 @@ import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { raftSettings } from './config/raft-settings.ts';
 import { type Binding, bindingsOf, socketAddressOf } from './config/urls.ts';
+import { logStoreDisk } from './directory/log-directory.ts';
+import { prepareDirectory } from './directory/prepare.ts';
 import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { RecentFigures } from './http/recent-figures.ts';
@@ -79,6 +81,8 @@ export interface RunningMember {
 /** @throws Error when an address or the data cannot be used */
 export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
+  // It comes first, because a start that it refuses must leave no certificates or logs behind.
+  await prepareDirectory(flags, log);
   const credentials = await readCredentials(flags);
   const start = async (callers: readonly string[]): Promise<Running> => {
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
@@ -102,6 +106,7 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
       const failure = await running.ended;
       if (failure !== null || running.wrongCluster === null) return failure;
       discardStore(flags.dataDir);
+      await prepareDirectory(flags, log);
       running = await start(running.wrongCluster.callers);
     }
   };
@@ -186,8 +191,9 @@ class Running implements RunningMember {
       onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
     });
     this.#machine = this.#state.createMachine();
+    const logObserver = this.#diskWatch.observing(this.#syncs.beside(this.#metrics.wal));
     this.#logStore = new FileStore({
-      disk: diskOf(dataDir, this.#diskWatch.observing(this.#syncs.beside(this.#metrics.wal))),
+      disk: logStoreDisk(dataDir, (path) => diskOf(path, logObserver)),
       node: bootstrap.node,
       cluster: bootstrap.cluster,
       format: storedFormat.command,

@@ -6,7 +6,16 @@
  * begin with an empty keyspace.
  */
 
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lchownSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { finished } from '../../../common/finished.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
@@ -15,6 +24,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
+import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import { barrier, checkNotInterrupted } from './interrupted.ts';
@@ -22,13 +32,7 @@ import { type RestoredState, RestoreFault } from './restoring.ts';
 
 /** @throws RestoreFault when there is something in the directory */
 export function checkIsNew(path: string): void {
-  let names: string[] = [];
-  try {
-    names = readdirSync(path).filter((name) => name !== 'lost+found');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  }
-  if (names.length === 0) return;
+  if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
   throw new RestoreFault(
     `${path} is not empty, and nothing is ever overwritten: name another directory by --data-dir, ` +
@@ -45,6 +49,40 @@ export async function writeNewDirectory<Result>(
   fill: (parts: string) => Promise<Result>,
 ): Promise<Result> {
   checkIsNew(path);
+  return writeFiles(path, fill);
+}
+
+/** Like `writeNewDirectory`, for the directory of etcd. It clears what an interrupted attempt has left. */
+export function writeBesideEtcd<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
+  return whileLocked(path, () => {
+    if (existsSync(join(path, barrier)) && !hasStore(path)) {
+      removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
+    }
+    const present = storeFilesIn(path).join(', ');
+    if (present !== '') {
+      throw new RestoreFault(
+        `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
+          `To take etcd's data over again, move them away: ${present}`,
+      );
+    }
+    return writeFiles(path, async (parts) => {
+      const result = await fill(parts);
+      // The member will run as etcd's user.
+      const { uid, gid } = statSync(join(path, 'member'));
+      const names = process.getuid?.() === 0 ? readdirSync(parts, { recursive: true }) : [];
+      for (const name of names) lchownSync(join(parts, `${name}`), uid, gid);
+      return result;
+    });
+  });
+}
+
+async function writeFiles<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
   const created: string[] = [];
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
   await createDirectory(resolve(path));

@@ -1,7 +1,8 @@
 /** Reads a backup in etcd's format, of this store or of etcd, a page at a time. */
 
 import { createHash } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, readSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
@@ -17,13 +18,16 @@ import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { pauses } from '../state/pauses.ts';
 import { type OnProgress, RestoreFault } from './restoring.ts';
-import { metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
+import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
+import { openUnpacked } from './unpack.ts';
 import { readUsers } from './users.ts';
 
 export interface BackupReading {
   /** Read a file without a SHA-256, such as a copy of etcd's database. */
   readonly skipHashCheck?: boolean;
   readonly onProgress?: OnProgress;
+  /** Where a backup is unpacked. Default: the system's directory for temporary files. */
+  readonly scratchDirectory?: string;
 }
 
 /** An event, with its encoded pair. */
@@ -48,7 +52,8 @@ export async function readBackup<Result>(
   reading: BackupReading,
   use: (backup: Backup) => Result | Promise<Result>,
 ): Promise<Result> {
-  const file = openSync(path, 'r');
+  const { scratchDirectory = tmpdir(), onProgress = () => {} } = reading;
+  const file = await openUnpacked(path, scratchDirectory, onProgress);
   try {
     return await use(await checked(path, new OpenFile(file), reading));
   } catch (error) {
@@ -108,7 +113,7 @@ async function checked(
   if (!hasHash && !skipHashCheck) {
     throw new RestoreFault(
       `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\`. If it is a ` +
-        'copy of the database of an etcd that was stopped, restore it with --skip-hash-check',
+        "copy of etcd's database, restore it with --skip-hash-check, or rather restore etcd's whole directory",
     );
   }
   return new Backup(file, reader, sha256.toString('hex'));
@@ -158,6 +163,10 @@ export class Backup {
       readBytes += entryBytes(entry.key, entry.value.length);
       yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };
     }
+  }
+
+  entries(bucket: BucketName): Iterable<readonly [key: string, value: Buffer]> {
+    return this.#reader.entries(bucket);
   }
 
   *leases(): Iterable<Pick<Lease, 'id' | 'ttl'>> {

@@ -12,26 +12,27 @@ import type { StateFiles } from '../../../machine/machine.ts';
 import { load, withFiles } from '../../../replica/restoring.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
-import { FileStore, nodeDisk } from '../../../storage/index.ts';
+import { type Disk, FileStore, nodeDisk } from '../../../storage/index.ts';
+import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
-import { MemberState } from '../state/member-state.ts';
+import { MemberState, type StateOptions } from '../state/member-state.ts';
 import { pauses } from '../state/pauses.ts';
 import { stateDirectory } from '../state/state-directory.ts';
 import { checkNotInterrupted } from './interrupted.ts';
 import { engineOptions, type OnProgress, type RestoredState, RestoreFault } from './restoring.ts';
 
-/** A state up to this size is read into memory, in bytes. */
-const memoryBytes = 2 ** 20;
+/** Of a state to which a restore applies commands. It is in memory only up to 1 MiB. */
+export const stateOptions: StateOptions = { memoryBytes: 2 ** 20, ...engineOptions };
 
 /** @throws RestoreFault when this is no data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
   checkNotInterrupted(path);
   if ((await nodeDisk(path).list()).includes(identityFile)) return;
   throw new RestoreFault(
-    `${path} is not the data directory of a member: it has no ${identityFile}`,
+    `${path} is not the data directory of a member: it has no ${identityFile}, and no member/snap of etcd`,
   );
 }
 
@@ -42,14 +43,13 @@ export async function checkIsDataDirectory(path: string): Promise<void> {
  * @throws StoreRefusal or EngineFault when the directory is damaged or in use
  */
 export async function readDirectory(
-  path: string,
+  disk: Disk,
   directory: string,
   onProgress: OnProgress,
 ): Promise<RestoredState> {
-  const disk = nodeDisk(path);
   const { node, cluster } = await readIdentity(disk);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
-  const state = new CopiedState(join(path, stateDirectory), directory, onProgress);
+  const state = new CopiedState(join(disk.path, stateDirectory), directory, onProgress);
   const old = state.createMachine();
   const replicated = withSessions(old);
   try {
@@ -64,25 +64,28 @@ export async function readDirectory(
     }
     const { index, term } = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
     const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
-    const { keyspace, access } = old;
-    // It has the same versions, and no members.
-    const machine = state.createMachine();
-    machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
-    machine.keyspace.noteRestored(keyspace.bytes);
-    return {
-      machine,
-      files: state,
-      leases: keyspace.leases.all(),
-      access: access.save(),
-      keyCount: await countKeys(keyspace),
-      source: `${name}-${term}-${index}`,
-    };
+    return await restoredFrom(state, old.keyspace, old.access.save(), `${name}-${term}-${index}`);
   } catch (error) {
     await state.close();
     throw error;
   } finally {
     await logStore.close();
   }
+}
+
+/** The state for a new cluster, from a keyspace to which commands were applied. */
+export async function restoredFrom(
+  files: MemberState,
+  keyspace: Keyspace,
+  access: AccessState,
+  source: string,
+): Promise<RestoredState> {
+  // It has the same versions, and no members.
+  const machine = files.createMachine();
+  machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
+  machine.keyspace.noteRestored(keyspace.bytes);
+  const keyCount = await countKeys(keyspace);
+  return { machine, files, leases: keyspace.leases.all(), access, keyCount, source };
 }
 
 /** The count of `live` would begin work in the background. */
@@ -99,7 +102,7 @@ class CopiedState extends MemberState {
   readonly #onProgress: OnProgress;
 
   constructor(from: string, to: string, onProgress: OnProgress) {
-    super(nodeDisk(to), { memoryBytes, ...engineOptions });
+    super(nodeDisk(to), stateOptions);
     this.#from = from;
     this.#to = to;
     this.#onProgress = onProgress;

@@ -13,6 +13,14 @@ import type { Scratch } from './external-sort.ts';
 const newName = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);
 
+/** Creates such a file, and returns its descriptor. */
+export function openNameless(directory: string): number {
+  const path = newName(directory);
+  const file = openSync(path, 'wx+', 0o600);
+  unlinkSync(path);
+  return file;
+}
+
 const cutOff = 'a temporary file is shorter than what was written to it';
 
 /** For a process that has nothing else to do while it waits for the disk. */
@@ -20,11 +28,7 @@ export function blockingScratch(directory: string): Scratch {
   let file = -1;
   return {
     write(bytes, offset) {
-      if (file < 0) {
-        const path = newName(directory);
-        file = openSync(path, 'wx+', 0o600);
-        unlinkSync(path);
-      }
+      if (file < 0) file = openNameless(directory);
       for (let at = 0; at < bytes.length; ) {
         at += writeSync(file, bytes, at, bytes.length - at, offset + at);
       }

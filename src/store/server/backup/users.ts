@@ -74,7 +74,7 @@ export function userEntries({ isEnabled, revision, users, roles }: AccessState):
 }
 
 /** A hash by bcrypt of no known password. */
-const unknownPassword = `$2a$10$${'.'.repeat(53)}`;
+export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
 /**
  * Takes users and roles as they are stored. Adding them one by one would lose rights, or fail: etcd can

@@ -3,24 +3,16 @@
  * stored in members.json.
  */
 
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
-import { checkNotInterrupted } from '../backup/interrupted.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
+import { replaceFile } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
 import { wait } from '../state/pauses.ts';
@@ -70,21 +62,7 @@ const searchMs = 60_000;
 const pauseMs = 250;
 
 export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
-  const draft = join(directory, `${membersFile}.tmp`);
-  writeFileSync(draft, `${JSON.stringify(bootstrap, null, 2)}\n`);
-  sync(draft);
-  renameSync(draft, join(directory, membersFile));
-  // Without this sync, a power failure can undo the rename.
-  sync(directory);
-}
-
-function sync(path: string): void {
-  const file = openSync(path, 'r');
-  try {
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
+  replaceFile(join(directory, membersFile), `${JSON.stringify(bootstrap, null, 2)}\n`);
 }
 
 /**
@@ -162,7 +140,6 @@ async function searchCluster(
 /** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
 async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
-  checkNotInterrupted(dataDir);
   const stored = asRestored(readBootstrap(flags), statedAddresses(initialCluster));
   if (stored?.isRemoved)
     throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
@@ -171,18 +148,9 @@ async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
     checkIsOwn(stored, flags);
     return stored;
   }
-  if (existsSync(join(dataDir, identityFile))) {
-    const { cluster } = await readIdentity(nodeDisk(dataDir));
-    return { ...statedBootstrap(flags), cluster };
-  }
-  // Refuse etcd's directory. With an empty keyspace, clients would conclude that everything was deleted.
-  const etcdFiles = join(dataDir, 'member', 'snap');
-  if (!existsSync(etcdFiles)) return null;
-  const command = `raftwright restore ${join(etcdFiles, 'db')} --skip-hash-check --data-dir NEW`;
-  throw new Error(
-    `${dataDir} has the data of etcd. Make a directory from it, for all members from the same ` +
-      `file: ${command}`,
-  );
+  if (!existsSync(join(dataDir, identityFile))) return null;
+  const { cluster } = await readIdentity(nodeDisk(dataDir));
+  return { ...statedBootstrap(flags), cluster };
 }
 
 function statedBootstrap({

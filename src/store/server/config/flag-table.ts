@@ -7,6 +7,7 @@ export const defaults = {
   'config-file': '',
 
   'data-dir': 'raftwright.data',
+  'wal-dir': '',
 
   'listen-client-urls': 'http://127.0.0.1:2379',
   'listen-client-http-urls': '',
@@ -94,6 +95,7 @@ export const defaults = {
 export const switches = {
   'unsafe-no-fsync': false,
   rejoin: false,
+  'force-new-cluster': false,
 
   'socket-reuse-address': false,
   'socket-reuse-port': false,

@@ -4,6 +4,7 @@ import { type LogLevel, logLevels } from '../log/logger.ts';
 import { type AddressFlags, addressesOf } from './address-flags.ts';
 import { type AuthFlags, authOf } from './auth-flags.ts';
 import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
+import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given, Remark } from './given.ts';
 import { type Environment, readFlags } from './read-flags.ts';
@@ -13,10 +14,10 @@ import { type TuningFlags, tuningOf } from './tuning-flags.ts';
 export interface MemberFlags
   extends AddressFlags,
     ConnectionFlags,
+    DirectoryFlags,
     TlsFlags,
     TuningFlags,
     AuthFlags {
-  readonly dataDir: string;
   readonly clusterToken: string;
   /** If this member has lost its data, it rejoins under the same name. */
   readonly isRejoining: boolean;
@@ -47,11 +48,12 @@ export function parseMemberFlags(args: readonly string[], env: Environment): Mem
 }
 
 function flagsOf(given: Given): MemberFlags {
-  const addresses = addressesOf(given, given.text('data-dir'));
+  const directories = directoriesOf(given);
+  const addresses = addressesOf(given, directories.dataDir);
   return {
     ...addresses,
     ...connectionsOf(given),
-    dataDir: given.text('data-dir'),
+    ...directories,
     ...tlsOf(given, addresses),
     isRejoining: given.isOn('rejoin'),
     isReconfigChecked: given.isOn('strict-reconfig-check'),

@@ -5,6 +5,7 @@ import type { Problem } from '../log/problems.ts';
 import type { CertificateFiles, KeyPair, Protocol } from '../tls/certificates.ts';
 import type { AddressFlags } from './address-flags.ts';
 import { protocolOf } from './cipher-flags.ts';
+import { directoriesOf } from './directory-flags.ts';
 import type { FlagName, ValueName } from './flag-table.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
 import type { Given } from './given.ts';
@@ -121,7 +122,8 @@ function filesOf(
   if (pair !== null && commonNames.length > 0 && hosts.length > 0) {
     throw new FlagFault(`--${names.commonNames} and --${names.hosts} exclude each other`);
   }
-  const fixture = (name: string): string => join(given.text('data-dir'), 'fixtures', side, name);
+  const fixture = (name: string): string =>
+    join(directoriesOf(given).dataDir, 'fixtures', side, name);
   // In a config file, 0 stands for the default.
   const years = given.count('self-signed-cert-validity', 0, 1000) || 1;
   return {

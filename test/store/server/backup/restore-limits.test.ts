@@ -14,12 +14,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { realClock } from '../../../../src/replica/index.ts';
 import { keyValue } from '../../../../src/store/api/kv.ts';
 import { restore } from '../../../../src/store/server/backup/restore.ts';
 import { revisionKey } from '../../../../src/store/server/backup/schema.ts';
-import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
 import { run } from '../../../process.ts';
 import { written } from '../../bolt/files.ts';
 import { changesIn, StoreClient } from '../backups.ts';
@@ -123,7 +122,10 @@ test('after a signal nothing is left, and after a kill nothing that looks comple
   }
   assert.match((await run(program, args)).stderr, /a restore that is not complete/);
   const flags = parseMemberFlags(['--data-dir', dataDir], {});
-  await assert.rejects(findBootstrap(flags, null, realClock), /a restore that is not complete/);
+  await assert.rejects(
+    prepareDirectory(flags, () => {}),
+    /a restore that is not complete/,
+  );
 });
 
 test('damage that is found late is named, and nothing is left', async () => {

@@ -260,10 +260,3 @@ test('the restore decides who the members are, and the first start where', async
   const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realClock);
   assert.deepEqual(found, { ...bootstrap, addresses: { c: 'c:2' } });
 });
-
-test('a member does not start as an empty one in a directory with the data of etcd', async () => {
-  const dataDir = mkdtempSync(join(directory, 'etcd-'));
-  mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
-  const flags = parseMemberFlags(['--data-dir', dataDir], {});
-  await assert.rejects(findBootstrap(flags, null, realClock), /data of etcd.* raftwright restore/);
-});

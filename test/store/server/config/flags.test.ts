@@ -128,7 +128,6 @@ test('members remember tokens, or sign them', () => {
 
 test('what is not supported or not right is refused by name', () => {
   const wrong: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
-    [[], { ETCD_WAL_DIR: '1' }, /^ETCD_WAL_DIR is not supported/],
     [['--heartbeat-interval', '300'], {}, /^--election-timeout is at least five times/],
     [
       ['--auto-compaction-retention', 'soon'],

@@ -1,0 +1,84 @@
+/** Opens a backup that may be compressed, or come through a pipe. */
+
+import { closeSync, createReadStream, openSync, readSync, statSync, writeFileSync } from 'node:fs';
+import { PassThrough, type Readable, type Transform } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { isatty } from 'node:tty';
+import { createGunzip, createInflateRaw } from 'node:zlib';
+import { type OnProgress, RestoreFault } from './restoring.ts';
+import { openNameless } from './scratch.ts';
+
+/** Formats that Node.js 20 cannot read: where their mark is, its bytes in hexadecimal digits, and the remedy. */
+const others = [
+  ['zstd', 0, '28b52ffd', 'zstd -dc FILE'],
+  ['xz', 0, 'fd377a585a00', 'xz -dc FILE'],
+  ['bzip2', 0, '425a68', 'bzip2 -dc FILE'],
+  ['lz4', 0, '04224d18', 'lz4 -dc FILE'],
+  ['zip', 0, '504b', 'unzip -p FILE NAME'],
+  ['tar', 257, '7573746172', 'tar -xOf FILE NAME'],
+] as const;
+
+/**
+ * Returns the descriptor of a plain file with the backup.
+ *
+ * @param path `-` for the standard input
+ * @param directory for temporary files
+ * @throws RestoreFault, or the file system's error
+ */
+export async function openUnpacked(
+  path: string,
+  directory: string,
+  onProgress: OnProgress,
+): Promise<number> {
+  if (path === '-' && isatty(0)) throw new RestoreFault('- needs a backup on the standard input');
+  // It closes the file that `input` reads.
+  const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
+    const copy = openNameless(directory);
+    try {
+      await pipeline(input, decoder, async (parts: AsyncIterable<Buffer>) => {
+        for await (const part of parts) {
+          onProgress(step, 0, 0);
+          writeFileSync(copy, part);
+        }
+      });
+      return copy;
+    } catch (error) {
+      closeSync(copy);
+      const { code = '', message } = error as NodeJS.ErrnoException;
+      if (!code.startsWith('Z_')) throw error;
+      throw new RestoreFault(`${path} is damaged or cut off: ${message}. Use another backup`);
+    }
+  };
+  let file: number;
+  if (path !== '-' && statSync(path).isFile()) file = openSync(path, 'r');
+  else {
+    const input = path === '-' ? process.stdin : createReadStream(path);
+    file = await copyOf('receiving the backup', input, new PassThrough());
+  }
+  const packing = packingOf(headOf(file));
+  if (packing !== null) {
+    const input = createReadStream('', { fd: file, start: packing.start });
+    file = await copyOf('unpacking the backup', input, packing.decoder);
+  }
+  const head = headOf(file).toString('hex');
+  const [format, , , command] = others.find(([, at, mark]) => head.startsWith(mark, 2 * at)) ?? [];
+  if (format === undefined) return file;
+  closeSync(file);
+  throw new RestoreFault(
+    `${path} is packed with ${format}. Unpack it first, or name - as the backup and pipe it in: ${command}`,
+  );
+}
+
+function headOf(file: number): Buffer {
+  const head = Buffer.alloc(512);
+  readSync(file, head, 0, head.length, 0);
+  return head;
+}
+
+/** Recognizes gzip, and a zip archive whose first file is deflated, as k3s writes it. */
+function packingOf(head: Buffer): { readonly start: number; readonly decoder: Transform } | null {
+  if (head.readUInt16BE() === 0x1f8b) return { start: 0, decoder: createGunzip() };
+  const isEncrypted = (head.readUInt16LE(6) & 1) === 1;
+  if (head.readUInt32BE() !== 0x504b0304 || isEncrypted || head.readUInt16LE(8) !== 8) return null;
+  return { start: 30 + head.readUInt16LE(26) + head.readUInt16LE(28), decoder: createInflateRaw() };
+}

@@ -1,0 +1,82 @@
+/** The files of a data directory, as a whole. */
+
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { identityFile } from '../../../storage/identity.ts';
+import { nodeDisk } from '../../../storage/node-disk.ts';
+
+/** The names in a directory, in order. One that does not exist has none. */
+export function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory).sort();
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
+}
+
+export const hasStore = (directory: string): boolean => existsSync(join(directory, identityFile));
+
+const storeFile = /^((store|cluster|members)\.json|state|\d{10,}\.(wal|snapshot))$/;
+
+/** The names of the files that hold a member's state. Certificates and the files of etcd are not among them. */
+export const storeFilesIn = (directory: string): string[] =>
+  namesIn(directory).filter((name) => storeFile.test(name));
+
+export function removeAll(directory: string, names: readonly string[]): void {
+  for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });
+}
+
+/** Makes a file durable, or the names in a directory. */
+export function sync(path: string): void {
+  const file = openSync(path, 'r');
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Writes a file. After a crash, it has either its old or its new contents. */
+export function replaceFile(path: string, contents: string | Uint8Array): void {
+  const draft = `${path}.tmp`;
+  writeFileSync(draft, contents);
+  sync(draft);
+  renameSync(draft, path);
+  // Without this sync, a power failure can undo the rename.
+  sync(dirname(path));
+}
+
+/** Whether two paths lead to one directory that exists. */
+export function isSameDirectory(...paths: readonly [string, string]): boolean {
+  const [a, b] = paths.map((path) => statSync(path, { bigint: true, throwIfNoEntry: false }));
+  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
+}
+
+/**
+ * Creates a directory if necessary, and keeps members out of it while `work` runs.
+ *
+ * @throws StoreRefusal when it is in use
+ */
+export async function whileLocked<Result>(
+  directory: string,
+  work: () => Result | Promise<Result>,
+): Promise<Result> {
+  const disk = nodeDisk(directory);
+  await disk.acquire();
+  try {
+    return await work();
+  } finally {
+    await disk.release();
+  }
+}

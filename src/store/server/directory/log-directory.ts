@@ -1,0 +1,154 @@
+/**
+ * `--wal-dir`: the segments of the Raft log are in a directory of their own. The data directory has all other files,
+ * and records where the segments are. Neither directory opens without the other, also in earlier versions.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { shellWord } from '../../../common/shell-word.ts';
+import { identityDraft, readIdentity } from '../../../storage/identity.ts';
+import { type Disk, nodeDisk } from '../../../storage/index.ts';
+import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
+import { RestoreFault } from '../backup/restoring.ts';
+import {
+  hasStore,
+  isSameDirectory,
+  namesIn,
+  removeAll,
+  replaceFile,
+  sync,
+  whileLocked,
+} from './files.ts';
+
+/** In the data directory: the path of the log's directory, and a line feed. */
+const logPointer = 'log-directory';
+
+/** In the log's directory: the path of the data directory. Only messages use it. */
+const dataPointer = 'data-directory';
+
+function pointerIn(directory: string, name: string): string | null {
+  const path = join(directory, name);
+  return existsSync(path) ? resolve(directory, readFileSync(path, 'utf8').slice(0, -1)) : null;
+}
+
+/** The data directory whose log is in this directory, or null. */
+export const dataDirectoryOf = (walDir: string): string | null => pointerIn(walDir, dataPointer);
+
+const segmentsIn = (directory: string): string[] =>
+  segmentNumbers(namesIn(directory)).map(segmentName);
+
+const missingLog = (dataDir: string, walDir: string): RestoreFault =>
+  new RestoreFault(
+    `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
+      `--wal-dir that has it. If it is lost, empty ${dataDir}, and start the member with --rejoin`,
+  );
+
+/**
+ * The files of a member's log store, wherever its segments are.
+ *
+ * @throws RestoreFault when the log's own directory has no log
+ */
+export function logStoreDisk(dataDir: string, diskOf: (path: string) => Disk = nodeDisk): Disk {
+  const [data, walDir] = [diskOf(dataDir), pointerIn(dataDir, logPointer)];
+  if (walDir === null) return data;
+  if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLog(dataDir, walDir);
+  const log = diskOf(walDir);
+  // The drafts and copies of a repair begin with the name of their segment.
+  const isOfLog = (name: string): boolean => /^\d{10}\.wal/.test(name);
+  const at = (name: string): Disk => (isOfLog(name) ? log : data);
+  return {
+    path: data.path,
+    async acquire() {
+      await data.acquire();
+      await log.acquire().catch(async (error: unknown) => {
+        await data.release();
+        throw error;
+      });
+    },
+    release: () => log.release().finally(() => data.release()),
+    list: async () => [
+      ...(await data.list()).filter((name) => !isOfLog(name)),
+      ...(await log.list()).filter(isOfLog),
+    ],
+    read: (name, offset, length) => at(name).read(name, offset, length),
+    open: (name) => at(name).open(name),
+    rename: (from, to) => at(from).rename(from, to),
+    remove: (name) => at(name).remove(name),
+    syncNames: async () => void (await Promise.all([log.syncNames(), data.syncNames()])),
+  };
+}
+
+/** Deletes a log that is in a directory of its own. The next one begins in the data directory. */
+export function removeLogDirectory(dataDir: string): void {
+  const walDir = pointerIn(dataDir, logPointer);
+  if (walDir === null) return;
+  removeAll(walDir, segmentsIn(walDir));
+  sync(walDir);
+  removeAll(dataDir, [logPointer]);
+}
+
+/**
+ * Makes `walDir` the directory of the log. A log in the data directory moves there. A log elsewhere stays, because
+ * this data directory may be a copy, and the log that of the original.
+ *
+ * @throws Error when the member would start without its log, or with another one
+ */
+export async function placeLog(dataDir: string, walDir: string | null): Promise<void> {
+  const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
+  if (resolve(from) === resolve(to) || isSameDirectory(from, to)) return;
+  await whileLocked(dataDir, async () => {
+    const isHome = (path: string): boolean => isSameDirectory(path, dataDir);
+    const isThere = await hasLogOf(dataDir, to);
+    if (!isHome(from) && (await hasLogOf(dataDir, from))) {
+      throw new Error(
+        `the log of ${dataDir} is in ${from}. Start the member with --wal-dir ${shellWord(from)}, or ` +
+          `move the log: mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
+      );
+    }
+    if (!isThere && segmentsIn(to).length > 0) {
+      throw new Error(
+        `${to} has a log that does not belong to ${dataDir}. Correct --data-dir or --wal-dir. If ` +
+          `the data of that log is lost or replaced, move ${shellWord(to)}/??????????.wal away`,
+      );
+    }
+    const moving = isHome(from) ? segmentsIn(from) : [];
+    if (hasStore(dataDir) && !isThere && moving.length === 0) throw missingLog(dataDir, to);
+    if (isHome(to)) return removeAll(dataDir, [logPointer]);
+    await whileLocked(to, () => {
+      moveSegments(moving, dataDir, to);
+      replaceFile(join(to, dataPointer), `${resolve(dataDir)}\n`);
+      // A log within the data directory is moved and copied with it.
+      const within = relative(dataDir, to);
+      replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(to) : within}\n`);
+    });
+  });
+}
+
+/** The first record of each segment has the id of its store. */
+async function hasLogOf(dataDir: string, directory: string): Promise<boolean> {
+  const segments = segmentsIn(directory);
+  if (!hasStore(dataDir)) return segments.length > 0 && existsSync(join(dataDir, identityDraft));
+  const { store } = await readIdentity(nodeDisk(dataDir));
+  for (const name of segments) {
+    if (Buffer.from(await nodeDisk(directory).read(name, 0, 4096)).includes(store)) return true;
+  }
+  return false;
+}
+
+/** Copies all segments before it deletes the first. So after a crash, it can begin again. */
+function moveSegments(names: readonly string[], from: string, to: string): void {
+  if (names.length === 0) return;
+  const present = segmentsIn(to);
+  const copied = names.filter((name) => present.includes(name));
+  const read = (directory: string, name: string): Buffer => readFileSync(join(directory, name));
+  const isSame = copied.every((name) => read(from, name).equals(read(to, name)));
+  if (!isSame || (present.length > 0 && copied.length === 0)) {
+    throw new Error(
+      `both ${from} and ${to} have a log of this member. It has last used the one in ${from}: ` +
+        `move ${shellWord(to)}/??????????.wal away`,
+    );
+  }
+  for (const name of names) replaceFile(join(to, name), read(from, name));
+  removeAll(from, names);
+  sync(from);
+}

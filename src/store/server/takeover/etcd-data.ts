@@ -1,0 +1,75 @@
+/** Finds the data of etcd, so that a member never starts empty in its place. */
+
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { shellWord } from '../../../common/shell-word.ts';
+import { identityFile } from '../../../storage/identity.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { hasStore, namesIn } from '../directory/files.ts';
+import type { Log } from '../log/logger.ts';
+
+const segmentsIn = (directory: string): string[] =>
+  namesIn(directory)
+    .filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name))
+    .map((name) => join(directory, name));
+
+/** The files of etcd's write-ahead log, in order. */
+export function etcdSegments(directory: string, walDir: string | null): string[] {
+  const named = walDir === null ? [] : segmentsIn(walDir);
+  return named.length > 0 ? named : segmentsIn(join(directory, 'member', 'wal'));
+}
+
+/** Whether a directory has etcd's database or log. */
+export const isOfEtcd = (directory: string): boolean =>
+  namesIn(join(directory, 'member')).some((name) => name === 'snap' || name === 'wal');
+
+/**
+ * With an empty keyspace, clients would conclude that everything was deleted.
+ *
+ * @throws Error when etcd has data at these flags, and the store has none
+ */
+export function checkEtcdData(flags: MemberFlags, log: Log): void {
+  const { dataDir, etcdDataDir, walDir } = flags;
+  if (hasStore(dataDir)) return noteNewerData(flags, log);
+  const directory = [etcdDataDir, dataDir].find(isOfEtcd);
+  if (directory !== undefined) {
+    throw new Error(
+      `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} ` +
+        `away. To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
+    );
+  }
+  if (walDir === null || segmentsIn(walDir).length === 0) return;
+  throw new Error(
+    `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database. Correct ` +
+      '--data-dir. To start without that data, move the log away',
+  );
+}
+
+/** Somebody has gone back to etcd after a takeover, or has tried the store while etcd ran. */
+function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log): void {
+  const timeOf = (path: string): number => statSync(path).mtimeMs;
+  try {
+    const last = etcdSegments(etcdDataDir, walDir).at(-1);
+    if (last === undefined || timeOf(last) <= timeOf(join(dataDir, identityFile))) return;
+    log('warn', 'etcd has written data that this member does not have', {
+      file: last,
+      remedy: "move etcd's files to another directory. If you need their data, restore that",
+    });
+  } catch {
+    // The member needs no access to the files of etcd.
+  }
+}
+
+/** It needs no addresses or certificates, because the members are in etcd's data. */
+function commandFor(directory: string, flags: MemberFlags): string {
+  const { dataDir, walDir, name, clusterToken, forcesNewCluster } = flags;
+  const words = [
+    ...['raftwright', 'restore', directory.replace(/^-/, './-'), `--name=${name}`],
+    // With this flag, etcd's default directory would no longer be that of the member.
+    ...(dataDir === flags.etcdDataDir ? [`--data-dir=${dataDir}`] : []),
+    ...(walDir === null ? [] : [`--wal-dir=${walDir}`]),
+    `--initial-cluster-token=${clusterToken}`,
+    ...(forcesNewCluster ? ['--force-new-cluster'] : []),
+  ];
+  return words.map(shellWord).join(' ');
+}

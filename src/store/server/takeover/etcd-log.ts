@@ -1,0 +1,256 @@
+/**
+ * Reads etcd's write-ahead log, a record at a time. (etcd, server/storage/wal)
+ *
+ * A record follows its length in eight bytes, and is padded to a multiple of eight. Its checksum covers the data of all
+ * records so far. An entry replaces all earlier ones with the same or a higher index.
+ */
+
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { crc32c } from '../../../storage/crc32c.ts';
+import { type OnProgress, RestoreFault } from '../backup/restoring.ts';
+import { pauses } from '../state/pauses.ts';
+
+export interface Position {
+  readonly term: number;
+  readonly index: number;
+}
+
+export interface EtcdEntry extends Position {
+  /** 0 for a request, 1 for a change of members. */
+  readonly type: number;
+  /** Empty for the first entry of a leader. */
+  readonly data: string;
+}
+
+const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
+
+const record = new MessageType<{ type: number; crc: number; data: string }>({
+  type: int(1),
+  crc: int(2),
+  data: bytes(3),
+});
+const entry = new MessageType<EtcdEntry>({
+  type: int(1),
+  term: int(2),
+  index: int(3),
+  data: bytes(4),
+});
+const metadata = new MessageType<{ member: bigint; cluster: bigint }>({
+  member: unsigned(1),
+  cluster: unsigned(2),
+});
+const hardState = new MessageType<{ commit: number }>({ commit: int(3) });
+const snapshot = new MessageType<Position>({ index: int(1), term: int(2) });
+
+const sectorBytes = 512;
+const maxRecordBytes = 64 * 2 ** 20;
+const partBytes = 2 ** 20;
+
+/** Of the records in a log, one that is later has a higher number. */
+const placeOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
+
+interface Checked {
+  readonly type: number;
+  readonly crc: number;
+  readonly data: Buffer;
+}
+
+interface LogRecord extends Checked {
+  readonly place: number;
+}
+
+export class EtcdLog {
+  /** The IDs of the member that has written it, and of its cluster. */
+  owner: { readonly member: bigint; readonly cluster: bigint } = { member: 0n, cluster: 0n };
+  /** The newest snapshot that is committed. */
+  snapshot: Position = { term: 0, index: 0 };
+  /** The last entry, or the snapshot if that is newer. */
+  last: Position = this.snapshot;
+  /** Whether something that is no record follows the last one. */
+  isTorn = false;
+  readonly #segments: readonly string[];
+  readonly #onProgress: OnProgress;
+  /** At each of these places, the entries from an index on were dropped. */
+  readonly #cuts: { readonly place: number; readonly index: number }[] = [];
+  /** The entries that have data, as runs of one term. */
+  #runs: { readonly term: number; readonly first: number; index: number }[] = [];
+
+  private constructor(segments: readonly string[], onProgress: OnProgress) {
+    this.#segments = segments;
+    this.#onProgress = onProgress;
+  }
+
+  /** @throws RestoreFault or ProtobufFault when the log is damaged */
+  static async read(segments: readonly string[], onProgress: OnProgress): Promise<EtcdLog> {
+    const log = new EtcdLog(segments, onProgress);
+    await log.#scan();
+    return log;
+  }
+
+  /** The last entry that has data. Two logs with the same one lead to the same state. */
+  get lastChange(): Position {
+    const { term, index } = this.#runs.at(-1) ?? this.last;
+    return { term, index };
+  }
+
+  async #scan(): Promise<void> {
+    const pause = pauses();
+    let [commit, newest] = [0, this.snapshot];
+    for (const { type, data, place } of this.#records(0, "checking etcd's log")) {
+      if (type === recordTypes.metadata) this.owner = metadata.decode(data);
+      else if (type === recordTypes.state) commit = hardState.decode(data).commit;
+      else if (type === recordTypes.snapshot) newest = snapshot.decode(data);
+      else if (type === recordTypes.entry) this.#append(entry.decode(data), place);
+      else throw new RestoreFault(`etcd's log has a record of the unknown type ${type}`);
+      if (newest.index > this.snapshot.index && newest.index <= commit) {
+        this.snapshot = newest;
+        // A snapshot from the leader replaces a log that does not have its last entry.
+        if (this.last.index < newest.index || this.last.term < newest.term) {
+          this.#cut(newest.index + 1, place);
+          this.#runs = [{ ...newest, first: newest.index }];
+          this.last = newest;
+        }
+      }
+      const waiting = pause();
+      if (waiting !== null) await waiting;
+    }
+  }
+
+  #append({ term, index, data }: EtcdEntry, place: number): void {
+    if (index <= this.last.index) this.#cut(index, place);
+    this.last = { term, index };
+    if (data === '') return;
+    const run = this.#runs.at(-1);
+    if (run?.term === term && run.index === index - 1) run.index = index;
+    else this.#runs.push({ term, first: index, index });
+  }
+
+  #cut(index: number, place: number): void {
+    this.#cuts.push({ place, index });
+    this.#runs = this.#runs.filter(({ first }) => first < index);
+    const run = this.#runs.at(-1);
+    if (run !== undefined) run.index = Math.min(run.index, index - 1);
+  }
+
+  /**
+   * The entries after an index, up to the last. The commit index does not limit them, because etcd acknowledges a write
+   * before it has stored that the write is committed.
+   *
+   * @throws RestoreFault when one is missing
+   */
+  *entriesAfter(index: number, step: string): Iterable<EtcdEntry> {
+    let next = index + 1;
+    // The name of a segment ends with the index at which it was begun.
+    const first = this.#segments.findLastIndex(
+      (path) => Number.parseInt(path.slice(-20, -4), 16) <= next,
+    );
+    for (const { type, data, place } of this.#records(Math.max(0, first), step)) {
+      const found = type === recordTypes.entry ? entry.decode(data) : null;
+      if (found?.index !== next) continue;
+      if (this.#cuts.some((cut) => cut.place > place && cut.index <= next)) continue;
+      next++;
+      yield found;
+    }
+    if (next > this.last.index) return;
+    throw new RestoreFault(
+      `etcd's log lacks entry ${next}, which its database needs next. ${otherSource}`,
+    );
+  }
+
+  *#records(first: number, step: string): Iterable<LogRecord> {
+    let crc: number | null = null;
+    for (const [number, path] of this.#segments.entries()) {
+      if (number < first) continue;
+      const file = new Segment(path);
+      const isLast = number === this.#segments.length - 1;
+      try {
+        for (let at = 0, end = 0; at < file.bytes; at = end) {
+          this.#onProgress(step, number - first + at / file.bytes, this.#segments.length - first);
+          const head = file.read(at, 8);
+          const length = head.length < 8 ? file.bytes : head.readUIntLE(0, 6);
+          end = at + 8 + length + ((head[7] ?? 0) & 7);
+          const isWhole = length > 0 && end <= file.bytes;
+          const found: Checked | null = isWhole ? checked(file.read(at + 8, length), crc) : null;
+          if (found === null) {
+            if (file.isZero(at, file.bytes)) break;
+            if (!isLast || !file.endsWithin(at, end)) throw damaged(path, at);
+            this.isTorn = true;
+            break;
+          }
+          crc = found.crc;
+          if (found.type !== recordTypes.crc) yield { place: placeOf(number, at), ...found };
+        }
+      } finally {
+        closeSync(file.descriptor);
+      }
+    }
+  }
+}
+
+/** The remedy for a directory that cannot be taken over. */
+export const otherSource: string =
+  'You can also use the directory of another member, or a backup. To do without the last writes, restore ' +
+  'member/snap/db with --skip-hash-check';
+
+const damaged = (path: string, offset: number): RestoreFault =>
+  new RestoreFault(
+    `${path} is damaged at byte ${offset}, or does not follow the file before it. After a power ` +
+      `failure, start etcd once, so that it repairs its log. ${otherSource}`,
+  );
+
+/** @param before the checksum so far; null at the first record */
+function checked(encoded: Buffer, before: number | null): Checked | null {
+  try {
+    const { type, crc, data: text } = record.decode(encoded);
+    const data = Buffer.from(text, 'latin1');
+    const expected =
+      type === recordTypes.crc ? (before ?? crc) : crc32c(data, 0, data.length, before ?? 0);
+    return type !== 0 && crc === expected ? { type, crc, data } : null;
+  } catch (error) {
+    if (error instanceof ProtobufFault) return null;
+    throw error;
+  }
+}
+
+/** A file that is read from its start to its end. */
+class Segment {
+  readonly descriptor: number;
+  readonly bytes: number;
+  #part = Buffer.alloc(0);
+  #partOffset = 0;
+
+  constructor(path: string) {
+    this.descriptor = openSync(path, 'r');
+    this.bytes = fstatSync(this.descriptor).size;
+  }
+
+  /** Returns fewer bytes at the end of the file. */
+  read(offset: number, length: number): Buffer {
+    if (offset < this.#partOffset || offset + length > this.#partOffset + this.#part.length) {
+      const part = Buffer.allocUnsafe(Math.max(length, partBytes));
+      this.#part = part.subarray(0, readSync(this.descriptor, part, 0, part.length, offset));
+      this.#partOffset = offset;
+    }
+    return this.#part.subarray(offset - this.#partOffset, offset - this.#partOffset + length);
+  }
+
+  isZero(from: number, to: number): boolean {
+    for (let at = from; at < to; at += partBytes) {
+      const part = this.read(at, Math.min(partBytes, to - at));
+      if (part[0] !== 0 || !part.subarray(1).equals(part.subarray(0, -1))) return false;
+    }
+    return true;
+  }
+
+  /**
+   * Whether the data ends within this record, as after an interrupted write. etcd also accepts a hole before more data,
+   * but that may as well be damage, and the data acknowledged writes.
+   */
+  endsWithin(from: number, to: number): boolean {
+    if (to > this.bytes) return to - from < maxRecordBytes;
+    return this.isZero(Math.max(from, to - 1 - ((to - 1) % sectorBytes)), this.bytes);
+  }
+}

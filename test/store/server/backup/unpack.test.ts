@@ -1,0 +1,45 @@
+/** Backups that are packed, or come through a pipe. */
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { deflateRawSync, gzipSync } from 'node:zlib';
+import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
+import { Child } from '../../../process.ts';
+import { program } from '../members.ts';
+import { directoryWith, fixture, newDirectory } from '../takeover/states.ts';
+
+const backup = fixture('last.db');
+const hashOf = (file: Buffer): Promise<string> =>
+  readBackup(join(directoryWith({ file }), 'file'), {}, ({ sha256 }) => sha256);
+
+test('gzip and zip are read', async () => {
+  // As Go writes it: the sizes follow the data.
+  const head = Buffer.from(`504b0304140008000800${'00'.repeat(16)}02000000`, 'hex');
+  const zip = Buffer.concat([
+    head,
+    Buffer.from('db'),
+    deflateRawSync(backup),
+    Buffer.from('PK\x07\x08'),
+  ]);
+  for (const file of [gzipSync(backup), zip]) {
+    assert.equal(await hashOf(file), backup.subarray(-32).toString('hex'));
+    await assert.rejects(hashOf(file.subarray(0, 500)), /damaged or cut off/);
+  }
+});
+
+test('other formats are named, with the command that unpacks them', async () => {
+  const tar = Buffer.alloc(1024);
+  tar.write('ustar', 257);
+  await assert.rejects(hashOf(Buffer.from('28b52ffd00', 'hex')), /zstd -dc/);
+  await assert.rejects(hashOf(Buffer.from('fd377a585a0000', 'hex')), /xz -dc/);
+  await assert.rejects(hashOf(Buffer.from('BZh9')), /bzip2 -dc/);
+  for (const file of [tar, gzipSync(tar)]) await assert.rejects(hashOf(file), /tar -xOf/);
+});
+
+test('restore reads the standard input', async () => {
+  const child = new Child(program, ['restore', '-', '--data-dir', join(newDirectory(), 'a/b')]);
+  child.process.stdin.end(gzipSync(backup));
+  const { status, stderr } = await child.ended;
+  assert.equal(status, 0, stderr);
+});

@@ -1,0 +1,179 @@
+/** `--wal-dir` and `--force-new-cluster`. */
+
+import assert from 'node:assert/strict';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { discardStore } from '../../../../src/store/server/cluster/discard.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
+import { deep } from '../../../deep.ts';
+import { repositoryFile, run } from '../../../process.ts';
+import { StoreClient, writtenTo } from '../backups.ts';
+import { Members, post, program } from '../members.ts';
+import { directoryWith, newDirectory, restored, stateOf } from '../takeover/states.ts';
+
+const segment = '0000000001.wal';
+
+const prepared = (data: string, ...flags: readonly string[]): Promise<void> =>
+  prepareDirectory(parseMemberFlags(['--data-dir', data, ...flags], {}), () => {});
+
+function copyOf(directory: string): string {
+  const copy = newDirectory();
+  cpSync(directory, copy, { recursive: true });
+  return copy;
+}
+
+function moveLog(from: string, to: string): void {
+  for (const name of readdirSync(from).filter((it) => it.endsWith('.wal'))) {
+    renameSync(join(from, name), join(to, name));
+  }
+}
+
+const member = (): string => copyOf(repositoryFile('test/store/server/restored-member'));
+const expected = await stateOf(member());
+const bootstrapOf = (data: string): { readonly cluster: string; readonly first: string[] } =>
+  JSON.parse(readFileSync(join(data, 'members.json'), 'utf8'));
+
+test('the log moves to --wal-dir, and no change of the flag loses it', async () => {
+  const [data, wal, other] = [member(), join(newDirectory(), 'wal'), newDirectory()];
+  await prepared(data, '--wal-dir=');
+  await prepared(data, '--wal-dir', `${data}/`);
+  assert.ok(!existsSync(join(data, 'log-directory')));
+  await prepared(data, '--wal-dir', wal);
+  assert.deepEqual(
+    [data, wal].map((it) => existsSync(join(it, segment))),
+    [false, true],
+  );
+  assert.deepEqual(await stateOf(data), expected);
+  await restored(data, '--data-dir', newDirectory());
+
+  await assert.rejects(prepared(data), /the log of .* is in .*mv /);
+  await assert.rejects(prepared(data, '--wal-dir', other), /the log of .* is in/);
+  await assert.rejects(prepared(newDirectory(), '--wal-dir', wal), /does not belong to/);
+  moveLog(wal, other);
+  await assert.rejects(stateOf(data), /is not in/);
+  await assert.rejects(prepared(data), /is not in/);
+  await prepared(data, '--wal-dir', other);
+  assert.deepEqual(await stateOf(data), expected);
+  moveLog(other, data);
+  await prepared(data);
+  assert.deepEqual(await stateOf(data), expected);
+});
+
+test('a move of the log goes on after a crash, but never replaces another log', async () => {
+  for (const isDeleted of [false, true]) {
+    const data = member();
+    const wal = directoryWith({ [segment]: readFileSync(join(data, segment)) });
+    if (isDeleted) rmSync(join(data, segment));
+    await prepared(data, '--wal-dir', wal);
+    assert.deepEqual(await stateOf(data), expected);
+  }
+  const data = member();
+  const older = directoryWith({ [segment]: readFileSync(join(data, segment)).subarray(0, 400) });
+  await assert.rejects(prepared(data, '--wal-dir', older), /both .* have a log/);
+  await assert.rejects(
+    prepared(data, '--wal-dir', directoryWith({ [segment]: 'x' })),
+    /does not belong/,
+  );
+});
+
+test('the stored form: a file names the directory of the log, from the data directory if within it', async () => {
+  const data = member();
+  mkdirSync(join(data, 'wal'));
+  moveLog(data, join(data, 'wal'));
+  writeFileSync(join(data, 'log-directory'), 'wal\n');
+  assert.deepEqual(await stateOf(data), expected);
+  const moved = member();
+  await prepared(moved, '--wal-dir', join(moved, 'wal'));
+  assert.equal(readFileSync(join(moved, 'log-directory'), 'utf8'), 'wal\n');
+});
+
+test('a member that starts over deletes its log in --wal-dir, too', async () => {
+  const [data, wal] = [member(), newDirectory()];
+  await prepared(data, '--wal-dir', wal);
+  discardStore(data);
+  assert.deepEqual(readdirSync(wal), ['data-directory']);
+  await prepared(data, '--wal-dir', wal);
+  assert.deepEqual(readdirSync(data).sort(), ['log-directory', 'store.json.tmp']);
+});
+
+test('--force-new-cluster keeps all data, and acts once until a start without it', async () => {
+  const [data, wal] = [member(), ['--wal-dir', newDirectory()]];
+  const clusterAfter = async (flag: string): Promise<string> => {
+    await prepared(data, flag, '--name=a', '--initial-cluster=a=http://a:1,b=http://b:1', ...wal);
+    return bootstrapOf(data).cluster;
+  };
+  const first = bootstrapOf(data).cluster;
+  assert.equal(await clusterAfter('--force-new-cluster=false'), first);
+  const second = await clusterAfter('--force-new-cluster');
+  assert.notEqual(second, first);
+  assert.deepEqual(bootstrapOf(data).first, ['a']);
+  assert.deepEqual((await stateOf(data)).keys, expected.keys);
+  assert.equal(await clusterAfter('--force-new-cluster'), second);
+  assert.equal(await clusterAfter('--force-new-cluster=false'), second);
+  assert.notEqual(await clusterAfter('--force-new-cluster'), second);
+});
+
+test('after a crash in --force-new-cluster, a start has the old cluster or the new one', async () => {
+  const forced = member();
+  await prepared(forced, '--force-new-cluster');
+  const names = readdirSync(forced).sort();
+  const crashed = (data: string, stage: string): string => {
+    cpSync(forced, join(data, stage), { recursive: true });
+    return data;
+  };
+  const early = crashed(member(), 'new-cluster.tmp');
+  await prepared(early);
+  assert.deepEqual(readdirSync(early), readdirSync(member()));
+
+  const halfDeleted = crashed(member(), 'new-cluster-complete.snapshot');
+  rmSync(join(halfDeleted, 'store.json'));
+  const halfMoved = crashed(newDirectory(), 'new-cluster-moving.snapshot');
+  renameSync(join(halfMoved, 'new-cluster-moving.snapshot', segment), join(halfMoved, segment));
+  for (const data of [crashed(member(), 'new-cluster-complete.snapshot'), halfDeleted, halfMoved]) {
+    await prepared(data, '--force-new-cluster');
+    assert.deepEqual(readdirSync(data).sort(), names);
+    assert.deepEqual(bootstrapOf(data), bootstrapOf(forced));
+    assert.deepEqual((await stateOf(data)).keys, expected.keys);
+  }
+});
+
+test(
+  'the last member of three goes on alone, refuses a former member, and grows again',
+  deep,
+  async () => {
+    const members = await Members.start(3);
+    const client = await StoreClient.of(members);
+    await writtenTo(client);
+    const before = await client.all();
+    await Promise.all([0, 1, 2].map((at) => members.kill(at)));
+    const wal = newDirectory();
+    members.setFlags(0, '--force-new-cluster', '--wal-dir', wal);
+    await members.restart(0);
+    await members.restart(1, /refus|another cluster/);
+    const alone = await StoreClient.of(members);
+    assert.deepEqual(await alone.all(), before);
+    await alone.put('alone', 'yes');
+    await members.add();
+    await members.kill(0);
+    assert.equal((await run(program, ['wal', 'verify', members.dataOf(0)])).status, 0);
+    assert.match((await run(program, ['wal', 'verify', wal])).stderr, /name its data directory/);
+    await members.restart(0);
+    const { body } = await post(members.ports[0], 'cluster/member/list', {});
+    assert.deepEqual((body['members'] as { name: string }[]).map(({ name }) => name).sort(), [
+      'n0',
+      'n3',
+    ]);
+    assert.equal((await (await StoreClient.of(members, 3)).all()).revision, before.revision + 1);
+  },
+);

@@ -1,0 +1,70 @@
+/** Restores in this process, and reads the results. */
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { after } from 'node:test';
+import { gunzipSync } from 'node:zlib';
+import { type Entries, everything } from '../../../../src/store/mvcc/ordered-map.ts';
+import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
+import { readDirectory } from '../../../../src/store/server/backup/read-directory.ts';
+import { type RestoreReport, restore } from '../../../../src/store/server/backup/restore.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
+import { repositoryFile } from '../../../process.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'raftwright-takeover-'));
+after(() => rmSync(root, { recursive: true }));
+
+export const newDirectory = (): string => mkdtempSync(join(root, 'd'));
+
+export const restored = (source: string, ...flags: readonly string[]): Promise<RestoreReport> =>
+  restore(
+    { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} },
+    parseMemberFlags(flags, {}),
+  );
+
+export interface State {
+  readonly keys: Entries<KeyValue>;
+  readonly [part: string]: unknown;
+}
+
+/** The keys, leases, users and roles in the directory of a member. Hashes of passwords have a salt. */
+export async function stateOf(directory: string): Promise<State> {
+  const state = await readDirectory(logStoreDisk(directory), newDirectory(), () => {});
+  const { revision, compactRevision, live } = state.machine.keyspace.view();
+  const keys = await live.read(everything, 1e9);
+  await state.files.close();
+  const leases = [...state.leases].map(({ id, ttl }) => `${id} ${ttl}`).sort();
+  const users = state.access.users.map((user) => ({ ...user, password: user.password !== '' }));
+  return { revision, compactRevision, keys, leases, access: { ...state.access, users } };
+}
+
+/** The state in a database of etcd. */
+export async function stateOfDatabase(source: string): Promise<State> {
+  const directory = newDirectory();
+  const flags = parseMemberFlags(['--data-dir', directory], {});
+  await restore({ source, skipHashCheck: true, bumpRevision: 0, onProgress() {} }, flags);
+  return stateOf(directory);
+}
+
+/** A file that takeover-etcd.test.ts has kept of a real etcd. All requests came after `first.db`. */
+export const fixture = (name: 'first.db' | 'last.db' | 'wal', version = '3.6'): Buffer =>
+  gunzipSync(readFileSync(repositoryFile(`test/store/server/takeover/etcd-${version}/${name}.gz`)));
+
+export const firstSegment = 'member/wal/0000000000000000-0000000000000000.wal';
+
+export function directoryWith(files: { readonly [path: string]: Uint8Array | string }): string {
+  const directory = newDirectory();
+  for (const [path, bytes] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), bytes);
+  }
+  return directory;
+}
+
+export const etcdDirectory = (version?: string): string =>
+  directoryWith({
+    'member/snap/db': fixture('first.db', version),
+    [firstSegment]: fixture('wal', version),
+  });

@@ -1,0 +1,102 @@
+/** The store takes over from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.test.ts. */
+
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { run } from '../../../process.ts';
+import { StoreClient } from '../backups.ts';
+import { post, program } from '../members.ts';
+import { killed, sendEveryKind, siteAt, skip, started } from './etcd.ts';
+import { newDirectory, restored, stateOf, stateOfDatabase } from './states.ts';
+
+test('the entries of the log have the effect that they had in etcd', { skip }, async () => {
+  const [data, kept] = [newDirectory(), newDirectory()];
+  const { port, peer, flags } = await siteAt('e', data);
+  const own = [...flags, '--initial-cluster', `e=${peer}`, '--bcrypt-cost', '4'];
+  const etcd = await started('etcd', own);
+  const client = await StoreClient.of({ ports: [port] });
+  await client.put('first', 'in the database');
+  const first = (await client.backup()).subarray(0, -32);
+  await sendEveryKind(port);
+  writeFileSync(join(kept, 'last.db'), await client.backup());
+  await assert.rejects(restored(data, '--data-dir', newDirectory()), /etcd still runs/);
+  await killed(etcd);
+  writeFileSync(join(data, 'member/snap/db'), first);
+
+  await restored(data, '--data-dir', data);
+  assert.deepEqual(await stateOf(data), await stateOfDatabase(join(kept, 'last.db')));
+
+  const fixture = process.env['FIXTURE'];
+  if (fixture === undefined) return;
+  const log = readFileSync(join(data, 'member/wal/0000000000000000-0000000000000000.wal'));
+  const last = readFileSync(join(kept, 'last.db'));
+  mkdirSync(fixture, { recursive: true });
+  const files = { 'first.db': first, 'last.db': last, wal: log.subarray(0, 32 * 1024) };
+  for (const [name, bytes] of Object.entries(files)) {
+    writeFileSync(join(fixture, `${name}.gz`), gzipSync(bytes));
+  }
+});
+
+for (const count of [1, 3]) {
+  test(`after SIGKILL under load, a cluster of ${count} has what etcd had acknowledged`, {
+    skip,
+  }, async () => {
+    const names = ['a', 'b', 'c'].slice(0, count);
+    const data = newDirectory();
+    const sites = await Promise.all(names.map((name) => siteAt(name, join(data, name))));
+    const cluster = sites.map(({ peer }, at) => `${names[at]}=${peer}`).join();
+    const flags = sites.map((site) => [...site.flags, '--initial-cluster', cluster]);
+    const ports = sites.map(({ port }) => port);
+    const etcds = await Promise.all(flags.map((own) => started('etcd', own)));
+    const client = await StoreClient.of({ ports });
+    const acknowledged: string[] = [];
+    const writers = Array.from({ length: 32 }, async (_, writer) => {
+      for (let at = 0; ; at++) {
+        await client.put(`${writer} ${at}`, 'x'.repeat(100 * writer));
+        if (acknowledged.push(`${writer} ${at}`) === 600)
+          for (const etcd of etcds) void killed(etcd);
+      }
+    });
+    await Promise.allSettled(writers);
+    await Promise.all(etcds.map(killed));
+
+    // As docs/backup.md says, all members get the most complete log.
+    const ends = [];
+    for (const name of names) {
+      const { etcd } = await restored(join(data, name), '--data-dir', newDirectory());
+      ends.push({ name, term: etcd?.last.term ?? 0, index: etcd?.last.index ?? 0 });
+    }
+    const [best] = ends.sort((a, b) => b.term - a.term || b.index - a.index);
+    const copy = newDirectory();
+    cpSync(join(data, best?.name ?? ''), copy, { recursive: true });
+    for (const own of flags) {
+      const { status, stderr } = await run(program, ['restore', copy, ...own]);
+      assert.equal(status, 0, stderr);
+    }
+    const members = await Promise.all(flags.map((own) => started(program, ['serve', ...own])));
+    const store = await StoreClient.of({ ports });
+    const [ours, earlier] = [await store.all(), await store.all({ revision: 300 })];
+    const keys = new Set(ours.kvs.map(({ key }) => key));
+    assert.deepEqual(
+      acknowledged.filter((key) => !keys.has(key)),
+      [],
+    );
+    const { body } = await post(ports[0], 'cluster/member/list', {});
+    assert.equal((body['members'] as unknown[]).length, count);
+    await Promise.all(members.map(killed));
+
+    // The files of etcd are unchanged. Another leader may drop writes that were not acknowledged.
+    const again = await Promise.all(flags.map((own) => started('etcd', own)));
+    const etcd = await StoreClient.of({ ports });
+    const theirs = await etcd.all();
+    assert.deepEqual(
+      theirs.kvs,
+      ours.kvs.filter((kv) => kv.modRevision <= theirs.revision),
+    );
+    if (count === 1) assert.equal(theirs.revision, ours.revision);
+    assert.deepEqual((await etcd.all({ revision: 300 })).kvs, earlier.kvs);
+    await Promise.all(again.map(killed));
+  });
+}

@@ -1,0 +1,222 @@
+/** The directory of etcd is taken over, with files that real etcd has written. */
+
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Writer } from '../../../../src/rpc/protobuf/writer.ts';
+import { crc32c } from '../../../../src/storage/crc32c.ts';
+import { putRequest } from '../../../../src/store/api/kv.ts';
+import { barrier } from '../../../../src/store/server/backup/interrupted.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
+import { EtcdLog } from '../../../../src/store/server/takeover/etcd-log.ts';
+import {
+  directoryWith,
+  etcdDirectory,
+  firstSegment,
+  fixture,
+  newDirectory,
+  restored,
+  stateOf,
+  stateOfDatabase,
+} from './states.ts';
+
+const prepared = (...flags: readonly string[]): Promise<void> =>
+  prepareDirectory(parseMemberFlags(flags, {}), () => {});
+
+for (const version of ['3.4', '3.6']) {
+  test(`the log of etcd ${version} leads to the state that etcd had, and its files stay`, async () => {
+    const data = etcdDirectory(version);
+    const { bumpRevision, etcd } = await restored(data, '--data-dir', data);
+    assert.equal(bumpRevision, 0);
+    assert.ok((etcd?.lateEntries ?? 0) > 50);
+    const last = join(directoryWith({ db: fixture('last.db', version) }), 'db');
+    assert.deepEqual(await stateOf(data), await stateOfDatabase(last));
+    assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal', version));
+    assert.deepEqual(readFileSync(join(data, 'member/snap/db')), fixture('first.db', version));
+    await prepared('--data-dir', data);
+    await assert.rejects(restored(data, '--data-dir', data), /nothing is ever overwritten/);
+  });
+}
+
+test('a member refuses to start where etcd would find data, and names the command', async () => {
+  const data = etcdDirectory();
+  const command = `raftwright restore ${data} --name=default --data-dir=${data} --initial-cluster-token=`;
+  await assert.rejects(prepared('--data-dir', data), new RegExp(command));
+  for (const path of [firstSegment, 'member/snap/db']) {
+    await assert.rejects(prepared('--data-dir', directoryWith({ [path]: '' })), /data of etcd/);
+  }
+  const wal = ['--wal-dir', join(data, 'member/wal')];
+  await assert.rejects(prepared('--data-dir', newDirectory(), ...wal), /has the log of etcd/);
+
+  const before = process.cwd();
+  process.chdir(directoryWith({ [`a b.etcd/${firstSegment}`]: '' }));
+  try {
+    for (const flags of [[], ['--data-dir=']]) {
+      await assert.rejects(
+        prepared('--name', 'a b', ...flags),
+        /restore 'a b.etcd' '--name=a b' --in/,
+      );
+    }
+    await prepared('--name', 'other');
+    await prepared('--name', 'a b', '--data-dir', 'raftwright.data');
+    await restored(data, '--data-dir', 'default.etcd');
+    assert.equal(parseMemberFlags([], {}).dataDir, 'default.etcd');
+  } finally {
+    process.chdir(before);
+  }
+});
+
+test('an interrupted takeover is repeated, and nobody is told to empty the directory', async () => {
+  const data = etcdDirectory();
+  for (const name of [barrier, 'members.json', '0000000001.wal'])
+    writeFileSync(join(data, name), '');
+  await assert.rejects(prepared('--data-dir', data), /data of etcd/);
+  await restored(data, '--data-dir', data);
+  assert.ok(!existsSync(join(data, barrier)));
+});
+
+type Field = readonly [number: number, value: number | string | Uint8Array];
+type LogRecord = readonly [type: number, data: Uint8Array];
+
+function encoded(...fields: readonly Field[]): Buffer {
+  const writer = new Writer();
+  for (const [number, value] of fields) {
+    writer.varint(8 * number + (typeof value === 'number' ? 0 : 2));
+    if (typeof value === 'number') writer.varint(value);
+    else writer.byteString(Buffer.from(value).toString('latin1'));
+  }
+  return Buffer.from(writer.finish());
+}
+
+const entry = (term: number, index: number, data: Uint8Array | string, type = 0): LogRecord => [
+  2,
+  encoded([1, type], [2, term], [3, index], [4, data]),
+];
+const put = (term: number, index: number, key: string): LogRecord =>
+  entry(term, index, encoded([4, putRequest.encode({ key, value: 'v'.repeat(2000) })]));
+const voter = (term: number, index: number, id: number, name: string): LogRecord => {
+  const member = JSON.stringify({ name, peerURLs: [`http://127.0.0.1:${id}`] });
+  return entry(term, index, encoded([2, 0], [3, id], [4, member]), 1);
+};
+const committed = (index: number): LogRecord => [3, encoded([3, index])];
+const snapshot = (term: number, index: number): LogRecord => [5, encoded([1, index], [2, term])];
+
+/** A segment that continues a checksum, and the checksum at its end. */
+function segment(before: number, records: readonly LogRecord[]): readonly [Buffer, number] {
+  let crc = before;
+  const frames = [[4, Buffer.alloc(0)] as const, ...records].map(([type, data]) => {
+    crc = crc32c(data, 0, data.length, crc);
+    const record = encoded([1, type], [2, crc], [3, data]);
+    const [head, padding] = [Buffer.alloc(8), -record.length & 7];
+    head.writeUInt32LE(record.length);
+    if (padding > 0) head[7] = 0x80 | padding;
+    return Buffer.concat([head, record, Buffer.alloc(padding)]);
+  });
+  return [Buffer.concat(frames), crc];
+}
+
+/** The log of the fixture without its zeros, its checksum, and its last entry. */
+const real = await (async () => {
+  const wal = fixture('wal');
+  let [at, last] = [0, 0];
+  for (; wal.readUInt32LE(at) > 0; at += 8 + wal.readUInt32LE(at) + ((wal[at + 7] ?? 0) & 7))
+    last = at;
+  let crc = 0;
+  for (let byte = last + 11, scale = 1; ; byte++, scale *= 128) {
+    crc += ((wal[byte] ?? 0) & 127) * scale;
+    if ((wal[byte] ?? 0) < 128) break;
+  }
+  const log = await EtcdLog.read([join(etcdDirectory(), firstSegment)], () => {});
+  return { wal: wal.subarray(0, at), crc, ...log.last };
+})();
+const [term, next] = [real.term, real.index + 1];
+const secondSegment = `member/wal/0000000000000001-${next.toString(16).padStart(16, '0')}.wal`;
+
+const continuedBy = (second: Buffer, more = {}): string =>
+  directoryWith({
+    'member/snap/db': fixture('last.db'),
+    [firstSegment]: real.wal,
+    [secondSegment]: second,
+    ...more,
+  });
+const continued = (...records: readonly LogRecord[]): string =>
+  continuedBy(segment(real.crc, records)[0]);
+
+async function newKeysOf(data: string, ...flags: readonly string[]): Promise<string[]> {
+  await restored(data, '--data-dir', data, ...flags);
+  return (await stateOf(data)).keys.map(([key]) => key).filter((key) => key.startsWith('+'));
+}
+
+test('entries beyond the commit index count, and those that a leader has replaced do not', async () => {
+  const old = ['+kept', '+replaced', '+cut'].map((key, at) => put(term, next + at, key));
+  assert.deepEqual(await newKeysOf(continued(...old, put(term + 1, next + 1, '+new'))), [
+    '+kept',
+    '+new',
+  ]);
+});
+
+test('a torn last write is dropped. Other damage and gaps are refused, and nothing is left', async () => {
+  const [whole] = segment(real.crc, [put(term, next, '+whole'), put(term, next + 1, '+torn')]);
+  for (const torn of [whole.subarray(0, -100), Buffer.from(whole).fill(0, 3072)]) {
+    assert.deepEqual(await newKeysOf(continuedBy(torn)), ['+whole']);
+  }
+  const noSpace = entry(term, next, encoded([10, encoded([1, 1], [3, 1])]));
+  const inner = encoded([2, encoded([2, putRequest.encode({ key: '+' })])]);
+  const nested = entry(term, next + 1, encoded([6, encoded([2, encoded([4, inner])])]));
+  const withoutLog = etcdDirectory();
+  rmSync(join(withoutLog, firstSegment));
+  for (const [data, cause] of [
+    [continuedBy(Buffer.from(whole).fill(1, 1000, 1001)), /is damaged at byte/],
+    [continuedBy(whole, { [firstSegment]: Buffer.from(real.wal).fill(0, 1024, 1536) }), /damaged/],
+    [continuedBy(Buffer.from(whole).fill(0, 512, 1024)), /is damaged at byte/],
+    [continuedBy(segment(1, [])[0]), /does not follow the file before/],
+    [continued(put(term, next + 1, '+after a gap')), new RegExp(`lacks entry ${next}`)],
+    [continued(entry(term, next, encoded([77, 'new']))), /unknown kind 77/],
+    [continued(entry(term, next, encoded([10, encoded([1, 1], [3, 2])]))), /alarm CORRUPT/],
+    [continued(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
+    [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is no member/],
+    [continued(noSpace, nested), /only some releases of etcd refuse/],
+    [withoutLog, /If etcd has a --wal-dir, name it/],
+  ] as const) {
+    await assert.rejects(restored(data, '--data-dir', data), cause);
+    assert.deepEqual(readdirSync(data), ['member']);
+  }
+});
+
+test('a snapshot that etcd has received replaces its database and the log before it', async () => {
+  const [second] = segment(real.crc, [
+    snapshot(term, real.index),
+    committed(real.index),
+    put(term, next, '+after'),
+  ]);
+  const data = directoryWith({
+    'member/snap/db': fixture('first.db'),
+    [`member/snap/${real.index.toString(16).padStart(16, '0')}.snap.db`]: fixture('last.db'),
+    [secondSegment.replace('member/wal', 'elsewhere')]: second,
+    [firstSegment.replace('member/wal', 'elsewhere')]: real.wal,
+  });
+  const walDir = ['--wal-dir', join(data, 'elsewhere')];
+  assert.equal(
+    (await restored(data, '--data-dir', newDirectory(), ...walDir)).etcd?.lateEntries,
+    1,
+  );
+  assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);
+});
+
+test("the voters are etcd's, and only those with the same changes form a cluster", async () => {
+  const three = [voter(term, next, 2, 'f'), voter(term, next + 1, 3, 'g')];
+  const taken = (name: string, more: readonly LogRecord[], ...flags: readonly string[]) => {
+    const data = continued(...three, ...more);
+    return restored(data, '--data-dir', data, '--name', name, ...flags);
+  };
+  const e = await taken('e', []);
+  assert.deepEqual([e.members, e.bumpRevision], [['e', 'f', 'g'], 0]);
+  assert.equal((await taken('f', [entry(term + 1, next + 2, '')])).cluster, e.cluster);
+  assert.notEqual((await taken('g', [put(term, next + 2, '+')])).cluster, e.cluster);
+  await assert.rejects(taken('h', []), /etcd's voters are e=/);
+  // The others may have had more revisions.
+  const alone = await taken('e', [], '--force-new-cluster');
+  assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
+});

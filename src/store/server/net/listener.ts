@@ -3,7 +3,6 @@
  * connection show the version.
  */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { listenAt, type SocketAddress } from '../../../common/socket-address.ts';
@@ -18,8 +17,9 @@ import {
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { Connection, type ConnectionOptions } from '../../../rpc/http2/connection.ts';
 import { preface } from '../../../rpc/http2/protocol.ts';
-import { type Account, callBytes } from '../../../rpc/shares.ts';
-import { type HttpExchange, http1Exchange, http2Exchange } from '../http/http-exchange.ts';
+import type { Account } from '../../../rpc/shares.ts';
+import { type HttpExchange, http2Exchange } from '../http/http-exchange.ts';
+import { Http1Server } from '../http/http1-server.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { SecureServer } from '../tls/secure-server.ts';
@@ -57,11 +57,8 @@ export interface Listener {
   close(graceMs: number): Promise<void>;
 }
 
-/** A connection is closed after this time without a request, in milliseconds. */
+/** A connection is closed after this time without its first request, in milliseconds. */
 const silenceMs = 30_000;
-
-/** The most requests that a connection of HTTP/1.1 may send ahead of its answers. */
-const maxOpenRequests = 100;
 
 /** The first byte of a TLS connection. No request of HTTP begins with it. */
 const tlsHandshake = 0x16;
@@ -82,8 +79,6 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
    * HTTP server accepts.
    */
   const idle = new Map<Socket, () => void>();
-  /** Over HTTP/1.1, a client may send the next request before it has the answer to the last. */
-  const openRequests = new WeakMap<Socket, number>();
   const beginIdle = (socket: Socket): void => {
     idle.set(
       socket,
@@ -95,32 +90,11 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     idle.get(socket)?.();
     return idle.delete(socket);
   };
-  const serveHttp1 = (request: IncomingMessage, response: ServerResponse): void => {
-    const { socket } = request;
-    const client = clients.get(carrierOf(socket));
-    if (client === undefined || socket.destroyed) return void socket.destroy();
-    const bytes = callBytes + request.rawHeaders.reduce((sum, { length }) => sum + length, 0);
-    client.calls.add(bytes);
-    response.on('close', () => {
-      client.calls.giveBack(bytes);
-      const left = (openRequests.get(socket) ?? 1) - 1;
-      openRequests.set(socket, left);
-      if (left > 0) return;
-      if (isClosing) socket.end();
-      else if (!socket.destroyed) beginIdle(socket);
-    });
-    serveHttp(http1Exchange(request, response), { ...options, openStreams: streams }, client);
-  };
-  const http = createServer({ maxHeaderSize: 64 * 1024 }, (request, response) => {
-    const { socket } = request;
-    const open = (openRequests.get(socket) ?? 0) + 1;
-    if (open > maxOpenRequests) return void socket.destroy();
-    openRequests.set(socket, open);
-    endIdle(socket);
-    // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
-    if (response.socket === null)
-      response.once('socket', () => setImmediate(serveHttp1, request, response));
-    else serveHttp1(request, response);
+  const http = new Http1Server({
+    onRequest: (exchange, client) =>
+      serveHttp(exchange, { ...options, openStreams: streams }, client),
+    onBusy: endIdle,
+    onIdle: (socket) => void (isClosing ? socket.end() : idle.set(socket, () => {})),
   });
   const connections = new Set<Connection>();
   const openStreams = new Set<StreamCall>();
@@ -140,7 +114,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     socket.on('close', () => endIdle(socket));
     socket.once('data', (chunk: Buffer) => {
       if (!preface.startsWith(chunk.toString('latin1', 0, preface.length))) {
-        return passOn(http, socket, chunk);
+        return http.serve(socket, client, chunk);
       }
       socket.pause();
       void ready.then(() => {
@@ -198,13 +172,6 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
 function certificateNameOf(socket: Socket): string | undefined {
   const name = socket instanceof TLSSocket ? socket.getPeerCertificate().subject?.CN : undefined;
   return typeof name === 'string' ? name : undefined;
-}
-
-function passOn(http: Server, socket: Socket, chunk: Buffer): void {
-  socket.pause();
-  http.emit('connection', socket);
-  socket.unshift(chunk);
-  socket.resume();
 }
 
 type Serving = ListenerOptions & { readonly openStreams: OpenStreams };

@@ -1,0 +1,69 @@
+/** HTTP/1.1 on connections that a listener has accepted. */
+
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { callBytes } from '../../../rpc/shares.ts';
+import type { Client } from '../net/client.ts';
+import { type HttpExchange, http1Exchange } from './http-exchange.ts';
+
+export interface Http1Events {
+  readonly onRequest: (exchange: HttpExchange, client: Client) => void;
+  /** A request has arrived on a connection. */
+  readonly onBusy: (socket: Socket) => void;
+  /** All requests of a connection are answered. */
+  readonly onIdle: (socket: Socket) => void;
+}
+
+/** The most requests that a connection may send ahead of its answers. */
+const maxOpenRequests = 100;
+
+interface Connection {
+  readonly socket: Socket;
+  readonly client: Client;
+  openRequests: number;
+}
+
+export class Http1Server {
+  readonly #events: Http1Events;
+  readonly #connections = new WeakMap<Socket, Connection>();
+  /** As in etcd, idle connections stay open: a client would lose the request that it sends as one closes. */
+  readonly #http = createServer({ maxHeaderSize: 64 * 1024, keepAliveTimeout: 0 });
+
+  constructor(events: Http1Events) {
+    this.#events = events;
+    this.#http.on('request', (request, response) => this.#onRequest(request, response));
+  }
+
+  /** @param first the bytes that were read from the socket already */
+  serve(socket: Socket, client: Client, first: Buffer): void {
+    this.#connections.set(socket, { socket, client, openRequests: 0 });
+    socket.pause();
+    this.#http.emit('connection', socket);
+    socket.unshift(first);
+    socket.resume();
+  }
+
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const connection = this.#connections.get(request.socket);
+    if (connection === undefined || ++connection.openRequests > maxOpenRequests) {
+      return void request.socket.destroy();
+    }
+    this.#events.onBusy(connection.socket);
+    const answer = (): void => this.#answer(connection, request, response);
+    // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
+    if (response.socket === null) response.once('socket', () => setImmediate(answer));
+    else answer();
+  }
+
+  #answer(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
+    const { socket, client } = connection;
+    if (socket.destroyed) return;
+    const bytes = callBytes + request.rawHeaders.reduce((sum, { length }) => sum + length, 0);
+    client.calls.add(bytes);
+    response.on('close', () => {
+      client.calls.giveBack(bytes);
+      if (--connection.openRequests === 0 && !socket.destroyed) this.#events.onIdle(socket);
+    });
+    this.#events.onRequest(http1Exchange(request, response), client);
+  }
+}

@@ -21,6 +21,7 @@ const integration: readonly string[] = [
   'bolt/bolt',
   'restore-etcd',
   'takeover-etcd',
+  'http/like-etcd',
   'client/client',
   'client/login',
   'client/tls',

@@ -52,6 +52,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --auth-token jwt,sign-method=M,priv-key=F,pub-key=F,ttl=D
                                  sign tokens, which all members with the key know (simple)
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)
+  --cors ORIGINS                 the web pages that may use the JSON gateway (*)
+  --host-whitelist HOSTS         the hosts that HTTP requests without TLS may name (*)
+  --enable-grpc-gateway=false    serve neither the JSON gateway nor the page
   --heartbeat-interval MS, --election-timeout MS
                                  how long members wait for a leader (as the network allows)
   --preferred-leader NAME        this member leads whenever it is up to date

@@ -39,7 +39,7 @@ export async function watchShortly(
   const seen = requests.map((): StoreEvent[] => []);
   const cancelled = requests.length > 1 ? (requests[0]?.watchId ?? null) : null;
   /** The place of each watch among the requests, by its number. */
-  const places = new Map<number, number>();
+  const places = new Map<number | bigint, number>();
   const afterCancel: StoreEvent[] = [];
   let isOver = false;
   let end = (_until: number | null): void => {};

@@ -17,6 +17,8 @@ export const bytes = (number: number): Field => field(number, 'bytes');
 export const text = (number: number): Field => field(number, 'text');
 export const bool = (number: number): Field => field(number, 'bool');
 export const int = (number: number): Field => field(number, 'int');
+export const uint32 = (number: number): Field => field(number, 'uint32');
+export const exact = (number: number): Field => field(number, 'exact');
 export const long = (number: number): Field => field(number, 'long');
 export const unsigned = (number: number): Field => field(number, 'unsigned');
 export const enumOf = (number: number, ...names: readonly string[]): Field =>

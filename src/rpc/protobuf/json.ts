@@ -3,7 +3,7 @@
  * texts, enums are names, and fields with their default value are left out.
  */
 
-import type { Field, MessageType } from './message-type.ts';
+import { type Field, type MessageType, maxDepth } from './message-type.ts';
 import { ProtobufFault } from './reader.ts';
 
 type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
@@ -28,8 +28,10 @@ function valueToJson({ kind, names, type }: Field, value: unknown): Json {
       return Buffer.from(value as string, 'latin1').toString('base64');
     case 'text':
     case 'bool':
-      return value as string | boolean;
+    case 'uint32':
+      return value as string | boolean | number;
     case 'int':
+    case 'exact':
     case 'long':
     case 'unsigned':
       return String(value);
@@ -42,11 +44,12 @@ function valueToJson({ kind, names, type }: Field, value: unknown): Json {
 
 /**
  * Reads a message. Field names may be spelled as in the .proto file or in camelCase. Unknown ones
- * are ignored.
+ * are ignored, and so are unknown names of an enum's values.
  *
  * @throws ProtobufFault saying which field has a wrong value
  */
-export function fromJson<T extends object>(type: MessageType<T>, json: unknown): T {
+export function fromJson<T extends object>(type: MessageType<T>, json: unknown, depth = 0): T {
+  if (depth > maxDepth) throw new ProtobufFault('messages are nested too deep');
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     throw new ProtobufFault('this is no JSON object');
   }
@@ -63,8 +66,10 @@ export function fromJson<T extends object>(type: MessageType<T>, json: unknown):
     }
     if (field.isRepeated) {
       if (!Array.isArray(value)) throw new ProtobufFault(`${name} is no list`);
-      message[field.name] = value.map((item: unknown) => valueFromJson(field, item, name ?? ''));
-    } else message[field.name] = valueFromJson(field, value, name ?? '');
+      message[field.name] = value.flatMap(
+        (item) => valueFromJson(field, item, name ?? '', depth) ?? [],
+      );
+    } else message[field.name] = valueFromJson(field, value, name ?? '', depth) ?? field.empty;
   }
   return type.create(message as Partial<T>);
 }
@@ -72,7 +77,12 @@ export function fromJson<T extends object>(type: MessageType<T>, json: unknown):
 const camelCase = (name: string): string =>
   name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 
-function valueFromJson({ kind, names, type }: Field, value: unknown, name: string): unknown {
+function valueFromJson(
+  { kind, names, type }: Field,
+  value: unknown,
+  name: string,
+  depth: number,
+): unknown {
   const wrong = (what: string): ProtobufFault => new ProtobufFault(`${name} is ${what}`);
   switch (kind) {
     case 'bytes': {
@@ -88,23 +98,39 @@ function valueFromJson({ kind, names, type }: Field, value: unknown, name: strin
     case 'bool':
       if (typeof value !== 'boolean') throw wrong('neither true nor false');
       return value;
+    case 'uint32':
     case 'int':
+    case 'exact':
     case 'long':
     case 'unsigned': {
-      if (!/^-?\d{1,20}$/.test(String(value))) throw wrong('no whole number');
-      const number = BigInt(String(value));
-      if (BigInt[kind === 'unsigned' ? 'asUintN' : 'asIntN'](64, number) !== number) {
+      const number = integerOf(value);
+      if (number === null) throw wrong('no whole number');
+      const isSigned = kind !== 'unsigned' && kind !== 'uint32';
+      if (BigInt[isSigned ? 'asIntN' : 'asUintN'](kind === 'uint32' ? 32 : 64, number) !== number) {
         throw wrong('too large');
       }
-      return kind === 'int' ? Number(number) : number;
+      if (kind === 'long' || kind === 'unsigned') return number;
+      return kind === 'exact' && !Number.isSafeInteger(Number(number)) ? number : Number(number);
     }
-    case 'enum': {
-      if (typeof value === 'number' && Number.isInteger(value)) return value;
-      const at = names.indexOf(String(value));
-      if (at < 0) throw wrong(`none of ${names.join(', ')}`);
-      return at;
-    }
+    case 'enum':
+      if (typeof value === 'string')
+        return names.includes(value) ? names.indexOf(value) : undefined;
+      if (typeof value === 'number' && (value | 0) === value) return value;
+      throw wrong(`none of ${names.join(', ')}`);
     case 'message':
-      return type === null ? undefined : fromJson(type(), value);
+      return type === null ? undefined : fromJson(type(), value, depth + 1);
   }
+}
+
+/** A whole number in any notation, such as `1.5e3`, as a number or as a text. Null for anything else. */
+function integerOf(value: unknown): bigint | null {
+  if (typeof value !== 'string' && typeof value !== 'number') return null;
+  const notation = /^(-?\d{1,99})(?:\.(\d{1,99}))?(?:e([+-]?0*\d{1,2}))?$/i;
+  const [, whole, fraction = '', exponent = '0'] = notation.exec(String(value)) ?? [];
+  if (whole === undefined) return null;
+  const digits = BigInt(whole + fraction);
+  const shift = Number(exponent) - fraction.length;
+  const scale = 10n ** BigInt(Math.abs(shift));
+  if (shift >= 0) return digits * scale;
+  return digits % scale === 0n ? digits / scale : null;
 }

@@ -11,9 +11,20 @@ export interface Field {
   readonly number: number;
   /**
    * `bytes` are byte strings: texts with a character for each byte. `int` is an int64 as a number,
-   * `long` and `unsigned` are int64 and uint64 as bigints.
+   * `long` and `unsigned` are int64 and uint64 as bigints. `exact` is an int64 as a number if that is exact, and
+   * otherwise as a bigint.
    */
-  readonly kind: 'bytes' | 'text' | 'bool' | 'int' | 'long' | 'unsigned' | 'enum' | 'message';
+  readonly kind:
+    | 'bytes'
+    | 'text'
+    | 'bool'
+    | 'uint32'
+    | 'int'
+    | 'exact'
+    | 'long'
+    | 'unsigned'
+    | 'enum'
+    | 'message';
   /** Whether the message has any number of these. */
   readonly isRepeated: boolean;
   /** Whether it matters that the field is there. Absent ones are undefined. */
@@ -27,7 +38,7 @@ export interface Field {
 }
 
 /** A message within so many others is refused. */
-const maxDepth = 100;
+export const maxDepth = 100;
 
 /** How the names of fields are spelled in JSON and in .proto files. */
 export type Spelling = 'snake_case' | 'as here';
@@ -148,6 +159,12 @@ function readValue(reader: Reader, field: Field, end: number, depth: number): Va
       return reader.text(end, 'utf8');
     case 'int':
       return reader.int53(end);
+    case 'exact': {
+      const value = reader.int64(end);
+      return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+    }
+    case 'uint32':
+      return reader.uint32(end);
     case 'enum':
       return reader.uint32(end) | 0;
     case 'bool':
@@ -172,8 +189,12 @@ function writeField(writer: Writer, { kind, tag, type }: NamedField, value: Valu
     case 'text':
       return writer.text(value as string);
     case 'int':
+    case 'exact':
+    case 'uint32':
     case 'enum':
-      return writer.varint(value as number);
+      if (typeof value === 'bigint') return writer.bigVarint(value);
+      // The nearest number to the largest int64 is beyond it.
+      return value === 2 ** 63 ? writer.bigVarint(2n ** 63n - 1n) : writer.varint(value as number);
     case 'bool':
       return writer.varint(value ? 1 : 0);
     case 'long':

@@ -8,6 +8,7 @@ import {
   message,
   repeated,
   text,
+  uint32,
   unsigned,
 } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
@@ -113,7 +114,7 @@ export interface HashKvResponse {
 
 export const hashKvResponse: MessageType<HashKvResponse> = new MessageType({
   header: message(1, () => responseHeader),
-  hash: int(2),
+  hash: uint32(2),
   compactRevision: int(3),
   hashRevision: int(4),
 });
@@ -125,7 +126,7 @@ export interface HashResponse {
 
 export const hashResponse: MessageType<HashResponse> = new MessageType({
   header: message(1, () => responseHeader),
-  hash: int(2),
+  hash: uint32(2),
 });
 
 /** A part of a snapshot. */

@@ -4,6 +4,7 @@ import {
   bool,
   bytes,
   enumOf,
+  exact,
   inOneof,
   int,
   message,
@@ -12,6 +13,9 @@ import {
 } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { type KeyValue, keyValue, type ResponseHeader, responseHeader } from './kv.ts';
+
+/** Clients may choose any id of 64 bits. It is a bigint only if a number would not be exact. */
+export type WatchId = number | bigint;
 
 export const eventTypes = { put: 0, delete: 1 } as const;
 
@@ -36,7 +40,7 @@ export interface WatchCreateRequest {
   readonly progressNotify: boolean;
   readonly filters: readonly number[];
   readonly prevKv: boolean;
-  readonly watchId: number;
+  readonly watchId: WatchId;
   readonly fragment: boolean;
 }
 
@@ -47,16 +51,16 @@ export const watchCreateRequest: MessageType<WatchCreateRequest> = new MessageTy
   progressNotify: bool(4),
   filters: repeated(enumOf(5, 'NOPUT', 'NODELETE')),
   prevKv: bool(6),
-  watchId: int(7),
+  watchId: exact(7),
   fragment: bool(8),
 });
 
 export interface WatchCancelRequest {
-  readonly watchId: number;
+  readonly watchId: WatchId;
 }
 
 export const watchCancelRequest: MessageType<WatchCancelRequest> = new MessageType({
-  watchId: int(1),
+  watchId: exact(1),
 });
 
 /** One of these. */
@@ -76,7 +80,7 @@ export const watchRequest: MessageType<WatchRequest> = new MessageType({
 
 export interface WatchResponse {
   readonly header: ResponseHeader | undefined;
-  readonly watchId: number;
+  readonly watchId: WatchId;
   readonly created: boolean;
   readonly canceled: boolean;
   readonly compactRevision: number;
@@ -87,7 +91,7 @@ export interface WatchResponse {
 
 export const watchResponse: MessageType<WatchResponse> = new MessageType({
   header: message(1, () => responseHeader),
-  watchId: int(2),
+  watchId: exact(2),
   created: bool(3),
   canceled: bool(4),
   compactRevision: int(5),

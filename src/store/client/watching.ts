@@ -154,7 +154,7 @@ export class Watching {
     const revision = response.header?.revision ?? 0;
     if (!created && response.watchId === -1) return this.#sawAllUntil(revision);
     // A refusal does not name the watch.
-    const watchId = created ? (this.#asked.shift() ?? -1) : response.watchId;
+    const watchId = created ? (this.#asked.shift() ?? -1) : Number(response.watchId);
     const subscription = this.#subscriptions.get(watchId);
     if (subscription === undefined) return;
     if (subscription.store?.aborted) {

@@ -374,7 +374,12 @@ class Running implements RunningMember {
     const clientTls = hasTls ? setup.clientTls : null;
     const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
     const member = this.#member as Member;
-    const http = { member, methods, registry: this.#registry, maxRequestBytes, quotaBytes };
+    const maxMessageBytes = maxRequestBytes + grpcOverheadBytes;
+    const http = {
+      ...{ member, methods, registry: this.#registry, maxMessageBytes, quotaBytes },
+      flags: methods.size > 0 ? flags.http : undefined,
+      problems: this.#problems,
+    };
     const figures = { recent: this.#recent, observer: this.#metrics.calls };
     const listener = await listen({
       ...address,
@@ -382,7 +387,7 @@ class Running implements RunningMember {
       maxStreams: flags.maxStreams,
       pingPauseMs: flags.pingPauseMs,
       methods,
-      maxMessageBytes: maxRequestBytes + grpcOverheadBytes,
+      maxMessageBytes,
       observer: this.#metrics.calls,
       ...(clientTls && { tls: clientTls }),
       problems: this.#problems,

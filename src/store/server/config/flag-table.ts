@@ -64,6 +64,8 @@ export const defaults = {
   'auth-token': 'simple',
   'auth-token-ttl': '300',
   'bcrypt-cost': '10',
+  cors: '*',
+  'host-whitelist': '*',
 
   'snapshot-count': '100000',
   'heartbeat-interval': '100',

@@ -7,6 +7,7 @@ import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
 import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given, Remark } from './given.ts';
+import { type HttpFlags, httpOf } from './http-flags.ts';
 import { type Environment, readFlags } from './read-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 import { type TuningFlags, tuningOf } from './tuning-flags.ts';
@@ -29,6 +30,7 @@ export interface MemberFlags
   /** The name of the member that leads whenever it can, or null. */
   readonly preferredLeader: string | null;
   readonly isWithoutSync: boolean;
+  readonly http: HttpFlags;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members to run in this terminal; 0: this process is one. */
@@ -65,6 +67,7 @@ function flagsOf(given: Given): MemberFlags {
     preferredLeader: given.text('preferred-leader') || null,
     hasCertificateUsers: given.isOn('client-cert-auth'),
     isWithoutSync: given.isOn('unsafe-no-fsync'),
+    http: httpOf(given),
     local: given.count('local', 0, 9),
     remarks: given.remarks,
   };

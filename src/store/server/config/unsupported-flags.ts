@@ -3,8 +3,6 @@
 const output = 'the log goes to stderr: let the service manager keep it';
 
 const reasons: { readonly [name: string]: string } = {
-  'host-whitelist': 'ask clients for a certificate, by --trusted-ca-file',
-  cors: 'pages of all sites may use the JSON gateway: put a server of your own before it',
   'max-learners': 'there is no limit',
   'enable-log-rotation': output,
   'log-rotation-config-json': output,

@@ -1,11 +1,15 @@
 /** A request over HTTP and its answer, the same for HTTP/1.1 and HTTP/2. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import type { Headers } from '../../../rpc/http2/header-table.ts';
 import { errors } from '../../../rpc/http2/protocol.ts';
 import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import { addressOf } from '../net/address.ts';
+
+/** The headers of an answer. */
+export type Fields = { readonly [name: string]: string };
 
 export interface HttpExchange {
   readonly verb: string;
@@ -13,12 +17,23 @@ export interface HttpExchange {
   readonly target: string;
   /** The client's host and port. */
   readonly address?: string | undefined;
+  readonly isEncrypted: boolean;
   /** A header of the request, by its name in lower case. */
   header(name: string): string | undefined;
   /** The parts of the request's body. */
   readonly body: AsyncIterable<Uint8Array>;
-  begin(status: number, headers: { readonly [name: string]: string }): void;
+  /** Only a request for a WebSocket has this. It accepts the request. */
+  upgrade?(): void;
+  begin(status: number, fields: Fields): void;
+  /** Writes one chunk or message, or a part of an announced one. */
   write(text: string): void;
+  /**
+   * Says that the next writes, of this many bytes, are one message. Null: all further writes are. HTTP/2 lacks this,
+   * because its clients do not see frames.
+   */
+  announce?(bytes: number | null): void;
+  /** What follows each message of a stream. */
+  readonly lineEnd: string;
   end(): void;
   /** Ends an answer so that the client sees that it is not complete. `onClose` follows. */
   abort(): void;
@@ -28,15 +43,54 @@ export interface HttpExchange {
   onClose: (() => void) | null;
 }
 
+/** A whole answer. */
+export interface Answer {
+  readonly status: number;
+  readonly fields: Fields;
+  readonly body: string;
+}
+
+export const textAnswer = (status: number, body: string, type = 'text/plain'): Answer => ({
+  status,
+  fields: { 'Content-Type': `${type}; charset=utf-8`, 'X-Content-Type-Options': 'nosniff' },
+  body,
+});
+
+/** @param more further headers */
+export function send(
+  exchange: HttpExchange,
+  { status, fields, body }: Answer,
+  more?: Fields,
+): void {
+  exchange.begin(status, { 'Content-Length': `${Buffer.byteLength(body)}`, ...fields, ...more });
+  if (exchange.verb !== 'HEAD') exchange.write(body);
+  exchange.end();
+}
+
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
+  const { socket } = request;
+  /** What is missing of the announced chunk, in bytes. Node.js can only write whole chunks. */
+  let leftBytes = 0;
   const exchange: HttpExchange = {
     verb: request.method ?? 'GET',
     target: request.url ?? '/',
-    address: addressOf(request.socket),
+    address: addressOf(socket),
+    isEncrypted: socket instanceof TLSSocket,
     header: (name) => request.headers[name]?.toString(),
     body: request,
-    begin: (status, headers) => void response.writeHead(status, headers),
-    write: (text) => void response.write(text),
+    begin: (status, fields) => void response.writeHead(status, fields),
+    write(text) {
+      if (leftBytes === 0) return void response.write(text);
+      leftBytes -= Buffer.byteLength(text);
+      socket.write(leftBytes === 0 ? `${text}\r\n` : text);
+    },
+    announce(bytes) {
+      if (bytes === null || !response.chunkedEncoding) return;
+      response.flushHeaders();
+      socket.write(`${bytes.toString(16)}\r\n`);
+      leftBytes = bytes;
+    },
+    lineEnd: '\n',
     end: () => void response.end(),
     abort: () => void response.destroy(),
     get waitingBytes() {
@@ -54,19 +108,23 @@ export function http2Exchange(
   stream: Stream,
   headers: Headers,
   address?: string,
+  isEncrypted = false,
 ): { readonly exchange: HttpExchange; readonly receiver: StreamReceiver } {
   const body = new Body();
   const exchange: HttpExchange = {
     verb: headerOf(headers, ':method') ?? 'GET',
     target: headerOf(headers, ':path') ?? '/',
     address,
-    header: (name) => headerOf(headers, name),
+    isEncrypted,
+    header: (name) =>
+      (name === 'host' ? headerOf(headers, ':authority') : undefined) ?? headerOf(headers, name),
     body,
     begin(status, fields) {
       const list = Object.entries(fields).flatMap(([name, value]) => [name.toLowerCase(), value]);
       stream.sendHeaders([':status', String(status), ...list]);
     },
     write: (text) => stream.sendData(Buffer.from(text)),
+    lineEnd: '\n',
     end: () => stream.end(),
     abort() {
       stream.reset();

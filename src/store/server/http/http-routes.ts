@@ -1,19 +1,25 @@
 /**
  * The routes of the client port besides gRPC: health, version, metrics and the JSON gateway. An address for metrics has
- * no methods, and so neither gateway nor page.
+ * neither gateway nor page.
  */
 
 import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
 import { renderStorePage } from '../../../observe/pages/store.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
+import type { HttpFlags } from '../config/http-flags.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
+import type { Problems } from '../log/problems.ts';
 import { alarmsOf } from '../maintenance/alarms.ts';
 import type { Member } from '../member.ts';
+import { corsFields, refusalOfHost, refusalOfOrigin } from './access.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
-import type { HttpExchange } from './http-exchange.ts';
+import { type Answer, type HttpExchange, send, textAnswer as text } from './http-exchange.ts';
 import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
+  /** Left out at an address for metrics. As in etcd, they do not count there. */
+  readonly flags?: HttpFlags | undefined;
+  readonly problems: Pick<Problems, 'note'>;
   readonly member: Member;
   readonly registry: Registry;
   readonly recent: RecentFigures;
@@ -21,23 +27,14 @@ export interface HttpOptions extends GatewayOptions {
   readonly quotaBytes: number;
 }
 
-interface Answer {
-  readonly status: number;
-  readonly type: string;
-  readonly body: string;
-}
-
 const json = (status: number, body: unknown): Answer => ({
   status,
-  type: 'application/json',
+  fields: { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' },
   body: JSON.stringify(body),
 });
 
-const text = (status: number, body: string): Answer => ({
-  status,
-  type: 'text/plain; charset=utf-8',
-  body,
-});
+const notFound = text(404, '404 page not found\n');
+const notAllowed = text(405, 'Method Not Allowed\n');
 
 /** The store's page, cached at the first request. */
 let page: string | null = null;
@@ -47,64 +44,85 @@ const healthTimeoutMs = 5000;
 
 /** If a route fails, this answers with status 500, and rejects. */
 export async function answerHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
-  const isUrl = URL.canParse(exchange.target, 'http://node');
-  const url = isUrl ? new URL(exchange.target, 'http://node') : null;
-  if (url !== null && isGatewayPath(url.pathname) && options.methods.size > 0) {
-    return answerJson(options, url.pathname, exchange);
+  const { flags, problems } = options;
+  const { verb, target } = exchange;
+  const misdirected = flags && refusalOfHost(flags, exchange, problems);
+  if (misdirected) return send(exchange, misdirected);
+  const fields = flags ? corsFields(flags, exchange) : {};
+  const reply = (answer: Answer): void => send(exchange, answer, fields);
+  // Browsers ask in this way what a page may send, and HAProxy whether a server is up.
+  if (flags && verb === 'OPTIONS') return reply({ status: 200, fields: {}, body: '' });
+  const place = placeOf(target);
+  if (place === null) return reply(text(400, 'malformed address\n'));
+  const { path, url } = place;
+  // A client has joined a path to an address that ends with a slash.
+  if (url.pathname.includes('//')) {
+    const clean = url.pathname.replace(/\/+/g, '/') + url.search;
+    return reply({ status: 307, fields: { Location: clean }, body: '' });
+  }
+  if (flags?.hasGateway && isGatewayPath(path)) {
+    const foreign = refusalOfOrigin(flags, exchange, problems);
+    return foreign ? reply(foreign) : answerJson(options, path, exchange, fields);
   }
   let answer = text(500, 'internal error: see the log of this member\n');
   try {
-    answer =
-      url === null ? text(400, 'malformed address\n') : await answerTo(options, exchange.verb, url);
+    const route = routeOf(options, path, url.searchParams);
+    if (route === null) answer = notFound;
+    else if (verb === 'GET' || verb === 'HEAD' || path === '/metrics') answer = await route();
+    else answer = { ...notAllowed, fields: { Allow: 'GET, HEAD', ...notAllowed.fields } };
   } finally {
-    send(exchange, answer);
+    reply(answer);
   }
 }
 
-function send(exchange: HttpExchange, answer: Answer): void {
-  exchange.begin(answer.status, {
-    'Content-Type': answer.type,
-    'X-Content-Type-Options': 'nosniff',
-  });
-  exchange.write(exchange.verb === 'HEAD' ? '' : answer.body);
-  exchange.end();
+/** The address of a request, and its path without escapes. Null if it is malformed. */
+function placeOf(target: string): { readonly url: URL; readonly path: string } | null {
+  try {
+    // Against a base, two slashes would begin a host.
+    const url = new URL(target.startsWith('/') ? `http://node${target}` : target);
+    return { url, path: decodeURIComponent(url.pathname) };
+  } catch {
+    return null;
+  }
 }
 
-async function answerTo(
-  { member, registry, recent, quotaBytes, methods }: HttpOptions,
-  verb: string,
-  url: URL,
-): Promise<Answer> {
-  if (verb !== 'GET' && verb !== 'HEAD') return text(405, 'method not allowed\n');
-  const [, kind, only] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(url.pathname) ?? [];
+function routeOf(
+  { member, registry, recent, quotaBytes, flags }: HttpOptions,
+  path: string,
+  query: URLSearchParams,
+): (() => Answer | Promise<Answer>) | null {
+  const [, kind, only] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? [];
   if (kind !== undefined) {
-    return probe(url, kind === 'livez' ? liveChecks : readyChecks(member), only);
+    const excluded = query.getAll('exclude');
+    const checks = (kind === 'livez' ? liveChecks : readyChecks(member)).filter(([name]) =>
+      only === undefined ? !excluded.includes(name) : name === only,
+    );
+    if (only !== undefined && checks.length === 0) return null;
+    return () => probe(checks, query.has('verbose'));
   }
-  switch (url.pathname) {
-    case '/version': {
-      const common = clusterVersion(member.machine.roster.level);
-      return json(200, { etcdserver: apiVersion, etcdcluster: common, storage: common });
-    }
-    case '/health': {
-      const reason = await faultOf(member, quotaBytes, url.searchParams);
-      return json(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
-    }
-    case '/metrics':
-      return {
-        status: 200,
-        type: 'text/plain; version=0.0.4; charset=utf-8',
-        body: textFormat.encode(registry.collect()),
+  switch (path) {
+    case '/version':
+      return () => {
+        const common = clusterVersion(member.machine.roster.level);
+        return json(200, { etcdserver: apiVersion, etcdcluster: common, storage: common });
       };
-    case '/recent': {
-      const { searchParams } = url;
-      return json(200, recent.after(searchParams.get('life'), Number(searchParams.get('after'))));
-    }
+    case '/health':
+      return async () => {
+        const reason = await faultOf(member, quotaBytes, query);
+        return json(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
+      };
+    case '/metrics':
+      return () => text(200, textFormat.encode(registry.collect()), 'text/plain; version=0.0.4');
+    case '/recent':
+      return () => json(200, recent.after(query.get('life'), Number(query.get('after'))));
     case '/':
-      if (methods.size === 0) return text(200, 'see /metrics, /health, /livez and /readyz\n');
-      page ??= renderStorePage();
-      return { status: 200, type: 'text/html; charset=utf-8', body: page };
+      return () => {
+        if (!flags?.hasGateway) return text(200, 'see /metrics, /health, /livez and /readyz\n');
+        page ??= renderStorePage();
+        return text(200, page, 'text/html');
+      };
     default:
-      return text(404, '404 page not found\n');
+      return null;
   }
 }
 
@@ -139,19 +157,13 @@ const readyChecks = (member: Member): readonly Check[] => [
   ['non_learner', () => !member.isLearner],
 ];
 
-/** @param only the name of a single check, if the path has one */
-async function probe(url: URL, all: readonly Check[], only: string | undefined): Promise<Answer> {
-  const excluded = url.searchParams.getAll('exclude');
-  const wanted = all.filter(([name]) =>
-    only === undefined ? !excluded.includes(name) : name === only,
-  );
-  if (only !== undefined && wanted.length === 0) return text(404, '404 page not found\n');
+async function probe(checks: readonly Check[], isVerbose: boolean): Promise<Answer> {
   const results = await Promise.all(
-    wanted.map(async ([name, check]) => [name, await check()] as const),
+    checks.map(async ([name, check]) => [name, await check()] as const),
   );
   const isOk = results.every(([, ok]) => ok);
   const lines = results.map(([name, ok]) => `[${ok ? '+' : '-'}]${name} ${ok ? 'ok' : 'failed'}\n`);
-  if (isOk && !url.searchParams.has('verbose')) return text(200, 'ok\n');
+  if (isOk && !isVerbose) return text(200, 'ok\n');
   return text(isOk ? 200 : 503, `${lines.join('')}${isOk ? 'ok' : 'not ok'}\n`);
 }
 

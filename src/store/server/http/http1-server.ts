@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { callBytes } from '../../../rpc/shares.ts';
 import type { Client } from '../net/client.ts';
 import { type HttpExchange, http1Exchange } from './http-exchange.ts';
+import { isWebSocket, WebSocketExchange } from './websocket.ts';
 
 export interface Http1Events {
   readonly onRequest: (exchange: HttpExchange, client: Client) => void;
@@ -32,6 +33,7 @@ export class Http1Server {
   constructor(events: Http1Events) {
     this.#events = events;
     this.#http.on('request', (request, response) => this.#onRequest(request, response));
+    this.#http.on('upgrade', (request, _, rest) => this.#onUpgrade(request, rest));
   }
 
   /** @param first the bytes that were read from the socket already */
@@ -58,7 +60,7 @@ export class Http1Server {
   #answer(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
     const { socket, client } = connection;
     if (socket.destroyed) return;
-    const bytes = callBytes + request.rawHeaders.reduce((sum, { length }) => sum + length, 0);
+    const bytes = bytesOf(request);
     client.calls.add(bytes);
     response.on('close', () => {
       client.calls.giveBack(bytes);
@@ -66,4 +68,42 @@ export class Http1Server {
     });
     this.#events.onRequest(http1Exchange(request, response), client);
   }
+
+  /** Node.js has let go of the socket. */
+  #onUpgrade(request: IncomingMessage, rest: Buffer): void {
+    const connection = this.#connections.get(request.socket);
+    // Its answer would get between those to earlier requests.
+    if (connection === undefined || connection.openRequests > 0) {
+      return void request.socket.destroy();
+    }
+    const { socket, client } = connection;
+    // Java's client, for one, offers HTTP/2 in this way, and expects an ordinary answer otherwise.
+    if (!isWebSocket(request)) {
+      const again = Buffer.concat([withoutUpgrade(request), rest]);
+      socket.pause();
+      return void setImmediate(() => socket.destroyed || this.serve(socket, client, again));
+    }
+    this.#events.onBusy(socket);
+    socket.unshift(rest);
+    let bytes = bytesOf(request);
+    client.calls.add(bytes);
+    const giveBack = (): void => {
+      client.calls.giveBack(bytes);
+      bytes = 0;
+    };
+    socket.once('finish', giveBack).once('close', giveBack);
+    this.#events.onRequest(new WebSocketExchange(request, socket), client);
+  }
+}
+
+const bytesOf = ({ rawHeaders }: IncomingMessage): number =>
+  rawHeaders.reduce((sum, { length }) => sum + length, callBytes);
+
+function withoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
+  let head = `${method} ${url} HTTP/${httpVersion}\r\n`;
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at];
+    if (name?.toLowerCase() !== 'upgrade') head += `${name}: ${rawHeaders[at + 1]}\r\n`;
+  }
+  return Buffer.from(`${head}\r\n`, 'latin1');
 }

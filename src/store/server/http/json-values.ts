@@ -4,19 +4,21 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { KeptBytes } from '../../../rpc/kept-bytes.ts';
 
 const [quote, backslash, open, close] = [...'"\\{}'].map((character) => character.charCodeAt(0));
+const space = 0x20;
 
-/** `JSON.parse` rounds integers from this number of digits on, such as the ids of leases. */
-const longNumber = /\d{16}/;
+/** `JSON.parse` rounds numbers from this many digits on, such as the ids of leases. */
+const longNumber = /[\d.]{16}/;
 
 /** Texts, and numbers in any form. */
 const textOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Long integers become texts, which mean the same in messages. */
+/** Large numbers become texts, which mean the same in messages. */
 function parseExactly(json: string): unknown {
   // Parse the original text first, because the added quotes could turn invalid JSON into valid JSON.
   const rounded = JSON.parse(json);
   if (!longNumber.test(json)) return rounded;
-  const quoted = (part: string): string => (/^-?\d{16,}$/.test(part) ? `"${part}"` : part);
+  const quoted = (part: string): string =>
+    part[0] !== '"' && Math.abs(Number(part)) > Number.MAX_SAFE_INTEGER ? `"${part}"` : part;
   return JSON.parse(json.replace(textOrNumber, quoted));
 }
 
@@ -27,6 +29,7 @@ export class JsonValues {
   #depth = 0;
   #isInText = false;
   #isEscaped = false;
+  #isStopped = false;
 
   constructor(maxBytes: number, onValue: (value: unknown) => void) {
     this.#maxBytes = maxBytes;
@@ -38,8 +41,15 @@ export class JsonValues {
     return this.#kept.length;
   }
 
+  /** Ignores all further bytes. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#kept.take();
+  }
+
   /** @throws SyntaxError for something that is no JSON object; GrpcError for a very long one */
   push(part: Uint8Array): void {
+    if (this.#isStopped) return;
     let start = 0;
     for (let at = 0; at < part.length; at++) {
       const byte = part[at];
@@ -49,10 +59,14 @@ export class JsonValues {
         else if (byte === quote) this.#isInText = false;
       } else if (byte === quote) this.#isInText = true;
       else if (byte === open) this.#depth++;
+      // A client that keeps its stream open would never hear of this fault.
+      else if (this.#depth === 0 && (byte ?? 0) > space)
+        throw new SyntaxError('this is no JSON object');
       else if (byte === close && --this.#depth === 0) {
         this.#kept.add(part.subarray(start, at + 1));
         start = at + 1;
         this.#onValue(parseExactly(this.#kept.take().toString()));
+        if (this.#isStopped) return;
       }
     }
     this.#kept.add(part.subarray(start));

@@ -214,7 +214,13 @@ function serveHttp2(
     onStream(stream, headers) {
       client.hasCalled = true;
       if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
-      const { exchange, receiver } = http2Exchange(stream, headers, callOptions.address);
+      const { address } = callOptions;
+      const { exchange, receiver } = http2Exchange(
+        stream,
+        headers,
+        address,
+        socket instanceof TLSSocket,
+      );
       serveHttp(exchange, options, client);
       return receiver;
     },

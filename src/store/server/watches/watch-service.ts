@@ -10,6 +10,7 @@ import {
   eventTypes,
   filterTypes,
   type WatchCreateRequest,
+  type WatchId,
   type WatchResponse,
   watchRequest,
   watchResponse,
@@ -71,9 +72,8 @@ class WatchStream implements MessageReceiver {
   readonly #options: WatchServiceOptions;
   readonly #call: StreamCall;
   readonly #onClose: () => void;
-  readonly #watches = new Map<number, StreamWatch>();
+  readonly #watches = new Map<WatchId, StreamWatch>();
   #nextId = 0;
-  #hasAllRequests = false;
 
   constructor(member: Member, options: WatchServiceOptions, call: StreamCall, onClose: () => void) {
     this.#member = member;
@@ -94,17 +94,8 @@ class WatchStream implements MessageReceiver {
     }
   }
 
-  onEnd(): void {
-    this.#hasAllRequests = true;
-    this.#endIfDone();
-  }
-
   /** Many clients send one request, close their side of the stream, and keep listening. */
-  #endIfDone(): void {
-    if (!this.#hasAllRequests || this.#watches.size > 0) return;
-    this.#close();
-    this.#call.end();
-  }
+  onEnd(): void {}
 
   #close(): void {
     for (const watch of this.#watches.values()) this.#drop(watch);
@@ -154,7 +145,7 @@ class WatchStream implements MessageReceiver {
     return account.calls.hasRoom(bytesOfWatch(request)) ? null : account.refuse().message;
   }
 
-  #cancel(id: number): void {
+  #cancel(id: WatchId): void {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
     this.#drop(watch);
@@ -185,7 +176,6 @@ class WatchStream implements MessageReceiver {
   ended(watch: StreamWatch, compactRevision: number): void {
     this.#drop(watch);
     this.send({ watchId: watch.id, canceled: true, compactRevision }, 0);
-    this.#endIfDone();
   }
 
   isFull(bytes: number): boolean {
@@ -221,14 +211,14 @@ const prepared = new WeakMap<readonly KeyEvent[], readonly Encoded[]>();
 class StreamWatch implements Watch {
   readonly #stream: WatchStream;
   readonly #request: WatchCreateRequest;
-  readonly id: number;
+  readonly id: WatchId;
   readonly from: string;
   readonly to: string | null;
   next: number;
   hasSent = false;
   #encodedId: Uint8Array | null = null;
 
-  constructor(stream: WatchStream, id: number, request: WatchCreateRequest, next: number) {
+  constructor(stream: WatchStream, id: WatchId, request: WatchCreateRequest, next: number) {
     this.#stream = stream;
     this.#request = request;
     this.id = id;

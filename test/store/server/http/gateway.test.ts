@@ -21,8 +21,7 @@ import {
 } from '../../../../src/store/api/watch.ts';
 import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
 import { Members, post } from '../members.ts';
-
-const base64 = (text: string): string => Buffer.from(text).toString('base64');
+import { base64, Wire } from './wire.ts';
 
 test('every method is there as JSON, and watches go on', async () => {
   const { ports } = await Members.start(1);
@@ -80,7 +79,7 @@ test('every method is there as JSON, and watches go on', async () => {
   assert.equal((await post('kv/range', 'no JSON')).status, 400);
   const snapshot = await fetch(`${origin}/v3/maintenance/snapshot`, { method: 'POST' });
   assert.match(await snapshot.text(), /^\{"result":\{.*"blob":/);
-  assert.equal((await post('kv/range', `{"key":"${key}"}{"key":"${key}"}`)).status, 400);
+  assert.equal((await post('kv/range', `{"key":"${key}"}{"ignored`)).status, 200);
   assert.equal((await post('nothing', {})).status, 404);
   // A browser asks first whether a page of another server may send requests.
   const asked = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
@@ -108,8 +107,14 @@ test('a watch from before the first revision is refused with the text of etcd', 
   assert.equal(reason, 'etcdserver: mvcc: required revision has been compacted');
 });
 
-test('a watch over HTTP/1.1 ends in order with its member', async () => {
+test('a watch stream outlives its watches, and ends in order with its member', async () => {
   const members = await Members.start(1);
+  const wire = new Wire(members.ports[0] ?? 0);
+  const id = '"watch_id":9223372036854775807';
+  const body = `{"create_request":{"key":"YQ==",${id}}}{"cancel_request":{${id}}}`;
+  await wire.ask({ target: '/v3/watch', body });
+  assert.match(await wire.chunk(), /"watch_id":"9223372036854775807","created":true/);
+  assert.match(await wire.chunk(), /"watch_id":"9223372036854775807","canceled":true/);
   const response = await fetch(`http://127.0.0.1:${members.ports[0]}/v3/watch`, {
     method: 'POST',
     body: JSON.stringify({ create_request: { key: base64('a') } }),
@@ -118,6 +123,7 @@ test('a watch over HTTP/1.1 ends in order with its member', async () => {
   const [created, end] = (await response.text()).split('\n');
   assert.match(created ?? '', /"created":true/);
   assert.equal(end, '{"error":{"code":14,"message":"this member no longer serves clients"}}');
+  assert.equal(await wire.chunk(), `${end}\n`);
 });
 
 test('numbers of 64 bits are exact, as texts and as numbers', () => {
@@ -130,6 +136,21 @@ test('numbers of 64 bits are exact, as texts and as numbers', () => {
   assert.deepEqual(found, [{ ID: id, a }]);
   const { ID } = fromJson(leaseRequest, found[0]);
   assert.equal(ID, BigInt(id));
+});
+
+test('numbers and enums may be in any notation', () => {
+  const read = (json: object): RangeRequest =>
+    rangeRequest.decode(rangeRequest.encode(fromJson(rangeRequest, json)));
+  for (const limit of [1500, '1500', '1.5e3', '15000E-1', '1500.00']) {
+    assert.equal(read({ limit }).limit, 1500);
+  }
+  assert.equal(read({ limit: '9223372036854775807' }).limit, 2 ** 63, 'it does not wrap around');
+  assert.equal(read({ limit: '-9223372036854775808' }).limit, -(2 ** 63));
+  for (const limit of ['9223372036854775808', '1e19', '1e999999999', '1.5', '', [1], true]) {
+    assert.throws(() => read({ limit }), /limit is/);
+  }
+  const orders = ['DESCEND', 2, 'unknown'].map((sortOrder) => read({ sortOrder }).sortOrder);
+  assert.deepEqual(orders, [2, 2, 0]);
 });
 
 test('bytes may be in any kind of base64, also with line breaks', () => {

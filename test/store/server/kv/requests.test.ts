@@ -167,7 +167,7 @@ class Watching {
 test('keys, leases and watches are those of a plain store', async () => {
   const at = draw(3);
   const stream = open<WatchResponse>('watch', {}, at);
-  const watches = new Map<number, Watching>();
+  const watches = new Map<number | bigint, Watching>();
   /** Takes answers up to one of this kind. */
   const until = async (isLast: (answer: WatchResponse) => boolean): Promise<WatchResponse> => {
     for (;;) {

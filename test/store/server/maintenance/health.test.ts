@@ -18,6 +18,7 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
     let answer: readonly [number, string] = [0, ''];
     await answerHttp({ member, quotaBytes: 1 } as unknown as HttpOptions, {
       ...{ verb: 'GET', target, body: (async function* () {})(), waitingBytes: 0, onClose: null },
+      ...{ isEncrypted: false, lineEnd: '\n' },
       header: () => undefined,
       begin: (status) => {
         answer = [status, ''];
@@ -56,7 +57,7 @@ test('an address for metrics tells of health, and of no keys', async () => {
   const question = { method: 'POST', body: '{"key":"YQ=="}' };
   const range = async (port = 0): Promise<number> =>
     (await fetch(`http://127.0.0.1:${port}/v3/kv/range`, question)).status;
-  assert.deepEqual([await range(ports[0]), await range(own)], [200, 405]);
+  assert.deepEqual([await range(ports[0]), await range(own)], [200, 404]);
   const read = async (path: string): Promise<string> =>
     (await fetch(`http://127.0.0.1:${own}${path}`)).text();
   assert.equal(await read('/health'), '{"health":"true","reason":""}');

@@ -1,0 +1,38 @@
+/** The flags for what the addresses of clients serve over HTTP, and to whom. */
+
+import { FlagFault } from './flag-values.ts';
+import type { Given } from './given.ts';
+
+export interface HttpFlags {
+  /** The origins of the web pages that may use the store, as browsers spell them. Null: all. */
+  readonly origins: ReadonlySet<string> | null;
+  /** The hosts that requests without TLS may name, as `hostNameOf` spells them. Null: all. */
+  readonly hosts: ReadonlySet<string> | null;
+  /** Whether there are the JSON gateway and the page, which uses it. */
+  readonly hasGateway: boolean;
+}
+
+/** @throws FlagFault for an origin that is none */
+export function httpOf(given: Given): HttpFlags {
+  return {
+    origins: setOf(given.list('cors'), originOf),
+    hosts: setOf(given.list('host-whitelist'), hostNameOf),
+    hasGateway: given.isOn('enable-grpc-gateway'),
+  };
+}
+
+const setOf = (list: readonly string[], spell: (text: string) => string): Set<string> | null =>
+  list.length === 0 || list.includes('*') ? null : new Set(list.map(spell));
+
+/** A host in lower case, without its port, and without the brackets of IPv6. */
+export function hostNameOf(host: string): string {
+  const [, inBrackets, name] = /^(?:\[(.*)\]|([^:]*))(?::\d*)?$/.exec(host) ?? [];
+  return (inBrackets ?? name ?? host).toLowerCase();
+}
+
+/** etcd demands a port, but browsers leave out the default one. */
+function originOf(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url?.host && url.pathname.length <= 1) return `${url.protocol}//${url.host}`;
+  throw new FlagFault(`--cors is * or origins such as https://example.com:8443, and not ${text}`);
+}

@@ -1,0 +1,82 @@
+/** Which web pages may use the store: `--cors` and `--host-whitelist`. */
+
+import { type HttpFlags, hostNameOf } from '../config/http-flags.ts';
+import type { Problems } from '../log/problems.ts';
+import { type Answer, type Fields, type HttpExchange, textAnswer } from './http-exchange.ts';
+
+const allowing = (origin: string): Fields => ({
+  'Access-Control-Allow-Origin': origin,
+  'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
+  'Access-Control-Allow-Headers': 'accept, content-type, authorization',
+});
+
+const forAll = allowing('*');
+
+/** The headers that tell a browser whether its page may read the answer. */
+export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): Fields {
+  if (origins === null) return forAll;
+  const origin = exchange.header('origin') ?? '';
+  return { Vary: 'Origin', ...(origins.has(origin) && allowing(origin)) };
+}
+
+/**
+ * Refuses a page of another origin, or returns null. Headers alone would only hide the answer: a browser sends a simple
+ * POST, and opens a WebSocket, without asking first.
+ */
+export function refusalOfOrigin(
+  { origins }: HttpFlags,
+  exchange: HttpExchange,
+  problems: Pick<Problems, 'note'>,
+): Answer | null {
+  if (origins === null) return null;
+  const origin = exchange.header('origin');
+  if (origin === undefined || origins.has(origin) || isOwn(origin, exchange)) return null;
+  problems.note('origin', {
+    what: 'a request of a web page is refused',
+    cause: 'its origin is not in --cors',
+    remedy: 'add the origin to --cors, if this page should use the store',
+    details: { origin: origin.slice(0, 200), address: exchange.address },
+  });
+  return textAnswer(403, 'the origin of this page is not in --cors\n');
+}
+
+/** The browser's own word counts first, because a proxy may have changed the host. */
+function isOwn(origin: string, exchange: HttpExchange): boolean {
+  const site = exchange.header('sec-fetch-site');
+  if (site !== undefined) return site === 'same-origin';
+  return URL.canParse(origin) && new URL(origin).host === exchange.header('host')?.toLowerCase();
+}
+
+/**
+ * Refuses a request for an unknown host, or returns null. A site can let its own name resolve to the store, and so
+ * become its origin (DNS rebinding). With TLS, the certificate prevents that.
+ */
+export function refusalOfHost(
+  { hosts }: HttpFlags,
+  exchange: HttpExchange,
+  problems: Pick<Problems, 'note'>,
+): Answer | null {
+  if (hosts === null || exchange.isEncrypted) return null;
+  const host = hostNameOf(exchange.header('host') ?? '');
+  if (hosts.has(host)) return null;
+  problems.note('host', {
+    what: 'a request for an unknown host is refused',
+    cause: 'its header Host is not in --host-whitelist',
+    remedy: 'add the host to --host-whitelist, if it is a name of this member',
+    details: { host: host.slice(0, 200), address: exchange.address },
+  });
+  return textAnswer(
+    421,
+    `
+etcd received your request, but the Host header was unrecognized.
+
+To fix this, choose one of the following options:
+- Enable TLS, then any HTTPS request will be allowed.
+- Add the hostname you want to use to the whitelist in settings.
+  - e.g. etcd --host-whitelist ${JSON.stringify(host)}
+
+This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-2018-5702).
+
+`,
+  );
+}

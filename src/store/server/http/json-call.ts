@@ -1,0 +1,220 @@
+/** A call through the JSON gateway, as its method sees it. It turns the answers into text. */
+
+import {
+  cancellation,
+  type LongReply,
+  type OnHandled,
+  type OnOver,
+  type StreamCall,
+} from '../../../rpc/grpc/server.ts';
+import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
+import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
+import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import type { Account } from '../../../rpc/shares.ts';
+import { after } from '../../../rpc/timers.ts';
+import { type Answer, type Fields, type HttpExchange, send } from './http-exchange.ts';
+import { isShort, MessageWriter } from './message-writer.ts';
+
+type Fault = Pick<GrpcError, 'message'> & { readonly code: number };
+
+/** The HTTP status for each code of gRPC. */
+const statuses: { readonly [code: number]: number } = {
+  [codes.cancelled]: 499,
+  [codes.invalidArgument]: 400,
+  [codes.deadlineExceeded]: 504,
+  [codes.notFound]: 404,
+  [codes.alreadyExists]: 409,
+  [codes.permissionDenied]: 403,
+  [codes.resourceExhausted]: 429,
+  [codes.failedPrecondition]: 400,
+  [codes.aborted]: 409,
+  [codes.outOfRange]: 400,
+  [codes.unimplemented]: 501,
+  [codes.unavailable]: 503,
+  [codes.unauthenticated]: 401,
+};
+
+const jsonFields = { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' };
+const goodFields = { 'Grpc-Metadata-Content-Type': 'application/grpc', ...jsonFields };
+
+const statusOf = (code: number): number => statuses[code] ?? 500;
+
+export function errorAnswer({ code, message }: Fault): Answer {
+  const challenge = code === codes.unauthenticated && {
+    'WWW-Authenticate': message.replace(/[^ -~]/g, '?'),
+  };
+  const fields = { ...jsonFields, ...challenge };
+  return { status: statusOf(code), fields, body: JSON.stringify({ code, message }) };
+}
+
+const late: Fault = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
+
+export interface JsonCallOptions {
+  readonly exchange: HttpExchange;
+  /** More headers of the answer. */
+  readonly fields: Fields;
+  readonly response: MessageType<object>;
+  readonly isStream: boolean;
+  readonly account: Account;
+  readonly timeoutMs: number;
+}
+
+export class JsonCall implements StreamCall {
+  readonly #options: JsonCallOptions;
+  readonly #writer: MessageWriter;
+  readonly account: Account;
+  readonly timeoutMs: number;
+  /** Whether a stream's method has the call. From then on, an error is a line like its answers. */
+  hasBegun = false;
+  #hasStatus = false;
+  isOver = false;
+  onCancel: (() => void) | null = null;
+  /** Called when nothing more is sent. */
+  onClosed: () => void = () => {};
+  onOver: OnOver | null = null;
+  onHandled: OnHandled | undefined = undefined;
+  readonly #startMs = performance.now();
+  #sentBytes = 0;
+  #cancelTimer: (() => void) | null = null;
+  identity: StreamCall['identity'] = undefined;
+
+  constructor(options: JsonCallOptions) {
+    const { exchange, account } = options;
+    this.#options = options;
+    this.account = account;
+    this.timeoutMs = options.timeoutMs;
+    this.#writer = new MessageWriter(exchange, account);
+    exchange.onClose = () => {
+      this.#writer.drop();
+      if (this.isOver) return;
+      this.#close(cancellation);
+      this.onCancel?.();
+    };
+  }
+
+  limitTime(): void {
+    if (this.timeoutMs < 1) this.abort(late);
+    else if (Number.isFinite(this.timeoutMs)) {
+      this.#cancelTimer ??= after(this.timeoutMs, () => this.abort(late));
+    }
+  }
+
+  #close(error: Fault | null): void {
+    this.isOver = true;
+    this.#cancelTimer?.();
+    this.onClosed();
+    const durationMs = performance.now() - this.#startMs;
+    this.onHandled?.(error?.code ?? codes.ok, durationMs);
+    this.onOver?.(error, durationMs, this.#sentBytes);
+  }
+
+  get address(): string | undefined {
+    return this.#options.exchange.address;
+  }
+
+  get waitingBytes(): number {
+    return this.#writer.waitingBytes;
+  }
+
+  metadata(name: string): string | undefined {
+    const { exchange } = this.#options;
+    const own = name === 'authorization' ? exchange.header(name) : undefined;
+    return own ?? exchange.header(`grpc-metadata-${name}`);
+  }
+
+  /** As in etcd, the status waits for the first answer, which may be an error. */
+  accept(): void {}
+
+  #begin(status = 200): void {
+    if (this.#hasStatus) return;
+    this.#hasStatus = true;
+    const { exchange, fields } = this.#options;
+    exchange.begin(status, { ...fields, ...(status === 200 ? goodFields : jsonFields) });
+  }
+
+  /** Sends the whole answer. */
+  #answer(answer: Answer): void {
+    this.account.sent(answer.body.length);
+    send(this.#options.exchange, answer, this.#options.fields);
+  }
+
+  #join(parts: readonly Uint8Array[]): Buffer {
+    const message = Buffer.concat(parts);
+    this.#sentBytes += message.length;
+    return message;
+  }
+
+  beginReply(): LongReply {
+    const text = new JsonText(this.#options.response);
+    this.#begin();
+    this.#options.exchange.announce?.(null);
+    return {
+      add: (part) => {
+        this.#sentBytes += part.length;
+        this.#writer.addPart(text.add(part), part.length);
+      },
+      end: () => {
+        if (!this.isOver) this.#writer.addPart(text.end(), 0);
+        this.end();
+      },
+    };
+  }
+
+  send(...parts: readonly Uint8Array[]): void {
+    if (this.isOver) return;
+    const { response, exchange } = this.#options;
+    const message = this.#join(parts);
+    this.#begin();
+    this.#writer.addMessage(function* () {
+      yield '{"result":';
+      yield* jsonText(response, message);
+      yield `}${exchange.lineEnd}`;
+    }, message.length);
+  }
+
+  reply(...parts: readonly Uint8Array[]): void {
+    if (this.isOver) return;
+    const { response, isStream } = this.#options;
+    if (isStream) {
+      this.send(...parts);
+      return this.end();
+    }
+    const message = this.#join(parts);
+    const text = (): Iterable<string> => jsonText(response, message);
+    if (isShort(message.length)) {
+      this.#close(null);
+      return this.#answer({ status: 200, fields: goodFields, body: [...text()].join('') });
+    }
+    this.#begin();
+    this.#writer.addMessage(text, message.length);
+    this.end();
+  }
+
+  end(): void {
+    if (this.isOver) return;
+    this.#begin();
+    this.#close(null);
+    this.#writer.end();
+  }
+
+  fail({ code, message }: Fault): void {
+    if (this.isOver) return;
+    const error = { code, message };
+    const { exchange } = this.#options;
+    this.#close(error);
+    if (this.hasBegun) {
+      this.#begin(statusOf(code));
+      const line = JSON.stringify({ error }) + exchange.lineEnd;
+      this.#writer.addMessage(() => [line], line.length);
+      this.#writer.end();
+    } else if (!this.#hasStatus) this.#answer(errorAnswer(error));
+    // The status has said that the answer is good.
+    else exchange.abort();
+  }
+
+  abort(error: Fault): void {
+    if (this.isOver) return;
+    this.onCancel?.();
+    this.fail(error);
+  }
+}

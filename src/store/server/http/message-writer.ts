@@ -1,0 +1,141 @@
+/**
+ * Writes the messages of an answer in their order, each as one chunk, because clients such as OpenStack's parse each
+ * chunk by itself. A chunk begins with its length, so the text of a long message is measured first. If there is no room
+ * to keep that text, it is made a second time, as the client takes it.
+ */
+
+import { realClock } from '../../../replica/index.ts';
+import type { Account } from '../../../rpc/shares.ts';
+import { nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
+import type { HttpExchange } from './http-exchange.ts';
+
+/** Whether a message of this many bytes of protobuf becomes text in one step. */
+export const isShort = (bytes: number): boolean => bytes <= 64 * 1024;
+
+/** No more text is written while the connection has this much to send, in bytes. */
+const maxQueuedBytes = 512 * 1024;
+
+interface Writing {
+  readonly text: () => Iterable<string>;
+  readonly isLong: boolean;
+  /** The memory that it holds. */
+  readonly bytes: number;
+}
+
+export class MessageWriter {
+  readonly #exchange: HttpExchange;
+  readonly #account: Account;
+  /** The first is being written. */
+  readonly #writings: Writing[] = [];
+  #heldBytes = 0;
+  #isEnding = false;
+  #isDropped = false;
+
+  constructor(exchange: HttpExchange, account: Account) {
+    this.#exchange = exchange;
+    this.#account = account;
+  }
+
+  /** How many bytes the client has not taken yet. */
+  get waitingBytes(): number {
+    return this.#heldBytes + this.#exchange.waitingBytes;
+  }
+
+  /** @param text may be called twice */
+  addMessage(text: () => Iterable<string>, bytes: number): void {
+    this.#add({ text, isLong: !isShort(bytes), bytes });
+  }
+
+  /** Adds a part of a message whose length is not known. */
+  addPart(text: Iterable<string>, bytes: number): void {
+    this.#add({ text: () => text, isLong: false, bytes });
+  }
+
+  /** Ends the answer behind the last message. */
+  end(): void {
+    this.#isEnding = true;
+    if (this.#writings.length === 0 && !this.#isDropped) this.#exchange.end();
+  }
+
+  /** The client is gone. */
+  drop(): void {
+    this.#hold(-this.#heldBytes);
+    this.#isDropped = true;
+    this.#writings.length = 0;
+  }
+
+  #hold(bytes: number): void {
+    if (this.#isDropped) return;
+    this.#heldBytes += bytes;
+    this.#account.answers.add(bytes);
+  }
+
+  #add(writing: Writing): void {
+    if (this.#isDropped) return;
+    this.#hold(writing.bytes);
+    if (this.#writings.push(writing) === 1) void this.#writeAll();
+  }
+
+  /** A short message is written at once, unless it is behind others. */
+  async #writeAll(): Promise<void> {
+    const pause = sharedPauses();
+    for (let next = this.#writings[0]; next !== undefined; next = this.#writings[0]) {
+      if (next.isLong) await this.#writeLong(next.text, pause);
+      else this.#write([...next.text()].join(''));
+      this.#hold(-next.bytes);
+      if (this.#writings.length > 1 || this.#isQueued) await this.#untilReady(pause);
+      this.#writings.shift();
+    }
+    if (this.#isEnding) this.end();
+  }
+
+  async #writeLong(text: Writing['text'], pause: () => Promise<void> | null): Promise<void> {
+    let kept: string[] | null = null;
+    if (this.#exchange.announce !== undefined) {
+      kept = [];
+      let bytes = 0;
+      for (const piece of text()) {
+        if (kept !== null && this.#account.answers.hasRoom(piece.length)) {
+          this.#hold(piece.length);
+          kept.push(piece);
+        } else {
+          for (const { length } of kept ?? []) this.#hold(-length);
+          kept = null;
+        }
+        bytes += Buffer.byteLength(piece);
+        await pause();
+        if (this.#isDropped) return;
+      }
+      this.#exchange.announce(bytes);
+    }
+    for (const piece of kept === null ? text() : this.#takeAll(kept)) {
+      await this.#untilReady(pause);
+      if (this.#isDropped) return;
+      this.#write(piece);
+    }
+  }
+
+  *#takeAll(kept: string[]): Iterable<string> {
+    for (let piece = kept.shift(); piece !== undefined; piece = kept.shift()) {
+      yield piece;
+      this.#hold(-piece.length);
+    }
+  }
+
+  /** Node.js would join all the text into one write, and the client's progress could not be seen. */
+  async #untilReady(pause: () => Promise<void> | null): Promise<void> {
+    await pause();
+    const sinceMs = performance.now();
+    while (this.#isQueued) await wait(realClock, nextCheckMs(performance.now() - sinceMs));
+  }
+
+  get #isQueued(): boolean {
+    return this.#exchange.waitingBytes > maxQueuedBytes && !this.#isDropped;
+  }
+
+  #write(text: string): void {
+    if (text === '') return;
+    this.#account.sent(text.length);
+    this.#exchange.write(text);
+  }
+}

@@ -1,0 +1,332 @@
+/**
+ * Sends the same HTTP requests to the store and to a real etcd, and compares the answers: status, headers, chunks and
+ * JSON. `GATEWAY_SEEDS=100` draws more random requests.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { type Route, routes } from '../../../../src/store/server/http/gateway-routes.ts';
+import { needsEtcd, startEtcd } from '../../client/stores.ts';
+import { Members } from '../members.ts';
+import { DrawnJson } from './drawn-json.ts';
+import { base64, frame, handshake, type Request, Wire } from './wire.ts';
+
+interface Probe extends Request {
+  /** The client leaves after the message that has this. */
+  readonly until?: RegExp;
+  /** What it sends over a WebSocket. */
+  readonly messages?: readonly string[];
+  /** Whether only the status counts. */
+  readonly isOwnText?: boolean;
+}
+
+/** The known differences: requests, and the statuses of etcd and the store. */
+const differences: readonly (readonly [Probe, etcd: number, store: number])[] = [
+  [{ target: '/' }, 404, 200],
+  [{ target: '/debug/vars' }, 200, 404],
+  [{ target: '/v3' }, 307, 404],
+  [{ target: '/v3/maintenance/downgrade', body: '{"version":"3.5"}' }, 200, 404],
+  [{ target: '/health', verb: 'HEAD' }, 405, 200],
+  [{ target: '/version', verb: 'HEAD' }, 405, 200],
+  [{ target: '/livez', verb: 'HEAD' }, 405, 200],
+  [{ target: '/readyz', verb: 'HEAD' }, 405, 200],
+  [{ target: '/v3/kv/range', body: '{"key":"YQ==","key":"YQ=="}' }, 400, 200],
+  [{ target: '/v3/kv/range', body: '{"key":"YQ=","limit":"01"}' }, 400, 200],
+  [{ target: '/v3/lease/keepalive', body: 'no JSON' }, 200, 400],
+  [{ target: '/v3/kv/compaction', body: '{"revision":0}' }, 200, 400],
+  [{ target: '/v3/kv/range', body: '{"key":9223372036854775807}' }, 400, 200],
+  [{ target: '/v3/kv/txn', body: '{"success":[{"request_range":{"key":"YQ","revision":-2}}]}' }, 400, 200],
+];
+
+/** Fields whose values belong to one server. Only their types are compared. */
+const ownFields =
+  /^(cluster_id|member_id|raft_term|leader|raft\w*Index|raftTerm|dbSize\w*|hash|token|(peer|client)URLs|etcd\w+|storage\w*)$/;
+
+const comparedHeaders = /^(access-control-|www-authenticate|location|upgrade|sec-websocket-)/;
+
+/** What must be equal of a message. */
+function meaningOf(target: string, text: string): unknown {
+  if (!text.startsWith('{')) return text;
+  const isOwn = (name: string): boolean =>
+    ownFields.test(name) ||
+    (/member|status/.test(target) && /^(ID|name|version)$/.test(name)) ||
+    (/timetolive/.test(target) && name === 'TTL');
+  return JSON.parse(text, function (this: { code?: number }, name, value: unknown) {
+    // etcd's texts about wrong JSON are those of Go's parsers.
+    const isOfParser =
+      name === 'message' && this.code === 3 && !/^(etcd|invalid g)/.test(`${value}`);
+    if (isOwn(name) || isOfParser) return typeof value;
+    const isSet = Array.isArray(value) && /^(leases|keys)$/.test(name);
+    return isSet ? value.map((item) => JSON.stringify(item)).sort() : value;
+  });
+}
+
+async function answerOf(port: number, probe: Probe) {
+  const { target, until, messages, verb } = probe;
+  const wire = new Wire(port);
+  const head = await wire.ask(
+    messages ? { ...probe, headers: { ...handshake, ...probe.headers } } : probe,
+  );
+  const texts: string[] = [];
+  const isDone = (): boolean => until?.test(texts.at(-1) ?? '') ?? false;
+  if (head.status === 101) {
+    for (const message of messages ?? []) wire.socket.write(frame(1, message));
+    while (!isDone()) {
+      const { first, text } = await wire.frame();
+      assert.equal(first, 0x81, `${text} after ${texts}`);
+      texts.push(text);
+    }
+  } else if (verb !== 'HEAD') {
+    for await (const chunk of wire.body(head)) {
+      if (chunk.trim() !== '') texts.push(chunk);
+      if (isDone()) break;
+    }
+  }
+  wire.socket.destroy();
+  const isGateway = target.startsWith('/v3/') && head.status === 200 && texts.length > 0;
+  const headers = Object.entries(head.headers).filter(
+    ([name]) => comparedHeaders.test(name) || (isGateway && name.endsWith('content-type')),
+  );
+  return { status: head.status, headers: Object.fromEntries(headers), texts };
+}
+
+/** The store and etcd, with the same flags. */
+class Pair {
+  readonly #ports: readonly number[];
+  /** The answers that differ. */
+  readonly faults: unknown[] = [];
+
+  private constructor(ports: readonly number[]) {
+    this.#ports = ports;
+  }
+
+  static async start(...more: readonly string[]): Promise<Pair> {
+    const flags = ['--unsafe-no-fsync', ...more];
+    const [url, { ports }] = await Promise.all([startEtcd({ flags }), Members.start(1, flags)]);
+    return new Pair([Number(new URL(url).port), ...ports]);
+  }
+
+  /** @param probeOf gets 0 for etcd, and 1 for the store */
+  ask(probeOf: (at: number) => Probe) {
+    return Promise.all(this.#ports.map((port, at) => answerOf(port, probeOf(at))));
+  }
+
+  /** Returns the text of each answer. */
+  async compare(probe: Probe | ((at: number) => Probe)): Promise<string[]> {
+    const probeOf = typeof probe === 'function' ? probe : () => probe;
+    const { target, isOwnText, body } = probeOf(0);
+    const answers = await this.ask(probeOf);
+    const [etcd, store] = answers.map(({ texts, ...head }) =>
+      isOwnText ? head : { ...head, messages: texts.map((text) => meaningOf(target, text)) },
+    );
+    if (!isDeepStrictEqual(etcd, store)) {
+      this.faults.push({ ...probeOf(0), body: body?.slice(0, 2000), etcd, store });
+    }
+    return answers.map(({ texts }) => texts.join(''));
+  }
+
+  check(): void {
+    const lines = this.faults.slice(0, 10).map((fault) => JSON.stringify(fault).slice(0, 5000));
+    assert.ok(lines.length === 0, `${this.faults.length} answers differ:\n${lines.join('\n')}`);
+  }
+}
+
+const call = (path: string, body: object | string = {}, more: Partial<Probe> = {}): Probe => ({
+  target: `/v3/${path}`,
+  body: typeof body === 'string' ? body : JSON.stringify(body),
+  ...more,
+});
+
+const key = base64('key');
+const create = (more: object = {}): string => JSON.stringify({ create_request: { key, ...more } });
+
+test('health checks, paths and headers', needsEtcd, async () => {
+  const pair = await Pair.start();
+  for (const target of ['/health', '/version', '/livez', '/readyz', '/metrics', '/other']) {
+    for (const verb of ['GET', 'OPTIONS', 'POST', 'DELETE']) {
+      const probe = { target, verb, isOwnText: target === '/metrics' };
+      await pair.compare(probe);
+      await pair.compare({ ...probe, version: '1.0' });
+    }
+  }
+  const timeouts = ['0S', '1n', '-1S', '100000000000m', '5', 'S', '1.5S', '1d'];
+  for (const probe of [
+    { target: '/metrics', verb: 'HEAD' },
+    { target: '/', verb: 'OPTIONS', version: '1.0' } as const,
+    ...['/livez?verbose', '/readyz/non_learner?verbose', '/readyz/other', '/health/', '//health?a']
+      .concat(['/health?serializable=true&exclude=NOSPACE', '/v3/watch', '/v3/', '/v2/keys'])
+      .map((target) => ({ target, isOwnText: target.startsWith('//') })),
+    ...['/v3beta', '/v3alpha', '//v3', '/v3/', 'http://localhost/v3', '/v%33'].map((prefix) =>
+      call('', { key }, { target: `${prefix}/kv/range?other=1` }),
+    ),
+    ...['PUT', 'HEAD', 'OPTIONS'].map((verb) => call('kv/range', { key }, { verb })),
+    ...['', ' ', 'null', '[]', '{', '"a"', `\ufeff{}`, `{"key":"${key}"} and more`].flatMap(
+      (body) => [call('kv/range', body), call('lease/leases', body)],
+    ),
+    ...timeouts.map((time) => call('kv/range', { key }, { headers: { 'Grpc-Timeout': time } })),
+    ...[
+      { 'Content-Type': 'application/x-www-form-urlencoded', Accept: 'text/html' },
+      { Connection: 'Upgrade, HTTP2-Settings', Upgrade: 'h2c', 'HTTP2-Settings': '' },
+      { 'Grpc-Metadata-Hasleader': 'true', Origin: 'http://other.test' },
+    ].map((headers) => call('kv/range', { key }, { headers })),
+    call('kv/range', { key }, { version: '1.0' }),
+    call('kv/range/', { key }),
+    call('election/observe', 'no JSON'),
+    call('election/observe', { name: key }, { headers: { 'Grpc-Timeout': '1m' }, isOwnText: true }),
+    { target: '/version', messages: [] },
+  ]) {
+    await pair.compare(probe);
+  }
+  for (const [probe, ...statuses] of differences) {
+    const found = (await pair.ask(() => probe)).map(({ status }) => status);
+    assert.deepEqual(found, statuses, JSON.stringify(probe));
+  }
+  pair.check();
+});
+
+test('each method, with and without users', needsEtcd, async () => {
+  const pair = await Pair.start('--max-request-bytes', '300000');
+  const lease = '9223372036854775807';
+  const name = base64('name');
+  const leader = { name, key: base64('name/7fffffffffffffff'), rev: 4, lease };
+  const value = (length: number): string => base64('v'.repeat(length));
+  const renewals = [`{"ID":${lease}}`, '{"ID":"-9223372036854775808"}'];
+  const perm = { permType: 'READWRITE', key, range_end: base64('kez') };
+  for (const probe of [
+    call('lease/grant', { ID: lease, TTL: 100_000 }),
+    call('lease/keepalive', renewals.join('\n')),
+    call('lease/keepalive', ''),
+    call('lease/keepalive', {}, { version: '1.0' }),
+    { target: '/v3/lease/keepalive', messages: renewals, until: /"ID":"-/ },
+    call('lock/lock', { name, lease }),
+    call('lock/unlock', { key: leader.key }),
+    call('election/leader', { name }),
+    call('election/campaign', { name, lease, value: key }),
+    call('election/proclaim', { leader, value: name }),
+    call('election/leader', { name }),
+    call('election/observe', { name }, { until: /result/ }),
+    call('election/resign', { leader }),
+    call('election/proclaim', {}),
+    ...[200_000, 400_000, 900_000].map((length) =>
+      call('kv/put', { key, value: value(length), lease }),
+    ),
+    call('kv/range', { key }),
+    call('watch', create({ start_revision: 1 }), { until: /events/ }),
+    { target: '/v3/watch', messages: [create({ start_revision: 1 })], until: /events/ },
+    ...['lease/', 'kv/lease/'].flatMap((prefix) => [
+      call(`${prefix}timetolive`, { ID: lease, keys: true }),
+      call(`${prefix}leases`),
+      call(`${prefix}revoke`, { ID: lease }),
+    ]),
+    call('kv/compaction', { revision: 3, physical: true }),
+    call('watch', create({ start_revision: 1 }), { until: /canceled/ }),
+    ...['status', 'alarm', 'hash', 'hashkv', 'defragment'].map((path) =>
+      call(`maintenance/${path}`),
+    ),
+    call('maintenance/snapshot', {}, { until: /blob/, isOwnText: true }),
+    call('cluster/member/list'),
+    ...['remove', 'promote'].map((path) =>
+      call(`cluster/member/${path}`, '{"ID":18446744073709551615}'),
+    ),
+    call('cluster/member/update', { ID: 1, peerURLs: ['http://127.0.0.1:1'] }),
+    call('cluster/member/add', { peerURLs: ['none'] }),
+    call('maintenance/transfer-leadership', { targetID: '18446744073709551615' }),
+    call('auth/enable'),
+    call('auth/user/add', { name: 'root', password: 'secret' }),
+    call('auth/user/add', { name: 'é<"\u2028😀', options: { noPassword: true } }),
+    call('auth/user/changepw', { name: 'root', password: 'other' }),
+    ...['root', 'role'].flatMap((role) => [
+      call('auth/role/add', { name: role }),
+      call('auth/user/grant', { user: 'root', role }),
+    ]),
+    call('auth/role/grant', { name: 'role', perm }),
+    call('auth/role/get', { role: 'role' }),
+    call('auth/role/revoke', { role: 'role', key, rangeEnd: perm.range_end }),
+    call('auth/user/get', { name: 'root' }),
+    call('auth/user/revoke', { name: 'root', role: 'role' }),
+    ...['user/list', 'role/list', 'status'].map((path) => call(`auth/${path}`)),
+    call('auth/role/delete', { role: 'role' }),
+    call('auth/user/delete', { name: 'nobody' }),
+    call('auth/enable'),
+    call('kv/range', { key }),
+    call('kv/range', { key }, { headers: { Authorization: 'wrong.1' } }),
+    call('watch', create(), { until: /created/ }),
+    { target: '/v3/watch', messages: [create()], until: /created/ },
+    call('maintenance/snapshot'),
+    call('auth/authenticate', { name: 'root', password: 'secret' }),
+  ]) {
+    await pair.compare(probe);
+  }
+  const logins = await pair.compare(call('auth/authenticate', { name: 'root', password: 'other' }));
+  const tokenOf = (at: number): string => JSON.parse(logins[at] ?? '').token;
+  for (const header of ['Authorization', 'Grpc-Metadata-Token', 'Grpc-Metadata-Authorization']) {
+    await pair.compare((at) => call('kv/range', { key }, { headers: { [header]: tokenOf(at) } }));
+  }
+  for (const [header, before] of [
+    ['Sec-WebSocket-Protocol', 'Bearer, '],
+    ['Cookie', 'other=1; token='],
+  ] as const) {
+    await pair.compare((at) => ({
+      ...{ target: '/v3/watch', messages: [create()], until: /created/ },
+      headers: { [header]: before + tokenOf(at) },
+    }));
+  }
+  pair.check();
+});
+
+test('origins, hosts, and no gateway', needsEtcd, async () => {
+  const pair = await Pair.start(
+    ...['--cors', 'http://a.test:81,https://b.test:82', '--host-whitelist', 'localhost,::1'],
+    '--enable-grpc-gateway=false',
+  );
+  for (const verb of ['GET', 'OPTIONS']) {
+    for (const Origin of ['http://a.test:81', 'https://a.test:81', 'https://b.test:82', 'null']) {
+      await pair.compare({ target: '/health', verb, headers: { Origin } });
+    }
+    for (const Host of ['localhost:1', '[::1]:1', '127.0.0.1', 'localhost.a.test:1']) {
+      await pair.compare({ target: '/health', verb, headers: { Host } });
+    }
+  }
+  await pair.compare({ target: '/health', version: '1.0' });
+  await pair.compare(call('kv/range', { key }));
+  await pair.compare({ target: '/v3/watch', messages: [] });
+  pair.check();
+});
+
+test('random requests', needsEtcd, async () => {
+  const pair = await Pair.start();
+  const paths = [
+    ...['kv/put', 'kv/put', 'kv/put', 'kv/range', 'kv/range', 'kv/txn', 'kv/txn', 'kv/deleterange'],
+    ...[
+      'lease/grant',
+      'lease/revoke',
+      'lease/timetolive',
+      'lease/keepalive',
+      'kv/compaction',
+      'watch',
+    ],
+  ];
+  await pair.compare(call('kv/compaction', { revision: 1 }));
+  let revision = 1;
+  for (let seed = 1; seed <= Number(process.env['GATEWAY_SEEDS'] ?? 5); seed++) {
+    const drawn = new DrawnJson(seed);
+    for (let count = 0; count < 200; count++) {
+      drawn.revision = revision;
+      const path = drawn.pick(paths);
+      let probe = call(path, drawn.message((routes[path] as Route).request));
+      // etcd chooses other ids, and does not answer wrong JSON on a stream.
+      if (path === 'lease/grant' && !/"ID":"?-?[1-9]/.test(probe.body ?? '')) continue;
+      if (path === 'lease/keepalive') probe = call(path, `{"ID":${drawn.integer()}}`.repeat(2));
+      if (path === 'watch') {
+        const id = `"watch_id":${drawn.integer()}`;
+        const body = `{"createRequest":{"key":"YQ",${id}}}{"cancel_request":{${id}}}`;
+        probe = call(path, body, { until: /canceled/ });
+      }
+      const [answer = ''] = await pair.compare(probe);
+      revision = Number(/"revision":"(\d+)"/.exec(answer)?.[1] ?? revision);
+    }
+    // The two states may differ from now on.
+    pair.check();
+  }
+});

@@ -1,0 +1,293 @@
+/** What the gateway puts on the wire: chunks, WebSockets, and connections that stay. The methods are the test's own. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
+import type { Account } from '../../../../src/rpc/shares.ts';
+import { keyValue, rangeResponse } from '../../../../src/store/api/kv.ts';
+import { event, watchResponse } from '../../../../src/store/api/watch.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { FrameReader } from '../../../../src/store/server/http/websocket-frames.ts';
+import { listen } from '../../../../src/store/server/net/listener.ts';
+import { clientsOf } from '../net/accounts.ts';
+import { frame, handshake, type Request, Wire } from './wire.ts';
+
+const pair = (length: number) => keyValue.create({ key: 'k', value: 'v'.repeat(length) });
+
+/** An answer with this many events of 10 kB, and a text whose characters have several bytes. */
+const eventsOf = (count: number): Buffer =>
+  watchResponse.encode({
+    cancelReason: 'é😀',
+    events: Array(count).fill(event.create({ kv: pair(10_000) })),
+  });
+
+async function start(t: TestContext, flags: readonly string[] = [], budgetBytes = 2 ** 32) {
+  const watches: StreamCall[] = [];
+  const accounts: Account[] = [];
+  const seen = { puts: 0, problems: new Set<string>() };
+  const watch: Method = {
+    kind: 'stream',
+    handle(call) {
+      watches.push(call);
+      return { onMessage: () => call.send(watchResponse.encode({ created: true })), onEnd() {} };
+    },
+  };
+  const put: Method = {
+    kind: 'unary',
+    handle(_, call) {
+      seen.puts++;
+      call.reply();
+    },
+  };
+  const range: Method = {
+    kind: 'unary',
+    handle(_, call) {
+      const reply = call.beginReply(0);
+      for (const length of [1, 2]) reply.add(rangeResponse.encode({ kvs: [pair(length)] }));
+      reply.end();
+    },
+  };
+  const methods = new Map<string, Method>([
+    ['/etcdserverpb.Watch/Watch', watch],
+    ['/etcdserverpb.KV/Put', put],
+    ['/etcdserverpb.KV/Range', range],
+  ]);
+  const common = { methods, maxMessageBytes: 100_000 };
+  const problems = { note: (key: string) => void seen.problems.add(key) };
+  const http = { ...common, problems, flags: parseMemberFlags(flags, {}).http };
+  const listener = await listen({
+    ...{ ...common, host: '127.0.0.1', port: 0, ready: Promise.resolve() },
+    clients: clientsOf({ budgetBytes }),
+    onRequest(exchange, openStreams, account) {
+      accounts.push(account);
+      void answerHttp({ ...http, openStreams, account } as unknown as HttpOptions, exchange);
+    },
+  });
+  const { port } = listener;
+  t.after(() => listener.close(0));
+  const lastWatch = (): StreamCall => watches.at(-1) ?? assert.fail('no watch');
+  return { port, listener, seen, accounts, lastWatch };
+}
+
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await setImmediate();
+}
+
+const watching: Request = { target: '/v3/watch', body: '{}' };
+const putting: Request = { target: '/v3/kv/put', body: '{}' };
+const counts = [0, 7, 1, 1, 300, 0];
+const countOf = (text: string): number => JSON.parse(text).result.events?.length ?? 0;
+
+test('each message is one chunk, also if there is no room for its text', async (t) => {
+  for (const budgetBytes of [2 ** 32, 2 ** 24]) {
+    const { port, lastWatch, accounts } = await start(t, [], budgetBytes);
+    const wire = new Wire(port);
+    await wire.ask(watching);
+    assert.equal(await wire.chunk(), '{"result":{"created":true}}\n');
+    for (const count of counts) lastWatch().send(eventsOf(count));
+    lastWatch().end();
+    for (const count of counts) assert.equal(countOf(await wire.chunk()), count);
+    assert.equal(await wire.chunk(), '');
+    await wire.ask(watching);
+    lastWatch().send(eventsOf(2000));
+    wire.socket.destroy();
+    await until(() => accounts.every(({ answers }) => answers.pool.heldBytes === 0));
+  }
+});
+
+test('a connection stays open, whatever its requests were', async (t) => {
+  const { port, seen } = await start(t);
+  const wire = new Wire(port);
+  const h2c = { ...putting, headers: { Connection: 'Upgrade', Upgrade: 'h2c' } };
+  const requests: (readonly [Request, number])[] = [
+    ...Array(12).fill([h2c, 200]),
+    [{ ...putting, body: `wrong${' '.repeat(1_000_000)}` }, 400],
+    [{ ...putting, body: `{"key":"${'a'.repeat(1_000_000)}"}` }, 429],
+    [{ ...putting, version: '1.0', headers: { Connection: 'keep-alive' } }, 200],
+    [{ target: '/', verb: 'OPTIONS' }, 200],
+    [{ ...putting, body: '{}{}' }, 200],
+  ];
+  t.mock.method(process, 'emitWarning', assert.fail);
+  for (const [request, status] of requests) {
+    const head = await wire.ask(request);
+    await wire.text(head);
+    assert.deepEqual([head.status, head.headers['keep-alive']], [status, undefined]);
+  }
+  assert.equal(seen.puts, 14);
+});
+
+test('over a WebSocket, each message is one frame, and pings are answered between them', async (t) => {
+  const { port, lastWatch, listener } = await start(t);
+  const wire = new Wire(port);
+  const { status, headers } = await wire.ask({
+    target: '/v3beta/watch',
+    headers: { ...handshake, 'Sec-WebSocket-Protocol': 'Bearer, secret' },
+  });
+  assert.deepEqual(
+    [status, headers['sec-websocket-accept'], headers['sec-websocket-protocol']],
+    [101, 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=', 'Bearer'],
+  );
+  assert.equal(lastWatch().metadata('authorization'), 'secret');
+  wire.socket.write(frame(1, '{}'));
+  assert.deepEqual(await wire.frame(), { first: 0x81, text: '{"result":{"created":true}}' });
+  for (const count of counts) lastWatch().send(eventsOf(count));
+  wire.socket.write(frame(9, 'ping'));
+  const frames = [];
+  for (const _ of [...counts, 'pong']) frames.push(await wire.frame());
+  assert.deepEqual(
+    frames.filter(({ first }) => first !== 0x81),
+    [{ first: 0x8a, text: 'ping' }],
+  );
+  assert.deepEqual(
+    frames.flatMap(({ first, text }) => (first === 0x81 ? countOf(text) : [])),
+    counts,
+  );
+  const closing = listener.close(2 ** 31 - 1);
+  assert.match((await wire.frame()).text, /^\{"error":\{"code":14,/);
+  assert.deepEqual(await wire.frame(), { first: 0x88, text: '\x03\xe8' });
+  wire.socket.destroy();
+  await closing;
+});
+
+test('a WebSocket that ends frees its call, and is no empty request', async (t) => {
+  const { port, lastWatch, seen, accounts } = await start(t);
+  for (const [last, code] of [
+    [frame(8, ''), '\x03\xe8'],
+    [Buffer.of(0x81, 0), '\x03\xea'],
+    [null, null],
+  ] as const) {
+    for (const target of ['/v3/watch', '/v3/kv/put']) {
+      const wire = new Wire(port);
+      await wire.ask({ target, headers: handshake });
+      if (last === null) wire.socket.resetAndDestroy();
+      else {
+        wire.socket.write(last);
+        assert.deepEqual(await wire.frame(), { first: 0x88, text: code });
+      }
+      await until(() => lastWatch().isOver && accounts.at(-1)?.calls.heldBytes === 0);
+    }
+  }
+  assert.equal(seen.puts, 0);
+});
+
+test('an answer whose length is not known is one message in fragments', async (t) => {
+  const wire = new Wire((await start(t)).port);
+  await wire.ask({ target: '/v3/kv/range', headers: handshake });
+  wire.socket.write(frame(2, '{}'));
+  const frames = [await wire.frame()];
+  while ((frames.at(-1)?.first ?? 0) < 0x80) frames.push(await wire.frame());
+  assert.deepEqual([...new Set(frames.map(({ first }) => first))], [1, 0, 0x80]);
+  assert.equal(JSON.parse(frames.map(({ text }) => text).join('')).kvs.length, 2);
+});
+
+test('frames are read however they are cut, and wrong ones are refused', () => {
+  const read = (frames: readonly Buffer[], partBytes: number): string | null => {
+    let text = '';
+    const reader = new FrameReader({
+      onData: (part) => {
+        text += String(part);
+      },
+      onControl: (opcode, payload) => {
+        text += `<${opcode} ${payload}>`;
+      },
+    });
+    const bytes = Buffer.concat(frames);
+    for (let at = 0; at < bytes.length; at += partBytes) {
+      if (!reader.push(bytes.subarray(at, at + partBytes))) return null;
+    }
+    return text;
+  };
+  const [middle, long] = ['m'.repeat(126), 'l'.repeat(2 ** 16)];
+  const frames = [
+    frame(1, 'ab', false),
+    frame(9, 'p'),
+    frame(0, ''),
+    frame(2, middle),
+    frame(1, long),
+  ];
+  for (const partBytes of [3, 7, 10, 100_000]) {
+    assert.equal(read(frames, partBytes), `ab<9 p>\n${middle}\n${long}\n`);
+  }
+  for (const wrong of [
+    [frame(0, 'a')],
+    [frame(1, 'a', false), frame(1, 'a')],
+    [frame(3, '')],
+    [frame(0x41, '')],
+    [frame(9, '', false)],
+    [frame(9, middle)],
+  ]) {
+    assert.equal(read(wrong, 1), null);
+  }
+});
+
+test('Grpc-Timeout ends a call, with a status if it has no answer yet', async (t) => {
+  const { port } = await start(t);
+  const wire = new Wire(port);
+  const head = await wire.ask({ ...watching, body: '', headers: { 'Grpc-Timeout': '2m' } });
+  const line = '{"error":{"code":4,"message":"context deadline exceeded"}}\n';
+  assert.deepEqual([head.status, await wire.text(head)], [504, line]);
+});
+
+test('pages of other origins and requests for other hosts reach no method', async (t) => {
+  const flags = ['--cors', 'https://A.test:443,', '--host-whitelist', 'store.test,::1'];
+  const { port, seen } = await start(t, flags);
+  const session = connect(`http://127.0.0.1:${port}`);
+  t.after(() => session.destroy());
+  for (const [status, host, headers, allowed] of [
+    [200, 'Store.test', {}],
+    [200, '[::1]:1', { origin: 'https://a.test' }, 'https://a.test'],
+    [200, 'store.test:1', { origin: 'http://store.test:1' }],
+    [200, 'store.test', { origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }],
+    [403, 'store.test', { origin: 'http://store.test', 'sec-fetch-site': 'cross-site' }],
+    [403, 'store.test:1', { origin: 'http://store.test:2' }],
+    [403, 'store.test', { origin: 'http://a.test' }],
+    [403, 'store.test', { origin: 'null' }],
+    [421, 'rebound.test', { origin: 'http://rebound.test' }],
+  ] as const) {
+    const before = seen.puts;
+    const own = { Host: host, ...headers };
+    const first = await new Wire(port).ask({ ...putting, headers: own });
+    const socket = await new Wire(port).ask({
+      target: '/v3/watch',
+      headers: { ...own, ...handshake },
+    });
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': putting.target,
+      ':authority': host,
+      ...headers,
+    });
+    const [second] = await once(stream.end().resume(), 'response');
+    const origins = [first.headers, second].map((all) => all['access-control-allow-origin']);
+    assert.deepEqual(
+      [first.status, second[':status'], socket.status, seen.puts - before, ...origins],
+      [status, status, ...(status === 200 ? [101, 2] : [status, 0]), allowed, allowed],
+      JSON.stringify(own),
+    );
+  }
+  assert.deepEqual([...seen.problems], ['origin', 'host']);
+});
+
+test('the flags allow everything by default, and can turn the gateway off', async (t) => {
+  for (const flags of [
+    [],
+    ['--cors=', '--host-whitelist='],
+    ['--cors=*', '--host-whitelist=a,*'],
+  ]) {
+    assert.deepEqual(parseMemberFlags(flags, {}).http, {
+      origins: null,
+      hosts: null,
+      hasGateway: true,
+    });
+  }
+  for (const origin of ['a.test', 'a.test:80', 'http://a.test/page', 'null']) {
+    assert.throws(() => parseMemberFlags(['--cors', origin], {}), /--cors is \* or origins/);
+  }
+  const wire = new Wire((await start(t, ['--enable-grpc-gateway=false'])).port);
+  assert.equal(await wire.text(await wire.ask(putting)), '404 page not found\n');
+  assert.match(await wire.text(await wire.ask({ target: '/' })), /^see \/metrics/);
+});

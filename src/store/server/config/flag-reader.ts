@@ -13,7 +13,6 @@ const only: { readonly [name: string]: readonly string[] } = {
   logger: ['zap'],
   'log-format': ['json'],
   'log-outputs': ['default', 'stderr'],
-  'enable-grpc-gateway': ['true'],
 };
 
 const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { type Route, routes } from '../../../../src/store/server/http/gateway-routes.ts';
+import { hangMs } from '../../../process.ts';
 import { needsEtcd, startEtcd } from '../../client/stores.ts';
 import { Members } from '../members.ts';
 import { DrawnJson } from './drawn-json.ts';
@@ -36,7 +37,11 @@ const differences: readonly (readonly [Probe, etcd: number, store: number])[] = 
   [{ target: '/v3/lease/keepalive', body: 'no JSON' }, 200, 400],
   [{ target: '/v3/kv/compaction', body: '{"revision":0}' }, 200, 400],
   [{ target: '/v3/kv/range', body: '{"key":9223372036854775807}' }, 400, 200],
-  [{ target: '/v3/kv/txn', body: '{"success":[{"request_range":{"key":"YQ","revision":-2}}]}' }, 400, 200],
+  [
+    { target: '/v3/kv/txn', body: '{"success":[{"request_range":{"key":"YQ","revision":-2}}]}' },
+    400,
+    200,
+  ],
 ];
 
 /** Fields whose values belong to one server. Only their types are compared. */
@@ -65,6 +70,8 @@ function meaningOf(target: string, text: string): unknown {
 async function answerOf(port: number, probe: Probe) {
   const { target, until, messages, verb } = probe;
   const wire = new Wire(port);
+  const { socket } = wire;
+  socket.setTimeout(hangMs, () => socket.destroy(new Error(`no end of ${JSON.stringify(probe)}`)));
   const head = await wire.ask(
     messages ? { ...probe, headers: { ...handshake, ...probe.headers } } : probe,
   );

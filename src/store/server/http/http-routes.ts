@@ -33,6 +33,7 @@ const json = (status: number, body: unknown): Answer => ({
   body: JSON.stringify(body),
 });
 
+const empty: Answer = { status: 200, fields: {}, body: '' };
 const notFound = text(404, '404 page not found\n');
 const notAllowed = text(405, 'Method Not Allowed\n');
 
@@ -46,12 +47,13 @@ const healthTimeoutMs = 5000;
 export async function answerHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
   const { flags, problems } = options;
   const { verb, target } = exchange;
+  if (verb === 'OPTIONS' && target === '*') return send(exchange, empty);
   const misdirected = flags && refusalOfHost(flags, exchange, problems);
   if (misdirected) return send(exchange, misdirected);
   const fields = flags ? corsFields(flags, exchange) : {};
   const reply = (answer: Answer): void => send(exchange, answer, fields);
   // Browsers ask in this way what a page may send, and HAProxy whether a server is up.
-  if (flags && verb === 'OPTIONS') return reply({ status: 200, fields: {}, body: '' });
+  if (flags && verb === 'OPTIONS') return reply(empty);
   const place = placeOf(target);
   if (place === null) return reply(text(400, 'malformed address\n'));
   const { path, url } = place;

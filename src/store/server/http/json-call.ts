@@ -94,7 +94,7 @@ export class JsonCall implements StreamCall {
 
   limitTime(): void {
     if (this.timeoutMs < 1) this.abort(late);
-    else if (Number.isFinite(this.timeoutMs)) {
+    else if (this.timeoutMs < 2 ** 31) {
       this.#cancelTimer ??= after(this.timeoutMs, () => this.abort(late));
     }
   }
@@ -146,10 +146,13 @@ export class JsonCall implements StreamCall {
 
   beginReply(): LongReply {
     const text = new JsonText(this.#options.response);
-    this.#begin();
-    this.#options.exchange.announce?.(null);
+    if (!this.isOver) {
+      this.#begin();
+      this.#options.exchange.announce?.(null);
+    }
     return {
       add: (part) => {
+        if (this.isOver) return;
         this.#sentBytes += part.length;
         this.#writer.addPart(text.add(part), part.length);
       },

@@ -296,6 +296,7 @@ test('origins, hosts, and no gateway', needsEtcd, async () => {
     }
   }
   await pair.compare({ target: '/health', version: '1.0' });
+  await pair.compare({ target: '*', verb: 'OPTIONS', version: '1.0' });
   await pair.compare(call('kv/range', { key }));
   await pair.compare({ target: '/v3/watch', messages: [] });
   pair.check();

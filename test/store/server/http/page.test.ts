@@ -112,7 +112,7 @@ test(
   'a user sees the verdict, and only the keys and the space that the user may read',
   options,
   async () => {
-    const [port] = (await Members.start(1)).ports;
+    const [port] = (await Members.start(1, ['--cors', 'https://other.test'])).ports;
     await put(port, ['app/ann/a', 'app/ann/b', 'app/secret/a', 'app/secret/b', 'secret'], 'v');
     const perm = { key: base64('app/ann/'), range_end: base64('app/ann0') };
     await post(port, 'auth/user/add', { name: 'root', options: { no_password: true } });

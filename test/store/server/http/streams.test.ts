@@ -46,6 +46,7 @@ async function start(t: TestContext, flags: readonly string[] = [], budgetBytes 
   const range: Method = {
     kind: 'unary',
     handle(_, call) {
+      if (call.metadata('late')) call.fail({ code: 4, message: 'late' });
       const reply = call.beginReply(0);
       for (const length of [1, 2]) reply.add(rangeResponse.encode({ kvs: [pair(length)] }));
       reply.end();
@@ -109,6 +110,8 @@ test('a connection stays open, whatever its requests were', async (t) => {
     [{ ...putting, body: `{"key":"${'a'.repeat(1_000_000)}"}` }, 429],
     [{ ...putting, version: '1.0', headers: { Connection: 'keep-alive' } }, 200],
     [{ target: '/', verb: 'OPTIONS' }, 200],
+    // The method does not notice that its call is over.
+    [{ target: '/v3/kv/range', body: '', headers: { 'Grpc-Metadata-Late': 'true' } }, 504],
     [{ ...putting, body: '{}{}' }, 200],
   ];
   t.mock.method(process, 'emitWarning', assert.fail);

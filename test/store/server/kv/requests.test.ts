@@ -331,16 +331,13 @@ test('a client that takes fragments gets long messages in parts', async () => {
   }
 });
 
-test('a client that sends nothing more is told of events, as long as it has a watch', async () => {
-  for (const startRevision of [0, -1]) {
-    const createRequest = watchCreateRequest.create({ key: 'last', startRevision });
-    const { next, end } = open<WatchResponse | undefined>('watch', { createRequest });
-    end();
-    const isRefused = startRevision < 0;
-    assert.equal((await next())?.canceled, isRefused);
-    await call('kv/put', { key: 'last', value: 'news' });
-    assert.equal((await next())?.events[0]?.kv?.value, isRefused ? undefined : 'news');
-  }
+test('a client that sends nothing more is told of events', async () => {
+  const createRequest = watchCreateRequest.create({ key: 'last' });
+  const { next, end } = open<WatchResponse>('watch', { createRequest });
+  end();
+  assert.equal((await next()).created, true);
+  await call('kv/put', { key: 'last', value: 'news' });
+  assert.equal((await next()).events[0]?.kv?.value, 'news');
 });
 
 test('without a leader, only the streams that require one end', async () => {

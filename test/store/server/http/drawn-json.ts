@@ -9,7 +9,16 @@ const keys = ['a', 'b', 'ab', '\0', '\xfb\xff\xfe', '\xfb\xef', 'z'];
 /** Negative ones are added. */
 const ends = [2n ** 31n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n + 1n, 10n ** 18n, 2n ** 63n - 1n];
 
-const wrongValues = ['1.5', '"1.5"', '[1]', '[null]', '" 1"', '"Y"', '"9223372036854775808"', '1e30'];
+const wrongValues = [
+  '1.5',
+  '"1.5"',
+  '[1]',
+  '[null]',
+  '" 1"',
+  '"Y"',
+  '"9223372036854775808"',
+  '1e30',
+];
 
 export class DrawnJson {
   readonly #random: Random;

@@ -1,10 +1,12 @@
 /** The handshake, in which two nodes check that they belong together. */
 
+import { lookup as systemLookup } from 'node:dns';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
 import { callOptions } from './call-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
+import { sharedLookup } from './shared-lookup.ts';
 
 /**
  * The protocol between nodes. Neighbouring versions form one cluster: a node says which versions it
@@ -35,14 +37,16 @@ export interface Hello {
   readonly credentials?: string | undefined;
 }
 
+const lookup = sharedLookup(systemLookup, () => performance.now());
+
 export function connectTo(
   address: Address,
   tls: TcpNetworkOptions['tls'],
   onOpen: () => void,
 ): Socket {
   const { isPlain, ...place } = address;
-  if (tls === undefined || isPlain) return connectTcp({ ...place, noDelay: true }, onOpen);
-  return connectTls({ ...place, ...callOptions(tls, place.host) }, onOpen);
+  if (tls === undefined || isPlain) return connectTcp({ ...place, lookup, noDelay: true }, onOpen);
+  return connectTls({ ...place, lookup, ...callOptions(tls, place.host) }, onOpen);
 }
 
 export function helloBody(

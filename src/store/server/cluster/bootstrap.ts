@@ -55,9 +55,6 @@ export interface Published {
 
 export const membersFile = 'members.json';
 
-/** How long to look for the cluster before giving up, in milliseconds. */
-const searchMs = 60_000;
-
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 250;
 
@@ -101,7 +98,6 @@ async function searchCluster(
 ): Promise<Bootstrap> {
   const { founder: name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
-  const untilMs = clock.now() + searchMs;
   for (let asked = 1; ; asked++) {
     const answers = await ask([...others, ...callers], flags, tls, clock, search.noteAsked);
     const found = ownAmong(answers, flags);
@@ -128,7 +124,7 @@ async function searchCluster(
       return bootstrap;
     }
     const obstacle = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
-    if ((found?.isNewest === true && !isJoining) || clock.now() > untilMs) {
+    if ((found?.isNewest === true && !isJoining) || search.isOver) {
       throw new Error([adviceOf(obstacle), ...search.causes].join('. '));
     }
     if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });

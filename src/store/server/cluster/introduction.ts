@@ -3,6 +3,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import { askNode, parseAddress, type Reply } from '../../../transport/index.ts';
 import { hasToken } from '../backup/cluster-name.ts';
+import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf } from '../config/urls.ts';
 import type { Certificates } from '../tls/certificates.ts';
@@ -62,14 +63,20 @@ export async function ask(
   return answers.flat().sort((a, b) => Number(b.isNewest) - Number(a.isNewest));
 }
 
-/** Finds the member that these flags describe. A rejoining member may have a new address, so its name also matches. */
+/**
+ * Finds the member that these flags describe. A rejoining member may have a new address, so its name also matches,
+ * unless it was given the token of another cluster: an outdated address may lead to one with the same names.
+ */
 export function selfIn(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
   const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(
     hostOf,
   );
+  const { clusterToken } = flags;
+  const isForeign =
+    clusterToken !== defaults['initial-cluster-token'] && !hasToken(found.cluster, clusterToken);
   return (
     found.members.find(({ peerURLs }) => peerURLs.some((url) => own.includes(hostOf(url)))) ??
-    found.members.find(({ name }) => flags.isRejoining && name === flags.name)
+    found.members.find(({ name }) => flags.isRejoining && !isForeign && name === flags.name)
   );
 }
 

@@ -6,13 +6,21 @@ import type { Problem, Problems } from '../log/problems.ts';
 import type { NoAnswer } from './introduction.ts';
 import { isLasting, linkProblem } from './link-problems.ts';
 import { patienceMs } from './link-watch.ts';
+import { hasHostName } from './own-names.ts';
 import type { Obstacle } from './remedies.ts';
+
+/** How long to look for the cluster before giving up, in milliseconds. */
+const searchMs = 60_000;
+
+/** The same if a member cannot be reached by its host name. */
+const namesMs = 30 * 60_000;
 
 export class Search {
   readonly #flags: MemberFlags;
   readonly #clock: Clock;
   readonly #problems: Problems;
   readonly #sinceMs: number;
+  #untilMs: number;
   /** The addresses that have not answered the last question. */
   readonly #failures = new Map<string, NoAnswer>();
 
@@ -21,6 +29,12 @@ export class Search {
     this.#clock = clock;
     this.#problems = problems;
     this.#sinceMs = clock.now();
+    this.#untilMs = this.#sinceMs + searchMs;
+  }
+
+  /** Whether to give up. A member that rejoins never does, because nobody may be there to start it again. */
+  get isOver(): boolean {
+    return !this.#flags.isRejoining && this.#clock.now() > this.#untilMs;
   }
 
   /** Why each address has not answered. */
@@ -29,6 +43,10 @@ export class Search {
   }
 
   readonly noteAsked = (url: string, failure: NoAnswer | null): void => {
+    // A host name may resolve late, or still lead to a previous address.
+    if (failure?.kind === 'unreachable' && hasHostName(url)) {
+      this.#untilMs = this.#sinceMs + namesMs;
+    }
     if (failure !== null) this.#failures.set(url, failure);
     else if (this.#failures.delete(url)) this.#problems.set(`peer:${url}`, null);
   };

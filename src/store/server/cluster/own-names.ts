@@ -1,0 +1,57 @@
+/** Waits for the host names at which a member listens. A pod's name resolves late, and first to its previous address. */
+
+import { createServer, isIP } from 'node:net';
+import { messageOf } from '../../../common/message-of.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { socketAddressOf } from '../config/urls.ts';
+import type { Log } from '../log/logger.ts';
+import { Problems } from '../log/problems.ts';
+import { wait } from '../state/pauses.ts';
+
+/** The time between two attempts, in milliseconds. */
+const pauseMs = 1000;
+
+/** The errors of a name that is unknown, or leads to another machine. */
+const lateCodes: readonly unknown[] = ['ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'];
+
+/** Whether a URL depends on DNS or /etc/hosts. */
+export function hasHostName(url: string): boolean {
+  const { host, path } = socketAddressOf(url);
+  return path === undefined && host !== 'localhost' && isIP(host) === 0;
+}
+
+/** Resolves when each name in the listen addresses leads to this machine. */
+export async function awaitOwnNames(
+  flags: MemberFlags,
+  clock: Clock,
+  log: Log,
+  faultAt: (host: string) => Promise<NodeJS.ErrnoException | null> = tryListening,
+): Promise<void> {
+  const urls = [...flags.listenPeerUrls, ...flags.listenClientUrls, ...flags.listenMetricsUrls];
+  const hosts = urls.filter(hasHostName).map((url) => socketAddressOf(url).host);
+  const timers = new TimerScope(clock);
+  const problems = new Problems(timers, log);
+  for (const host of new Set(hosts)) {
+    const key = `name:${host}`;
+    for (let fault = await faultAt(host); lateCodes.includes(fault?.code); ) {
+      problems.set(key, {
+        what: 'this member waits for its host name',
+        cause: `${host} does not lead to this machine (${messageOf(fault)})`,
+        remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen at 0.0.0.0',
+      });
+      await wait(clock, pauseMs);
+      fault = await faultAt(host);
+    }
+    problems.set(key, null);
+  }
+  timers.end();
+}
+
+function tryListening(host: string): Promise<Error | null> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy()).on('error', resolve);
+    server.listen(0, host, () => server.close(() => resolve(null)));
+  });
+}

@@ -1,0 +1,63 @@
+/** Host names that resolve late, or lead to a previous address. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { selfIn } from '../../../../src/store/server/cluster/introduction.ts';
+import { awaitOwnNames } from '../../../../src/store/server/cluster/own-names.ts';
+import { Search } from '../../../../src/store/server/cluster/search.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { Problems } from '../../../../src/store/server/log/problems.ts';
+
+const minuteMs = 60_000;
+const flagsOf = (line: string) => parseMemberFlags(line.split(' '), {});
+
+test('a member waits until its own name leads to its machine', async () => {
+  const clock = new VirtualClock();
+  const flags = flagsOf(
+    '--listen-peer-urls http://pod:2380 --listen-metrics-urls http://[::1]:1,http://localhost:2',
+  );
+  const lines: string[] = [];
+  const waiting = awaitOwnNames(
+    flags,
+    clock,
+    (_, msg) => void lines.push(msg),
+    async (host) => {
+      assert.equal(host, 'pod');
+      const code = ['EAI_AGAIN', 'ENOTFOUND', 'EADDRNOTAVAIL'][Math.floor(clock.now() / minuteMs)];
+      return code === undefined ? null : Object.assign(new Error(code), { code });
+    },
+  );
+  await clock.advance(3 * minuteMs - 1);
+  assert.deepEqual(lines, ['this member waits for its host name']);
+  await clock.advance(1000);
+  await waiting;
+  assert.deepEqual(lines.slice(1), ['a problem has ended']);
+});
+
+for (const [url, more, minutes] of [
+  ['http://10.0.0.2:2380', '', 1],
+  ['http://b:2380', '', 30],
+  ['http://10.0.0.2:2380', ' --rejoin', Number.POSITIVE_INFINITY],
+] as const) {
+  test(`the search at ${url}${more} lasts ${minutes} minutes`, async () => {
+    const clock = new VirtualClock();
+    const flags = flagsOf(`--name a --initial-cluster a=http://a:2380,b=${url}${more}`);
+    const search = new Search(flags, clock, new Problems(clock, () => {}));
+    search.noteAsked(url, { kind: 'unreachable', reason: 'there is no route to the host' });
+    for (let minute = 1; minute <= 40; minute++) {
+      await clock.advance(minuteMs);
+      assert.equal(search.isOver, minute > minutes);
+    }
+  });
+}
+
+test('a member does not rejoin by its name where the token is not the one that it was given', () => {
+  const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
+  const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
+  const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';
+  const selfWith = (more: string): unknown => selfIn(found, flagsOf(`${line} --rejoin${more}`));
+  assert.equal(selfWith(' --initial-cluster-token live'), undefined);
+  assert.equal(selfWith(' --initial-cluster-token test'), member);
+  assert.equal(selfWith(''), member);
+});

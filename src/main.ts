@@ -2,6 +2,7 @@
 
 import { exitStatus, UsageError } from './cli/exit-status.ts';
 import { tuneGarbageCollector } from './cli/garbage-collector.ts';
+import { endOnUnhandledSignals } from './cli/process-one.ts';
 import { version } from './cli/version.ts';
 import { escapeControlsInLines } from './common/escape-controls.ts';
 
@@ -44,6 +45,7 @@ const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => 
 /** Runs a command and returns its exit status. */
 export async function main(args: readonly string[]): Promise<number> {
   tuneGarbageCollector();
+  endOnUnhandledSignals();
   const [command, ...rest] = args;
   // `raftwright … | head` reads a part of the output. The exit status still tells what came of it.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

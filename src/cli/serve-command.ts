@@ -9,6 +9,8 @@ import { serve } from '../store/server/serve.ts';
 import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { fitGarbageCollector } from './garbage-collector.ts';
+import { notifySystemd } from './notify-systemd.ts';
+import { endAfter } from './process-one.ts';
 import { runLocal } from './serve-local.ts';
 import { surviveHangUp, surviveSystemErrors, watchLogOutput } from './staying-up.ts';
 import { version } from './version.ts';
@@ -119,11 +121,11 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   if (running === null) return 1;
   surviveSystemErrors(running, log);
   watchLogOutput(running, output);
+  void running.ready.then(() => notifySystemd(running.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
       log('info', 'received signal; shutting down', { signal });
-      // A parent sees by which signal the process has ended.
-      void running.stop().finally(() => process.kill(process.pid, signal));
+      void running.stop().finally(() => endAfter(signal));
     });
   }
   return (await running.ended) === null ? exitStatus.valid : 1;

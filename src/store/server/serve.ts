@@ -27,6 +27,7 @@ import { discardStore } from './cluster/discard.ts';
 import { withDiscovered } from './cluster/discovery.ts';
 import { DiskWatch } from './cluster/disk-watch.ts';
 import { Leadership } from './cluster/leadership.ts';
+import { awaitOwnNames } from './cluster/own-names.ts';
 import { Peers } from './cluster/peers.ts';
 import { publish } from './cluster/publish.ts';
 import { type Credentials, readCredentials } from './config/credentials.ts';
@@ -71,6 +72,8 @@ const graceMs = 3000;
 const clock: Clock = { ...realClock, defer: working.add };
 
 export interface RunningMember {
+  /** Resolves when the member has joined a cluster that has a quorum, and serves clients. */
+  readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;
   readonly problems: Problems;
@@ -84,6 +87,11 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
   // It comes first, because a start that it refuses must leave no certificates or logs behind.
   await prepareDirectory(flags, log);
   const credentials = await readCredentials(flags);
+  await awaitOwnNames(flags, clock, log);
+  let onReady = (): void => {};
+  const ready = new Promise<void>((resolve) => {
+    onReady = resolve;
+  });
   const start = async (callers: readonly string[]): Promise<Running> => {
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
     const whole = await withDiscovered(flags, clock, log);
@@ -97,7 +105,7 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
       auditFile,
       ...credentials,
     });
-    await running.begin();
+    await running.begin(onReady);
     return running;
   };
   let running = await start([]);
@@ -118,6 +126,7 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
     return messageOf(error);
   });
   return {
+    ready,
     ended,
     get problems() {
       return running.problems;
@@ -136,7 +145,7 @@ interface Setup extends Credentials {
   readonly auditFile: OpenFile | null;
 }
 
-class Running implements RunningMember {
+class Running implements Omit<RunningMember, 'ready'> {
   readonly #setup: Setup;
   readonly #registry = new Registry();
   readonly #metrics: StoreMetrics;
@@ -225,7 +234,7 @@ class Running implements RunningMember {
     return this.#problems;
   }
 
-  async begin(): Promise<void> {
+  async begin(onReady: () => void): Promise<void> {
     try {
       const replica = await this.#startReplica();
       this.#replica = replica;
@@ -242,7 +251,7 @@ class Running implements RunningMember {
       for (const at of bindingsOf(metrics)) await this.#listen(at, new Map(), ready);
       this.#watchCertificates();
       this.#recent.begin();
-      publish({ member, flags, clock: this.#tasks, log, hasEnded });
+      publish({ member, flags, clock: this.#tasks, log, hasEnded, onReady });
       // The member may have failed meanwhile.
       if (this.#ending.reason !== null) replica.stop();
       if (this.#ending.hasBegun) await this.#endServing();

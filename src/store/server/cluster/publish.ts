@@ -17,10 +17,11 @@ export interface PublishOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly hasEnded: () => boolean;
+  readonly onReady: () => void;
 }
 
 /** Tries until it succeeds, or the member has ended. */
-export function publish({ member, flags, clock, log, hasEnded }: PublishOptions): void {
+export function publish({ member, flags, clock, log, hasEnded, onReady }: PublishOptions): void {
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
   const publication = { node, name, clientURLs, peerURLs: initialCluster.get(flags.founder) };
@@ -29,13 +30,16 @@ export function publish({ member, flags, clock, log, hasEnded }: PublishOptions)
     if (hasEnded()) return;
     const call = { timeoutMs: 5000, fail: () => void clock.after(100, attempt) };
     if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
-    const ready = (): void => log('info', 'ready to serve client requests', { member: name });
+    const ready = (): void => {
+      log('info', 'ready to serve client requests', { member: name });
+      onReady();
+    };
     member.command(commandKinds.member, request, call, () => member.query(ready, call));
   };
   attempt();
 }
 
-export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded'> {
+export interface KeepPublishedOptions extends Omit<PublishOptions, 'hasEnded' | 'onReady'> {
   readonly guard: Pick<Guard, 'cluster'>;
   readonly addressBook: Pick<AddressBook, 'published' | 'notePublished'>;
 }

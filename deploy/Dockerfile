@@ -1,0 +1,31 @@
+# A member of the store. In the root of a clone or of the npm package:
+#   docker build -f deploy/Dockerfile -t raftwright .
+FROM node:22-bookworm-slim AS build
+WORKDIR /build
+COPY . .
+# The npm package is built already, and has no build.js.
+RUN if [ -f build.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
+
+FROM debian:bookworm-slim
+COPY --from=build /usr/local/bin/node /usr/local/bin/node
+WORKDIR /opt/raftwright
+COPY --from=build /build/package.json /build/LICENSE ./
+COPY --from=build /build/bin/raftwright /build/deploy/health-check bin/
+COPY --from=build /build/dist/programs dist/programs
+COPY --from=build /build/dist/src/observe/pages/browser/store.js dist/src/observe/pages/browser/
+# Any user can create the data directory, which only that user can then read.
+RUN chmod -R a+rX . && chmod a+x bin/* && mkdir -m 1777 /var/lib/raftwright \
+  && ln -s /opt/raftwright/bin/raftwright /opt/raftwright/bin/health-check /usr/local/bin/ \
+  && ln -s raftwright /usr/local/bin/etcd
+
+ENV ETCD_DATA_DIR=/var/lib/raftwright/data \
+  ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
+  ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
+USER 65532:65532
+VOLUME /var/lib/raftwright
+WORKDIR /var/lib/raftwright
+EXPOSE 2379 2380
+# It needs no quorum, because a restart would not bring one back.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=1h --retries=6 CMD ["health-check", "/livez"]
+# As in etcd's image, there is no entry point, so a command can begin with "etcd".
+CMD ["raftwright", "serve"]

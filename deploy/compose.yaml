@@ -1,0 +1,46 @@
+# Three members on one host, without TLS. docs/containers.md says more.
+#   docker compose -f deploy/compose.yaml up --wait
+name: raftwright
+
+x-member: &member
+  build:
+    context: ..
+    dockerfile: deploy/Dockerfile
+  environment:
+    ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+    ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
+    # Set it to "existing" after the first start. Then empty volumes never make a new cluster.
+    ETCD_INITIAL_CLUSTER_STATE: ${ETCD_INITIAL_CLUSTER_STATE:-new}
+    ETCD_REJOIN: "true"
+  # Compose restarts nothing that is unhealthy, so here "healthy" can mean that there is a quorum.
+  healthcheck:
+    test: [CMD, health-check, /readyz]
+    interval: 5s
+  restart: unless-stopped
+  stop_grace_period: 30s
+  mem_limit: 1g
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+services:
+  n1:
+    <<: *member
+    command: [raftwright, serve, --name=n1, "--advertise-client-urls=http://n1:2379"]
+    ports: ["127.0.0.1:2379:2379"]
+    volumes: ["n1:/var/lib/raftwright"]
+  n2:
+    <<: *member
+    command: [raftwright, serve, --name=n2, "--advertise-client-urls=http://n2:2379"]
+    ports: ["127.0.0.1:22379:2379"]
+    volumes: ["n2:/var/lib/raftwright"]
+  n3:
+    <<: *member
+    command: [raftwright, serve, --name=n3, "--advertise-client-urls=http://n3:2379"]
+    ports: ["127.0.0.1:32379:2379"]
+    volumes: ["n3:/var/lib/raftwright"]
+
+volumes:
+  n1:
+  n2:
+  n3:

@@ -1,0 +1,167 @@
+# Three members in any namespace, without TLS. docs/containers.md says more.
+
+# For clients: the members that have a quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftwright
+spec:
+  selector:
+    app.kubernetes.io/name: raftwright
+  ports:
+    - name: client
+      port: 2379
+---
+# Gives each pod its name, also before it is ready: it needs the others to become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: raftwright-peers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: raftwright
+  ports:
+    - name: client
+      port: 2379
+    - name: peer
+      port: 2380
+    - name: metrics
+      port: 2381
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: raftwright
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raftwright
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: raftwright
+spec:
+  serviceName: raftwright-peers
+  replicas: 3
+  # Otherwise the second pod would wait until the first is ready, which needs the second.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: raftwright
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: raftwright
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: raftwright
+      containers:
+        - name: member
+          # Build deploy/Dockerfile, push it to your registry, and name it here.
+          image: registry.example/raftwright:0.1.0
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: DOMAIN
+              value: raftwright-peers.$(NAMESPACE).svc
+            - name: ETCD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: ETCD_LISTEN_CLIENT_URLS
+              value: http://0.0.0.0:2379
+            - name: ETCD_LISTEN_PEER_URLS
+              value: http://0.0.0.0:2380
+            - name: ETCD_LISTEN_METRICS_URLS
+              value: http://0.0.0.0:2381
+            - name: ETCD_ADVERTISE_CLIENT_URLS
+              value: http://$(ETCD_NAME).$(DOMAIN):2379
+            - name: ETCD_INITIAL_CLUSTER
+              value: raftwright-0=http://raftwright-0.$(DOMAIN):2380,raftwright-1=http://raftwright-1.$(DOMAIN):2380,raftwright-2=http://raftwright-2.$(DOMAIN):2380
+            # An outdated address may lead to a pod of the same name in another namespace.
+            - name: ETCD_INITIAL_CLUSTER_TOKEN
+              value: $(DOMAIN)
+            # After the first start, run this. Then empty volumes never make a new cluster:
+            #   kubectl create configmap raftwright --from-literal=cluster-state=existing
+            - name: ETCD_INITIAL_CLUSTER_STATE
+              valueFrom:
+                configMapKeyRef:
+                  name: raftwright
+                  key: cluster-state
+                  optional: true
+            - name: ETCD_REJOIN
+              value: "true"
+          ports:
+            - name: client
+              containerPort: 2379
+            - name: peer
+              containerPort: 2380
+            - name: metrics
+              containerPort: 2381
+          # A member answers when it has read its data, or found its cluster. It may take a day.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 43200
+          # It needs no quorum, because a restart would not bring one back.
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: metrics
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests:
+              cpu: 250m
+              memory: 1Gi
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/raftwright
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 10Gi

@@ -1,0 +1,41 @@
+/** The settings in deploy/ are valid, and agree with each other. containers.deep.test.ts runs them. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { version } from '../../src/cli/version.ts';
+import { parseMemberFlags } from '../../src/store/server/config/flags.ts';
+import { repositoryFile } from '../process.ts';
+import { composeContainers, deployFile, plainContainer, pods, probeOf } from './files.ts';
+
+const members = [...composeContainers, ...pods(), ...pods({ 'cluster-state': 'existing' })];
+
+test('each container has valid flags, and its data in its volume', () => {
+  for (const { command, env, volumePath } of [plainContainer, ...members]) {
+    const { dataDir, remarks } = parseMemberFlags(command.slice(2), env);
+    assert.ok(dataDir.startsWith(`${volumePath}/`), dataDir);
+    assert.deepEqual(remarks, []);
+  }
+});
+
+test('each member of three rejoins, and tells the name by which others reach it', () => {
+  for (const { command, env, host } of members) {
+    const flags = parseMemberFlags(command.slice(2), env);
+    assert.deepEqual(flags.advertisePeerUrls, [`http://${host}:2380`]);
+    assert.deepEqual(flags.advertiseClientUrls, [`http://${host}:2379`]);
+    assert.deepEqual([flags.initialCluster.size, flags.isRejoining], [3, true]);
+  }
+});
+
+test('the probes that kill a pod need no quorum', () => {
+  assert.deepEqual([probeOf('startup'), probeOf('liveness')], ['2381/livez', '2381/livez']);
+});
+
+test('the StatefulSet names this version', () => {
+  assert.ok(deployFile('kubernetes.yaml').includes(`/raftwright:${version}\n`));
+});
+
+test('the unit is also where scripts for version 0.1.0 look for it', () => {
+  const unit = readFileSync(repositoryFile('systemd/raftwright.service'), 'utf8');
+  assert.equal(unit, deployFile('raftwright.service'));
+});

@@ -1,10 +1,12 @@
 /** `raftwright serve`: runs a member of the store, or several in one terminal. */
 
+import { messageOf } from '../common/message-of.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { withAdvice } from '../store/server/log/advice.ts';
-import { logAbove, logOutput } from '../store/server/log/logger.ts';
+import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
+import { logAbove } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
 import { compileEarly } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
@@ -40,6 +42,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --rejoin                       if its data is lost or outdated, replace its former self
   --force-new-cluster            go on alone with its data, after a majority is lost
   --strict-reconfig-check=false  also change members if that leaves no working majority
+  --max-learners N               the most members that are added with --learner (no limit)
   --cert-file F, --key-file F    the certificate for https addresses of clients
   --trusted-ca-file F            clients must show a certificate of this authority
   --client-cert-auth             the common name in a client's certificate is its user
@@ -79,6 +82,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --audit-log FILE               append a JSON line for each change, without values
   --warning-unary-request-duration D  log requests that take longer (300ms)
   --log-level LEVEL              debug, info, warn or error (info)
+  --log-outputs LIST             stderr, stdout, systemd/journal or files (stderr)
+  --log-format FORMAT            json or console (json)
+  --enable-log-rotation          rotate these files, as --log-rotation-config-json says
   --unsafe-no-fsync              do not wait for the disk. A power cut loses data
   --version                      print the version of etcd whose API it speaks, and its own
 
@@ -102,10 +108,17 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     if (error instanceof FlagFault) throw new UsageError(error.message);
     throw error;
   }
+  // Before the umask, because programs of other users collect logs.
+  const output = await openLogOutputs(flags).catch((error: unknown) => {
+    throw new UsageError(messageOf(error));
+  });
+  return await run(flags, output).finally(() => output.close());
+}
+
+async function run(flags: MemberFlags, output: LogOutput): Promise<number> {
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
   process.umask(0o077);
-  const output = logOutput();
-  const log = logAbove(flags.logLevel, output);
+  const log = logAbove(flags.logLevel, output, flags.logFormat);
   for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
   if (flags.local > 0) return await runLocal(flags, output);
   surviveHangUp(log);
@@ -119,13 +132,16 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     return null;
   });
   if (running === null) return 1;
-  surviveSystemErrors(running, log);
+  surviveSystemErrors(running, log, output);
   watchLogOutput(running, output);
   void running.ready.then(() => notifySystemd(running.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
       log('info', 'received signal; shutting down', { signal });
-      void running.stop().finally(() => endAfter(signal));
+      void running
+        .stop()
+        .finally(() => output.close())
+        .finally(() => endAfter(signal));
     });
   }
   return (await running.ended) === null ? exitStatus.valid : 1;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { MemberFlags } from '../store/server/config/flags.ts';
 import { socketAddressOf } from '../store/server/config/urls.ts';
-import type { Output } from '../store/server/log/output.ts';
+import type { LogOutput } from '../store/server/log/log-outputs.ts';
 
 /** @param output takes the log lines of all members */
 export async function runLocal(
@@ -15,12 +15,13 @@ export async function runLocal(
     walDir,
     listenClientUrls,
     logLevel,
+    logFormat,
     isWithoutSync,
     auditLog,
     slowMs,
     preferredLeader,
   }: MemberFlags,
-  output: Output,
+  output: LogOutput,
 ): Promise<number> {
   const first = socketAddressOf(listenClientUrls[0] as string).port || 2379;
   // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
@@ -34,7 +35,7 @@ export async function runLocal(
       ...['--name', `n${member}`, '--data-dir', join(dataDir, `n${member}`)],
       ...['--listen-client-urls', `http://127.0.0.1:${clientPort(member)}`],
       ...['--listen-peer-urls', `http://127.0.0.1:${peerPort(member)}`],
-      ...['--initial-cluster', cluster, '--log-level', logLevel],
+      ...['--initial-cluster', cluster, '--log-level', logLevel, '--log-format', logFormat],
       ...['--audit-log', auditLog ?? '', '--preferred-leader', preferredLeader ?? ''],
       ...['--warning-unary-request-duration', `${slowMs}ms`],
       ...(walDir === null ? [] : ['--wal-dir', join(walDir, `n${member}`)]),
@@ -55,12 +56,12 @@ export async function runLocal(
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop);
   const statuses = await Promise.all(
-    children.map((child) => new Promise<number | null>((resolve) => child.on('exit', resolve))),
+    children.map((child) => new Promise<number | null>((resolve) => child.on('close', resolve))),
   );
   return statuses.some((status) => status !== null && status !== 0) ? 1 : 0;
 }
 
-function start(name: string, output: Output, flags: readonly string[]): ChildProcess {
+function start(name: string, output: LogOutput, flags: readonly string[]): ChildProcess {
   const program = process.argv[1] ?? '';
   // In a group of its own, so that Ctrl-C reaches it only through this process, once.
   const child = spawn(process.execPath, [program, 'serve', ...flags], {
@@ -71,7 +72,9 @@ function start(name: string, output: Output, flags: readonly string[]): ChildPro
     ),
   });
   if (child.stderr !== null) {
-    createInterface({ input: child.stderr }).on('line', (line) => output.write(`${name} ${line}`));
+    createInterface({ input: child.stderr }).on('line', (line) =>
+      output.write(`${name} ${line}`, 'info'),
+    );
   }
   return child;
 }

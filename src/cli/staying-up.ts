@@ -5,8 +5,8 @@ import { isatty } from 'node:tty';
 import { reasonOf } from '../replica/applier.ts';
 import { ifStillRunning } from '../rpc/timers.ts';
 import { noteFailedTask, systemCodeOf } from '../store/server/log/failed-tasks.ts';
+import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import type { Log } from '../store/server/log/logger.ts';
-import type { Output } from '../store/server/log/output.ts';
 import type { Problems } from '../store/server/log/problems.ts';
 
 /** How often to check the output of the log, in milliseconds. */
@@ -26,10 +26,16 @@ export function surviveHangUp(log: Log): void {
  * Handles the errors that nothing else has caught. A failed system call is survived: the log store reports its own
  * failures to the replica. Any other error may be a broken invariant, so it ends the process.
  */
-export function surviveSystemErrors(member: { readonly problems: Problems }, log: Log): void {
+export function surviveSystemErrors(
+  member: { readonly problems: Problems },
+  log: Log,
+  output: LogOutput,
+): void {
   const handle = (error: unknown): void => {
     if (systemCodeOf(error) !== null) return noteFailedTask(member.problems, error);
     log('fatal', 'the member has stopped', { reason: reasonOf(error) });
+    // The process must not go on while a file takes this line.
+    output.flushNow();
     process.exit(1);
   };
   process.on('uncaughtException', handle);
@@ -37,12 +43,13 @@ export function surviveSystemErrors(member: { readonly problems: Problems }, log
 }
 
 /** Makes a failing log a problem, so that the doctor and the page show it. */
-export function watchLogOutput(member: { readonly problems: Problems }, output: Output): void {
+export function watchLogOutput(member: { readonly problems: Problems }, output: LogOutput): void {
   let hasFailed = false;
   const look = (): void => {
     const cause = output.fault;
     const what = 'log lines cannot be written';
-    const remedy = "make room for the file of the member's stderr, or restart its reader";
+    const remedy =
+      'make room for the file of the log, check its permissions, or restart its reader';
     // A reader may be behind for a moment.
     member.problems.set('log', cause !== null && hasFailed ? { what, cause, remedy } : null);
     hasFailed = cause !== null;

@@ -40,6 +40,7 @@ const texts = {
     rootRoleNotFound: 'etcdserver: root user does not have root role',
     authNotEnabled: 'etcdserver: authentication is not enabled',
     peerURLsExist: 'etcdserver: Peer URLs already exists',
+    tooManyLearners: 'etcdserver: too many learner members in cluster',
     notLearner: 'etcdserver: can only promote a learner member',
     learnerNotReady: 'etcdserver: can only promote a learner member which is in sync with leader',
     notEnoughStarted: 'etcdserver: re-configuration failed due to not enough started members',

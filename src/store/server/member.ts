@@ -85,6 +85,8 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
+  /** Whether a client has disarmed the alarm NOSPACE, and this member has refused no write since. */
+  isSpaceDisarmed = false;
   onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
@@ -212,7 +214,17 @@ export class Member {
 
   /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
   checkSpace(quotaBytes: number): void {
-    if (this.machine.keyspace.bytes > quotaBytes) throw apiError('noSpace');
+    if (this.machine.keyspace.bytes <= quotaBytes) return;
+    this.isSpaceDisarmed = false;
+    throw apiError('noSpace');
+  }
+
+  /**
+   * The size of what etcd calls its database. Tools compare it with the quota, and defragment when much of it is not in
+   * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
+   */
+  get databaseBytes(): number {
+    return Math.max(1, this.machine.keyspace.bytes);
   }
 
   /**

@@ -40,8 +40,9 @@ import { SyncTimes } from './doctor/sync-times.ts';
 import { answerHttp } from './http/http-routes.ts';
 import { RecentFigures } from './http/recent-figures.ts';
 import { withAdvice } from './log/advice.ts';
-import { type OpenFile, openAuditFile } from './log/audit-file.ts';
+import { openAuditFile } from './log/audit-file.ts';
 import { noteFailedTask, surviving } from './log/failed-tasks.ts';
+import type { OpenFile } from './log/line-file.ts';
 import type { Log } from './log/logger.ts';
 import { Problems } from './log/problems.ts';
 import { resultLimitFor } from './machine/batch.ts';
@@ -194,7 +195,7 @@ class Running implements Omit<RunningMember, 'ready'> {
       clock: this.#timers,
       problems: this.#problems,
     });
-    this.#state = new MemberState(diskOf(join(dataDir, stateDirectory)), {
+    this.#state = new MemberState(diskOf(join(dataDir, stateDirectory), this.#metrics.tables), {
       ...{ memoryBytes: keysBytes, memtableBytes, tableBytes, cacheBytes },
       maxResultBytes: resultLimitFor(memory.answersBytes),
       onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
@@ -342,14 +343,8 @@ class Running implements Omit<RunningMember, 'ready'> {
       machine: this.#machine,
       firstPeerURLs: flags.initialCluster,
     });
-    // Alerts compare it with the quota, which limits the keys.
-    const storedBytes = (): number =>
-      Math.max(
-        (this.#logStore.logUsage?.bytes ?? 0) + this.#state.diskBytes,
-        this.#machine.keyspace.bytes,
-      );
     const services = new Services({
-      ...{ member, flags, clock: this.#tasks, storedBytes, log, signedTokens },
+      ...{ member, flags, clock: this.#tasks, log, signedTokens },
       problems: this.#problems,
       auditFile: this.#setup.auditFile,
       vitals: {
@@ -367,7 +362,7 @@ class Running implements Omit<RunningMember, 'ready'> {
     this.#services = services;
     const { role, currentTerm } = replica.status();
     if (role === 'leader') services.leaseClock.lead(currentTerm);
-    this.#metrics.attach(member, services, storedBytes, flags.quotaBytes);
+    this.#metrics.attach({ member, services, peers: this.#peers, state: this.#state, flags });
     return services;
   }
 

@@ -28,8 +28,8 @@ import { leaseService } from './leases/lease-service.ts';
 import { LeaseTimes } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
 import { Locks } from './locks/locks.ts';
-import type { OpenFile } from './log/audit-file.ts';
 import { AuditLog } from './log/audit-log.ts';
+import type { OpenFile } from './log/line-file.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { withSlowRequests } from './log/slow-requests.ts';
@@ -52,8 +52,6 @@ export interface ServicesOptions {
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
-  /** The size of the member's files, in bytes. */
-  readonly storedBytes: () => number;
   /** Sends bytes to `receive` of another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
@@ -89,7 +87,6 @@ export class Services {
     guard,
     maxMessageBytes,
     clock: given,
-    storedBytes,
     tell,
     log,
     problems,
@@ -203,19 +200,25 @@ export class Services {
         dataDir: flags.dataDir,
         budgetBytes: flags.memory.budgetBytes,
       }),
-      ...clusterService(member, { clock, guard, isChecked: flags.isReconfigChecked }),
+      ...clusterService(member, {
+        clock,
+        guard,
+        isChecked: flags.isReconfigChecked,
+        maxLearners: flags.maxLearners,
+      }),
       ...healthService,
       this.#doctor.method,
       ...maintenanceServices(member, {
-        storedBytes,
+        compareKeys: () => this.#corruptionCheck.compareSoon(),
         quotaBytes: flags.quotaBytes,
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
       ...authService({ member, isolation, tokens, signedTokens }, flags.bcryptCost),
     ];
-    const streamsEnd = withRequiredLeader(methods, member, isolation);
-    const admitted = withUsers(streamsEnd, { member, tokens, signedTokens });
+    // The check of a user may wait for a leader, so it comes second.
+    const checked = withUsers(methods, { member, tokens, signedTokens });
+    const admitted = withRequiredLeader(checked, member, isolation);
     const audited = this.auditLog?.watch(admitted) ?? admitted;
     this.methods = withSlowRequests(audited, { member, problems, clock, slowMs: flags.slowMs });
   }

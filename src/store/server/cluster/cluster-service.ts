@@ -81,11 +81,13 @@ export interface ClusterServiceOptions {
   readonly guard: Pick<Guard, 'connectedMs'>;
   /** Whether to refuse changes that would leave no working majority. */
   readonly isChecked: boolean;
+  /** The most members that clients have added as learners, and not promoted. */
+  readonly maxLearners: number;
 }
 
 export function clusterService(
   member: Member,
-  { clock, guard, isChecked }: ClusterServiceOptions,
+  { clock, guard, isChecked, maxLearners }: ClusterServiceOptions,
 ): [path: string, method: Method][] {
   const { replica } = member;
   /** The voters that stay, as this member sees them. */
@@ -113,6 +115,16 @@ export function clusterService(
     member.command(commandKinds.memberChange, command, call, (_, revision) =>
       member.query(() => done(revision), later),
     );
+  };
+  /** The learners that this member is adding, and that the roster may not have yet. */
+  const coming = new Map<string, UnaryCall>();
+  /** @throws GrpcError when there is no room for another learner */
+  const reserveLearner = (node: string, call: UnaryCall): void => {
+    for (const [other, { isOver }] of coming) if (isOver) coming.delete(other);
+    const present = [...member.machine.roster.members].filter(({ isLearner }) => isLearner);
+    const learners = new Set([...present.map((record) => record.node), ...coming.keys()]);
+    if (learners.size >= maxLearners) throw apiError('tooManyLearners');
+    coming.set(node, call);
   };
   const replyList = (call: UnaryCall): void =>
     call.reply(member.header(0), memberListResponse.encode({ members: listedMembers(member) }));
@@ -153,16 +165,23 @@ export function clusterService(
         const peerURLs = checkedURLs(stated);
         if (isChecked) checkAddition(voters(), isLearner);
         const node = randomBytes(8).toString('hex');
-        change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
-          const members = membersOf(member);
-          const added = members.find(({ ID }) => ID === member.idOfMember(node));
-          // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
-          const wanted = added && { ...added, isLearner };
-          call.reply(
-            member.header(revision),
-            memberAddResponse.encode({ member: wanted, members }),
-          );
-        });
+        const add = (): void =>
+          change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
+            const members = membersOf(member);
+            const added = members.find(({ ID }) => ID === member.idOfMember(node));
+            // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
+            const wanted = added && { ...added, isLearner };
+            call.reply(
+              member.header(revision),
+              memberAddResponse.encode({ member: wanted, members }),
+            );
+          });
+        if (!isLearner || maxLearners === Number.POSITIVE_INFINITY) return add();
+        // The count needs all earlier changes.
+        member.query(() => {
+          reserveLearner(node, call);
+          add();
+        }, call);
       }),
     ],
     [

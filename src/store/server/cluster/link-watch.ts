@@ -21,7 +21,16 @@ export const patienceMs = 10_000;
 /** The same for a failure that needs a person. After a renewal, the next attempt comes within this time. */
 const shortPatienceMs = 3000;
 
+/** This member's connection to another one. */
+export interface LinkState {
+  readonly node: string;
+  readonly isUp: boolean;
+  /** How often it has broken or could not be made. */
+  readonly failures: number;
+}
+
 class Link {
+  failures = 0;
   /** Why the connection to the member fails; null while it works. */
   outgoing: Failure | null = { kind: 'unreachable', reason: 'it has not answered yet' };
   /** A refusal on the connection to the member, until that has ended. */
@@ -58,6 +67,12 @@ export class LinkWatch {
     return this.#links.get(node)?.outgoing === null;
   }
 
+  get states(): LinkState[] {
+    return Array.from(this.#options.peers().keys(), (node) => {
+      return { node, isUp: this.reaches(node), failures: this.#linkOf(node).failures };
+    });
+  }
+
   noteConnected(node: string): void {
     this.#linkOf(node).outgoing = null;
   }
@@ -71,6 +86,7 @@ export class LinkWatch {
     const link = this.#linkOf(node);
     link.outgoing = link.verdict ?? { kind: 'unreachable', reason };
     link.verdict = null;
+    link.failures++;
   }
 
   noteCall(node: string, url: string | null): void {

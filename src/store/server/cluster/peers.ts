@@ -18,7 +18,7 @@ import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { ask } from './introduction.ts';
 import { Levels } from './levels.ts';
-import { LinkWatch } from './link-watch.ts';
+import { type LinkState, LinkWatch } from './link-watch.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { afterLoss } from './remedies.ts';
@@ -171,6 +171,10 @@ export class Peers {
   /** Whether this member's connection to another one works. */
   reaches(node: string): boolean {
     return this.#links.reaches(node);
+  }
+
+  get links(): LinkState[] {
+    return this.#links.states;
   }
 
   noteMalformed(from: string, cause: string): void {

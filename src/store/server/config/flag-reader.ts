@@ -6,20 +6,11 @@ import { defaults, switches } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
 import { type Remark, type Settings, withoutEffect } from './given.ts';
 import { gates, ignoredSwitches, ignoredValues } from './ignored-flags.ts';
-import { reasonAgainst } from './unsupported-flags.ts';
-
-/** Flags for which the store supports only these values. */
-const only: { readonly [name: string]: readonly string[] } = {
-  logger: ['zap'],
-  'log-format': ['json'],
-  'log-outputs': ['default', 'stderr'],
-};
 
 const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));
 const names = [...Object.keys({ ...defaults, ...switches }), 'feature-gates', ...ignored.keys()];
 
-export const isFlag = (name: string): boolean =>
-  names.includes(name) || reasonAgainst(name) !== undefined;
+export const isFlag = (name: string): boolean => names.includes(name);
 
 export const isSwitch = (name: string): boolean =>
   Object.hasOwn(switches, name) || Object.hasOwn(ignoredSwitches, name);
@@ -51,13 +42,7 @@ export class FlagReader {
    * @param source the flag or variable as it was given, or the file and line
    */
   take(name: string, given: string, source: string): void {
-    const against = reasonAgainst(name);
-    if (against !== undefined) throw new FlagFault(`${source} is not supported: ${against}`);
     const value = isSwitch(name) ? switchValue(given, source) : given;
-    const choices = only[name];
-    if (choices !== undefined && !choices.includes(value)) {
-      throw new FlagFault(`${source} can only be ${choices.join(' or ')}, and not ${value}`);
-    }
     if (name === 'feature-gates') return this.#takeGates(value, source);
     // A proxy of etcd would become a member with a keyspace of its own.
     if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {

@@ -71,6 +71,7 @@ export const defaults = {
   'heartbeat-interval': '100',
   'election-timeout': '1000',
   'preferred-leader': '',
+  'max-learners': '',
   'max-request-bytes': '1572864',
   'max-txn-ops': '128',
   'quota-backend-bytes': '2147483648',
@@ -91,6 +92,9 @@ export const defaults = {
   logger: 'zap',
   'log-format': 'json',
   'log-outputs': 'default',
+  'log-output': 'default',
+  'log-package-levels': '',
+  'log-rotation-config-json': '',
 } as const;
 
 /** Flags that are on or off. */
@@ -113,6 +117,9 @@ export const switches = {
   'strict-reconfig-check': true,
   'initial-corrupt-check': false,
   'compact-hash-check-enabled': false,
+
+  debug: false,
+  'enable-log-rotation': false,
 
   'enable-grpc-gateway': true,
 } as const;

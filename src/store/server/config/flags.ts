@@ -1,6 +1,5 @@
 /** The settings of a member, from flags with etcd's names. */
 
-import { type LogLevel, logLevels } from '../log/logger.ts';
 import { type AddressFlags, addressesOf } from './address-flags.ts';
 import { type AuthFlags, authOf } from './auth-flags.ts';
 import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
@@ -8,6 +7,7 @@ import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given, Remark } from './given.ts';
 import { type HttpFlags, httpOf } from './http-flags.ts';
+import { type LogFlags, logFlagsOf } from './log-flags.ts';
 import { type Environment, readFlags } from './read-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 import { type TuningFlags, tuningOf } from './tuning-flags.ts';
@@ -18,13 +18,15 @@ export interface MemberFlags
     DirectoryFlags,
     TlsFlags,
     TuningFlags,
-    AuthFlags {
+    AuthFlags,
+    LogFlags {
   readonly clusterToken: string;
   /** If this member has lost its data, it rejoins under the same name. */
   readonly isRejoining: boolean;
   /** Whether to refuse changes of members that would leave no working majority. */
   readonly isReconfigChecked: boolean;
-  readonly logLevel: LogLevel;
+  /** Infinite unless the flag is given. */
+  readonly maxLearners: number;
   /** The file that gets a line for each change, or null. */
   readonly auditLog: string | null;
   /** The name of the member that leads whenever it can, or null. */
@@ -59,10 +61,13 @@ function flagsOf(given: Given): MemberFlags {
     ...tlsOf(given, addresses),
     isRejoining: given.isOn('rejoin'),
     isReconfigChecked: given.isOn('strict-reconfig-check'),
+    maxLearners: given.text('max-learners')
+      ? given.count('max-learners', 0)
+      : Number.POSITIVE_INFINITY,
     clusterToken: given.text('discovery-token') || given.text('initial-cluster-token'),
     ...tuningOf(given),
     ...authOf(given),
-    logLevel: given.choice('log-level', logLevels),
+    ...logFlagsOf(given),
     auditLog: given.text('audit-log') || null,
     preferredLeader: given.text('preferred-leader') || null,
     hasCertificateUsers: given.isOn('client-cert-auth'),

@@ -11,7 +11,6 @@ import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
-import { alarmsOf } from '../maintenance/alarms.ts';
 import type { Member } from '../member.ts';
 import type { SyncTimes } from './sync-times.ts';
 
@@ -81,7 +80,7 @@ export class Reporter {
       earlierCommitIndex: earlier?.commitIndex ?? 0,
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
       ...syncs.summary(),
-      isFull: alarmsOf(member, flags.quotaBytes).some(({ name }) => name === 'NOSPACE'),
+      isFull: keyspace.bytes > flags.quotaBytes,
       stateBytes: keyspace.bytes,
       quotaBytes: flags.quotaBytes,
       revision: keyspace.revision,

@@ -19,10 +19,13 @@ type Source = readonly [family: string, isMeant?: (labels: readonly string[]) =>
 
 type CallLabels = readonly string[];
 
-const isRead = ([, method]: CallLabels): boolean => method === 'Range' || method === 'RangeStream';
-const isWrite = ([, method = '']: CallLabels): boolean =>
-  ['Put', 'Txn', 'DeleteRange', 'LeaseGrant', 'LeaseRevoke'].includes(method);
-const isOk = ([, , , code]: CallLabels): boolean => code === 'OK';
+const hasOneOf =
+  (...wanted: string[]) =>
+  (call: CallLabels): boolean =>
+    call.some((label) => wanted.includes(label));
+const isRead = hasOneOf('Range', 'RangeStream');
+const isWrite = hasOneOf('Put', 'Txn', 'DeleteRange', 'LeaseGrant', 'LeaseRevoke');
+const isOk = hasOneOf('OK');
 
 const handled = 'grpc_server_handled_total';
 const handling = 'grpc_server_handling_seconds';

@@ -1,210 +1,44 @@
-/**
- * The file of the audit log. No request waits for it: lines wait in memory, up to a limit, while it is full or stalls.
- * It is opened again when its name belongs to another file, so it can be rotated without a signal.
- */
+/** The file of the audit log. */
 
-import { constants, type Stats } from 'node:fs';
-import { type FileHandle, open, stat } from 'node:fs/promises';
 import { messageOf } from '../../../common/message-of.ts';
-import type { Clock } from '../../../replica/index.ts';
+import {
+  LineFile,
+  type LineFileOptions,
+  maxWaitingBytes,
+  type OpenFile,
+  openFile,
+} from './line-file.ts';
 import type { Problem, Problems } from './problems.ts';
 
-/** An open file, and which one it is. */
-export interface OpenFile {
-  readonly path: string;
-  readonly handle: Pick<FileHandle, 'datasync' | 'close'> & {
-    write(bytes: Buffer, offset: number): Promise<{ readonly bytesWritten: number }>;
-  };
-  readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
-  /** Whether it ends within a line, as after a crash. */
-  readonly isCutOff: boolean;
-}
-
-export interface AuditFileOptions {
-  readonly file: OpenFile;
-  /** `every` ends with the member. `after` must still run while the file is closed. */
-  readonly clock: Pick<Clock, 'now' | 'after' | 'every'>;
+export interface AuditFileOptions extends Pick<LineFileOptions, 'file' | 'clock'> {
   readonly problems: Pick<Problems, 'set'>;
 }
 
-/** The most bytes of lines that wait for the file. The last line may exceed it. */
-export const maxWaitingBytes: number = 4 * 1024 * 1024;
-
-/** How often the file is synced, or tried again after a failure, in milliseconds. */
-const lookMs = 1000;
-
-/** How soon a pipe that was full is tried again, in milliseconds. */
-const pipeMs = 10;
-
-/** A file has stalled when it takes nothing for this time, in milliseconds. */
-const stallMs = 3000;
-
-const newline = 0x0a;
-
 /** @throws Error that names the flag, when the file cannot be opened */
 export function openAuditFile(path: string): Promise<OpenFile> {
-  return openFile(path).catch((error: unknown) => {
+  return openFile(path, 0o600).catch((error: unknown) => {
     const remedy =
       'name a file that this user may write, in a directory that exists, or a pipe that has a reader';
     throw new Error(`--audit-log cannot be opened (${messageOf(error)}): ${remedy}`);
   });
 }
 
-async function openFile(path: string): Promise<OpenFile> {
-  const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants;
-  // Without O_NONBLOCK, a pipe that nobody reads would hold one of the threads that Raft's log needs.
-  const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, 0o600);
-  try {
-    const stats = await handle.stat();
-    // This user may be allowed to write the file, and not to read it.
-    const isCutOff = await endsWithinLine(path, stats).catch(() => false);
-    return { path, handle, stats, isCutOff };
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
-}
-
-async function endsWithinLine(path: string, stats: Stats): Promise<boolean> {
-  if (!stats.isFile() || stats.size === 0) return false;
-  const handle = await open(path);
-  const reading = handle.read(Buffer.alloc(1), 0, 1, stats.size - 1);
-  return (await reading.finally(() => handle.close())).buffer[0] !== newline;
-}
-
-export class AuditFile {
-  readonly #clock: AuditFileOptions['clock'];
-  readonly #problems: Pick<Problems, 'set'>;
-  #file: OpenFile;
-  #lines: string[] = [];
-  #linesBytes = 0;
-  /** The lines that are being written, and how many of their bytes the file has. */
-  #chunk = Buffer.alloc(0);
-  #offset = 0;
-  #writing: Promise<void> | null = null;
-  /** When the present writing began, or last got on. */
-  #progressMs = 0;
-  #failure: string | null = null;
-  #isSynced = true;
-  #isSyncDue = false;
-  #isClosed = false;
-
+export class AuditFile extends LineFile {
   constructor({ file, clock, problems }: AuditFileOptions) {
-    this.#file = file;
-    this.#clock = clock;
-    this.#problems = problems;
-    clock.every(lookMs, () => this.#look());
-    if (file.isCutOff) this.add('');
+    const report = (cause: string | null): void =>
+      problems.set('audit-log', cause === null ? null : problemOf(cause, file.path));
+    super({ file, clock, report });
   }
+}
 
-  /** Whether so much waits that no more lines may be added. */
-  get isFull(): boolean {
-    return this.#linesBytes + this.#chunk.length >= maxWaitingBytes;
-  }
-
-  /** The number of lines that the file does not have yet. */
-  get waitingLines(): number {
-    const rest = this.#chunk.toString('latin1', this.#offset);
-    return this.#lines.length + rest.split('\n').length - 1;
-  }
-
-  /** @param line without its newline */
-  add(line: string): void {
-    this.#lines.push(line);
-    this.#linesBytes += Buffer.byteLength(line) + 1;
-    if (this.#failure === null) void this.#write();
-  }
-
-  /** Writes what waits, unless the file stalls. Never rejects. */
-  async close(): Promise<void> {
-    this.#isSyncDue = true;
-    await new Promise<void>((resolve) => {
-      const cancel = this.#clock.after(stallMs, resolve);
-      void this.#write().then(cancel).then(resolve);
-    });
-    this.#isClosed = true;
-    this.#file.handle.close().catch(() => {});
-  }
-
-  #look(): void {
-    const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
-    const cause = this.#failure ?? (isStalled ? 'the file takes no data' : null);
-    this.#problems.set('audit-log', cause === null ? null : this.#problemOf(cause));
-    this.#isSyncDue = !this.#isSynced;
-    if (this.#isSyncDue || this.#failure !== null) void this.#write();
-  }
-
-  #problemOf(cause: string): Problem {
-    const remedy = /^(ENOSPC|EDQUOT|EFBIG)/.test(cause)
-      ? 'make room on its disk, or rotate it'
-      : 'check its directory, its permissions and its disk, or the program that reads it';
-    return {
-      what: 'the audit log cannot be written',
-      cause,
-      remedy: `${remedy}. The member serves on, and keeps ${maxWaitingBytes >> 20} MiB of lines until then`,
-      details: { file: this.#file.path },
-    };
-  }
-
-  #write(): Promise<void> {
-    if (this.#isClosed) return Promise.resolve();
-    this.#writing ??= this.#writeAll();
-    return this.#writing;
-  }
-
-  async #writeAll(): Promise<void> {
-    this.#progressMs = this.#clock.now();
-    try {
-      do {
-        await this.#followName();
-        await this.#writeSome();
-        if (this.#isSyncDue) await this.#sync();
-        this.#failure = null;
-      } while (this.#lines.length + this.#chunk.length > 0 && !this.#isClosed);
-    } catch (error) {
-      this.#failure = messageOf(error);
-    }
-    this.#writing = null;
-  }
-
-  /** Opens the file again if it was renamed or deleted. */
-  async #followName(): Promise<void> {
-    const { path, stats, handle } = this.#file;
-    const named = await stat(path).catch(() => null);
-    const isSame = named?.ino === stats.ino && named.dev === stats.dev;
-    if (isSame && (named.size > 0 || !stats.isFile())) return;
-    // The start of a line that was written in part is gone with the earlier contents.
-    this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
-    if (isSame) return;
-    this.#file = await openFile(path);
-    await handle.datasync().catch(() => {});
-    await handle.close().catch(() => {});
-  }
-
-  async #writeSome(): Promise<void> {
-    if (this.#chunk.length === 0) {
-      if (this.#lines.length === 0) return;
-      this.#chunk = Buffer.from(`${this.#lines.join('\n')}\n`);
-      this.#lines = [];
-      this.#linesBytes = 0;
-    }
-    try {
-      const { bytesWritten } = await this.#file.handle.write(this.#chunk, this.#offset);
-      this.#offset += bytesWritten;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-      return await new Promise((resolve) => this.#clock.after(pipeMs, resolve));
-    }
-    this.#progressMs = this.#clock.now();
-    this.#isSynced = !this.#file.stats.isFile();
-    if (this.#offset < this.#chunk.length) return;
-    this.#chunk = Buffer.alloc(0);
-    this.#offset = 0;
-  }
-
-  async #sync(): Promise<void> {
-    this.#isSyncDue = false;
-    if (!this.#isSynced) await this.#file.handle.datasync();
-    this.#isSynced = true;
-  }
+function problemOf(cause: string, file: string): Problem {
+  const remedy = /^(ENOSPC|EDQUOT|EFBIG)/.test(cause)
+    ? 'make room on its disk, or rotate it'
+    : 'check its directory, its permissions and its disk, or the program that reads it';
+  return {
+    what: 'the audit log cannot be written',
+    cause,
+    remedy: `${remedy}. The member serves on, and keeps ${maxWaitingBytes >> 20} MiB of lines until then`,
+    details: { file },
+  };
 }

@@ -176,7 +176,9 @@ export function commandSubject(
     case commandKinds.corrupt:
       return { alarm: 'CORRUPT', targetMember: target(Buffer.from(request).toString()) };
     case commandKinds.renewal: {
-      const { node, peerURLs, isReplaced } = parseRenewal(request);
+      const { node, peerURLs, isReplaced, disarmed } = parseRenewal(request);
+      // The client's call has its own line.
+      if (disarmed !== undefined) return null;
       return { targetMember: target(node), peerURLs: peerURLs?.join(), isReplaced };
     }
     default:

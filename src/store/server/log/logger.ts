@@ -1,32 +1,36 @@
-/** Log lines as JSON, in the form that tools for etcd read. */
+/** Log lines, in the forms that tools for etcd read. */
 
 import { escapeControls } from '../../../common/escape-controls.ts';
-import { type Output, standardError } from './output.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const;
 export type LogLevel = (typeof logLevels)[number];
+
+export type LogFormat = 'json' | 'console';
 
 type Fields = { readonly [name: string]: unknown };
 
 /** Never waits and never throws. */
 export type Log = (level: LogLevel, msg: string, fields?: Fields) => void;
 
-/** The output of the log: stderr. */
-export const logOutput = (): Output =>
-  standardError((lost, cause) => lineOf('error', 'log lines were lost', { lost, cause }));
-
 /** @param least the lowest level that is written */
-export function logAbove(least: LogLevel, output: Pick<Output, 'write'>): Log {
+export function logAbove(
+  least: LogLevel,
+  output: { write(line: string, level: LogLevel): void },
+  format: LogFormat = 'json',
+): Log {
   return (level, msg, fields = {}) => {
     if (logLevels.indexOf(level) < logLevels.indexOf(least)) return;
-    output.write(lineOf(level, msg, fields));
+    output.write(lineOf(format, level, msg, fields), level);
   };
 }
 
-function lineOf(level: LogLevel, msg: string, fields: Fields): string {
-  const ts = new Date().toISOString();
-  const line = { level, ts, caller: 'raftwright', msg, ...fields };
-  return escapeControls(JSON.stringify(line, withBigints));
+/** A line without its newline. Control characters in the message and the fields are escaped. */
+export function lineOf(format: LogFormat, level: LogLevel, msg: string, fields: Fields): string {
+  const head = { level, ts: new Date().toISOString(), caller: 'raftwright', msg };
+  if (format === 'json') return escapeControls(JSON.stringify({ ...head, ...fields }, withBigints));
+  const rest = JSON.stringify(fields, withBigints);
+  const columns = [head.ts, level, head.caller, msg, ...(rest === '{}' ? [] : [rest])];
+  return columns.map(escapeControls).join('\t');
 }
 
 /** `JSON.stringify` throws at the id of a lease or member. */

@@ -89,10 +89,13 @@ export class Output {
   }
 }
 
-/** The stderr of this process. */
-export function standardError(lossLine: OutputOptions['lossLine']): Output {
-  // Creating the stream makes a socket non-blocking. Node.js writes its own warnings to it.
-  const { fd } = process.stderr.on('error', () => {});
+/** The stdout or stderr of this process. */
+export function standardOutput(
+  name: 'stdout' | 'stderr',
+  lossLine: OutputOptions['lossLine'],
+): Output {
+  // Creating the stream makes a socket non-blocking. Node.js writes its own warnings to stderr.
+  const { fd } = process[name].on('error', () => {});
   const own = withoutBlocking(fd);
   return new Output({
     write: (bytes) => writeSync(own, bytes),

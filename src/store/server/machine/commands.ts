@@ -27,7 +27,7 @@ export const commandKinds = {
   puts: 16,
   /** The first start of a restored cluster: see restored-revision.ts. */
   finishRestore: 17,
-  /** A member has a new address, or has rejoined after losing its data: see cluster/publish.ts. */
+  /** A member has a new address, has rejoined after losing its data, or its alarm is disarmed. */
   renewal: 18,
   /** The commands of several writes: see batch.ts. */
   batch: 19,

@@ -32,8 +32,10 @@ export interface Renewal {
   readonly node: string;
   /** Null if they are unchanged. */
   readonly peerURLs: readonly string[] | null;
-  /** Whether the member has rejoined with a new data directory. */
+  /** Whether its keys are trusted again: it has rejoined with a new data directory, or CORRUPT is disarmed. */
   readonly isReplaced: boolean;
+  /** The alarm that a client disarms. It changes no state, so earlier versions may skip it. */
+  readonly disarmed?: 'NOSPACE' | 'CORRUPT';
 }
 
 /** All these members understand commands and snapshots of this level: see cluster/levels.ts. */

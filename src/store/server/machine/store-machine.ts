@@ -66,6 +66,7 @@ export class StoreMachine
   /** Called before the command is applied. */
   onLeaseExpiry: (expiry: LeaseExpiry) => void = () => {};
   onToken: (note: TokenNote) => void = () => {};
+  onSpaceDisarmed: () => void = () => {};
   /** Called when the roster may have changed. */
   onMembers: () => void = () => {};
   #access = new AccessControl();
@@ -247,10 +248,13 @@ export class StoreMachine
         this.#roster.change(parseMemberChange(request));
         this.onMembers();
         return encodeResult(keyspace.revision, nothing);
-      case commandKinds.renewal:
-        this.#roster.renew(parseRenewal(request));
+      case commandKinds.renewal: {
+        const renewal = parseRenewal(request);
+        this.#roster.renew(renewal);
+        if (renewal.disarmed === 'NOSPACE') this.onSpaceDisarmed();
         this.onMembers();
         return encodeResult(keyspace.revision, nothing);
+      }
       case commandKinds.corrupt:
         this.#roster.noteCorrupt(Buffer.from(request).toString());
         this.onMembers();

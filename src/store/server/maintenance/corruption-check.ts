@@ -65,11 +65,16 @@ export class CorruptionCheck {
         if (clock.now() >= this.#dueMs) this.compare();
       });
     }
-    if (isFirst) clock.defer(() => this.#compareFirst());
+    if (isFirst) this.compareSoon();
+  }
+
+  /** May be called at any member. */
+  compareSoon(): void {
+    this.#options.clock.defer(() => this.#askLeader());
   }
 
   /** Asks the leader to compare, as soon as there is one. Revision 0 marks this request, because no keyspace has it. */
-  async #compareFirst(): Promise<void> {
+  async #askLeader(): Promise<void> {
     const { member, clock, tell } = this.#options;
     do await wait(clock, lookMs);
     while (member.replica.leader === null);

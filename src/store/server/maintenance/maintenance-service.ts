@@ -1,11 +1,8 @@
 /** etcd's maintenance service, and the method that drains a member. */
 
 import type { Method } from '../../../rpc/grpc/server.ts';
-import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { apiError } from '../../api/errors.ts';
 import {
-  alarmRequest,
-  alarmResponse,
   drainMethod,
   emptyMessage,
   hashKvRequest,
@@ -17,14 +14,10 @@ import {
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
-import { alarmsOf } from './alarms.ts';
+import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
-export interface MaintenanceOptions {
-  /** The size of the member's files, in bytes. */
-  readonly storedBytes: () => number;
-  /** How large the state may become, in bytes. */
-  readonly quotaBytes: number;
+export interface MaintenanceOptions extends AlarmOptions {
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
   /** Called when a client has moved leadership away from this member. */
@@ -44,19 +37,7 @@ export function maintenanceServices(
       '/etcdserverpb.Maintenance/Status',
       unary((_, call) => call.reply(member.header(), statusOf(member, options))),
     ],
-    [
-      '/etcdserverpb.Maintenance/Alarm',
-      unary((bytes, call) => {
-        const { action } = alarmRequest.decode(bytes);
-        // Alarms clear automatically, but only root may request a change.
-        if (action !== 0) member.rightsOf(call)?.demandRoot();
-        if (action === 1) throw new GrpcError(codes.unimplemented, 'clients cannot raise alarms');
-        const alarms = alarmsOf(member, options.quotaBytes).map(({ memberID, name }) => ({
-          ...{ memberID, alarm: alarmTypes[name] },
-        }));
-        call.reply(member.header(), alarmResponse.encode({ alarms }));
-      }),
-    ],
+    ['/etcdserverpb.Maintenance/Alarm', alarmMethod(member, options)],
     // Does nothing, because the engine reclaims space automatically.
     [
       '/etcdserverpb.Maintenance/Defragment',
@@ -111,17 +92,12 @@ export function maintenanceServices(
   ];
 }
 
-const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
-
-function statusOf(member: Member, options: MaintenanceOptions): Uint8Array {
-  const { storedBytes, quotaBytes } = options;
+function statusOf(member: Member, { quotaBytes }: MaintenanceOptions): Uint8Array {
   const { leader, currentTerm, commitIndex, appliedIndex } = member.replica.status();
-  const bytes = storedBytes();
   return statusResponse.encode({
     version: apiVersion,
-    dbSize: bytes,
-    // Clients divide by it.
-    dbSizeInUse: Math.max(1, member.machine.keyspace.bytes),
+    dbSize: member.databaseBytes,
+    dbSizeInUse: member.databaseBytes,
     dbSizeQuota: quotaBytes,
     leader: leader === null ? 0n : member.idOfMember(leader),
     raftIndex: commitIndex,

@@ -13,12 +13,14 @@ import {
 import type { Clock, Observer } from '../../../replica/index.ts';
 import type { CallObserver, Method, OnHandled } from '../../../rpc/grpc/server.ts';
 import { codeName } from '../../../rpc/grpc/status.ts';
+import type { DiskObserver } from '../../../storage/index.ts';
 import {
   borrowing,
   isBorrowing,
   type Network,
   type NetworkPlace,
 } from '../../../transport/network.ts';
+import type { Peers } from '../cluster/peers.ts';
 import { apiVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import type { Services } from '../services.ts';
@@ -26,12 +28,22 @@ import type { Services } from '../services.ts';
 /** etcd's threshold for a slow apply, in milliseconds. */
 const slowApplyMs = 100;
 
+export interface MeasuredParts {
+  readonly member: Member;
+  readonly services: Services;
+  readonly peers: Pick<Peers, 'links'>;
+  readonly state: { readonly diskBytes: number };
+  readonly flags: { readonly quotaBytes: number };
+}
+
 export interface StoreMetrics {
   readonly observer: Observer;
   readonly wal: WalObserver;
   readonly calls: CallObserver;
+  /** For the disk of the state's tables. */
+  readonly tables: DiskObserver;
   /** Called when the member has started. */
-  attach(member: Member, services: Services, storedBytes: () => number, quotaBytes: number): void;
+  attach(parts: MeasuredParts): void;
   /** Counts the bytes that members exchange. */
   measured(network: Network): Network;
 }
@@ -44,7 +56,8 @@ export function registerStoreMetrics(
   registerProcessFamilies(registry);
   registerNodejsFamilies(registry);
   const raft = registerRaftMetrics(registry, { version, clock });
-  const labels = ['grpc_service', 'grpc_method', 'grpc_type'] as const;
+  // In the order of the alphabet, as in etcd, because scripts search for whole series.
+  const labels = ['grpc_method', 'grpc_service', 'grpc_type'] as const;
   const started = registry.counter({
     name: 'grpc_server_started_total',
     help: 'gRPC calls that have begun.',
@@ -53,7 +66,7 @@ export function registerStoreMetrics(
   const handled = registry.counter({
     name: 'grpc_server_handled_total',
     help: 'gRPC calls that have ended, by their outcome.',
-    labels: [...labels, 'grpc_code'],
+    labels: ['grpc_code', ...labels],
   });
   const durations = registry.histogram({
     name: 'grpc_server_handling_seconds',
@@ -64,11 +77,12 @@ export function registerStoreMetrics(
   });
   const count = (values: CallLabels): Calls => {
     const times = durations.labels(...values);
-    const byCode: Pick<Counter, 'inc'>[] = [];
+    // The dashboard subtracts ended streams from begun ones, which needs a series before the first has ended.
+    const byCode: Pick<Counter, 'inc'>[] = [handled.labels(codeName(0), ...values)];
     return {
       started: started.labels(...values),
       onHandled(code, durationMs) {
-        byCode[code] ??= handled.labels(...values, codeName(code));
+        byCode[code] ??= handled.labels(codeName(code), ...values);
         byCode[code].inc();
         times.observe(durationMs / 1000);
       },
@@ -86,8 +100,15 @@ export function registerStoreMetrics(
     name: 'etcd_server_slow_apply_total',
     help: 'Batches of commands that took more than 100 ms to apply.',
   });
+  const commits = registry.histogram({
+    name: 'etcd_disk_backend_commit_duration_seconds',
+    help: 'Time until the disk has made a write to the tables of the state durable.',
+    unit: 'seconds',
+    upperBounds: exponentialBuckets(0.001, 2, 14),
+  });
   let leaderChanges = 0;
   return {
+    tables: { onPersisted: (_, writeMs, syncMs) => commits.observe((writeMs + syncMs) / 1000) },
     wal: registerWalMetrics(registry),
     observer: {
       ...raft.observer,
@@ -136,11 +157,13 @@ export function registerStoreMetrics(
         };
       },
     }),
-    attach(member, services, storedBytes, quotaBytes) {
+    attach({ member, services, peers, state, flags }) {
       raft.attach(member.replica);
-      const quota = { name: 'etcd_server_quota_backend_bytes', help: 'The limit of the state.' };
-      registry.collectGauge(quota, () => quotaBytes);
-      registerEtcdFamilies(registry, member, storedBytes, () => leaderChanges);
+      const { gauge } = collectorsOf(registry);
+      gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
+      gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
+      registerEtcdFamilies(registry, member, () => leaderChanges);
+      registerLinks(registry, member, peers);
       registerCoordination(registry, member, services);
       registerIdentity(registry, member);
       for (const alias of aliases) registry.alias(...alias);
@@ -148,10 +171,18 @@ export function registerStoreMetrics(
   };
 }
 
-/** Etcd's names for families that every node has. */
+/** Etcd's names for families that exist under another name. */
 const aliases: readonly [name: string, original: string, labels?: readonly string[]][] = [
   ['etcd_disk_wal_fsync_duration_seconds', 'raft_wal_fsync_duration_seconds'],
   ['etcd_network_peer_round_trip_time_seconds', 'raft_peer_round_trip_time_seconds', ['To']],
+  ['etcd_network_peer_sent_failures_total', 'raftwright_link_failures_total', ['To']],
+  ['etcd_network_active_peers', 'raftwright_link_up', ['Local', 'Remote']],
+  ['etcd_disk_wal_write_duration_seconds', 'raft_wal_write_duration_seconds'],
+  ['etcd_disk_wal_write_bytes_total', 'raft_wal_written_bytes_total'],
+  ['etcd_debugging_snap_save_total_duration_seconds', 'raft_snapshot_create_duration_seconds'],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'etcd_mvcc_db_total_size_in_bytes'],
+  // Its name until etcd 3.4, which the alerts and dashboards of that time use.
+  ['etcd_debugging_mvcc_db_total_size_in_bytes', 'etcd_mvcc_db_total_size_in_bytes'],
   ['etcd_server_is_learner', 'raft_is_learner'],
   ['os_fd_used', 'process_open_fds'],
   ['os_fd_limit', 'process_max_fds'],
@@ -161,7 +192,7 @@ const aliases: readonly [name: string, original: string, labels?: readonly strin
   ['etcd_debugging_mvcc_slow_watcher_total', 'raftwright_slow_watches'],
 ];
 
-type CallLabels = readonly [service: string, method: string, type: string];
+type CallLabels = readonly [method: string, service: string, type: string];
 
 interface Calls {
   readonly started: Pick<Counter, 'inc'>;
@@ -174,7 +205,7 @@ const bothWays = ['/etcdserverpb.Watch/Watch', '/etcdserverpb.Lease/LeaseKeepAli
 function labelsOf(path: string, { kind }: Method): CallLabels {
   const [, service = '', method = ''] = path.split('/');
   const streamType = bothWays.includes(path) ? 'bidi_stream' : 'server_stream';
-  return [service, method, kind === 'unary' ? kind : streamType];
+  return [method, service, kind === 'unary' ? kind : streamType];
 }
 
 type Collect = (name: string, help: string, read: ReadValue) => void;
@@ -192,10 +223,10 @@ function collectorsOf(registry: Registry): {
 
 function registerEtcdFamilies(
   registry: Registry,
-  { replica, machine }: Member,
-  storedBytes: () => number,
+  member: Member,
   leaderChanges: () => number,
 ): void {
+  const { replica, machine } = member;
   const { gauge, counter } = collectorsOf(registry);
   gauge('etcd_server_has_leader', 'Whether a leader is known: 1 or 0.', () =>
     replica.leader === null ? 0 : 1,
@@ -221,13 +252,8 @@ function registerEtcdFamilies(
   );
   gauge(
     'etcd_mvcc_db_total_size_in_bytes',
-    'The size of all files, or that of all keys, if it is larger.',
-    storedBytes,
-  );
-  gauge(
-    'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'About how much memory all keys take, with their earlier versions.',
-    () => machine.keyspace.bytes,
+    'The size of all keys with their earlier versions, as the quota counts it.',
+    () => member.databaseBytes,
   );
   gauge(
     'etcd_debugging_mvcc_current_revision',
@@ -255,6 +281,31 @@ function registerEtcdFamilies(
     () => counts.ranges,
   );
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
+}
+
+/** The connections to the other members, which go by their ids. */
+function registerLinks(registry: Registry, member: Member, peers: MeasuredParts['peers']): void {
+  const idOf = (node: string): string => member.idOfMember(node).toString(16);
+  registry.collectCounter(
+    {
+      name: 'raftwright_link_failures_total',
+      help: 'Connections to another member that have broken or could not be made.',
+      labels: ['peer_id'],
+    },
+    () => peers.links.map(({ node, failures }) => ({ labels: [idOf(node)], value: failures })),
+  );
+  registry.collectGauge(
+    {
+      name: 'raftwright_link_up',
+      help: 'Whether the connection to another member works: 1 or 0.',
+      labels: ['own_id', 'peer_id'],
+    },
+    () =>
+      peers.links.map(({ node, isUp }) => ({
+        labels: [idOf(member.node), idOf(node)],
+        value: Number(isUp),
+      })),
+  );
 }
 
 /** Gauges that are always 1, and carry their information in labels. */

@@ -35,6 +35,7 @@ export function watchSpace(options: SpaceWatchOptions): void {
     // Until then, the member passes through earlier states.
     if (!member.hasCaughtUp) return;
     const { bytes } = member.machine.keyspace;
+    if (bytes <= quotaBytes) member.isSpaceDisarmed = false;
     const cause = `the keys and their history take ${sizeText(bytes)}, and the quota is ${sizeText(quotaBytes)}`;
     const full = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',

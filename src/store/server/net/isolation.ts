@@ -30,23 +30,33 @@ export class Isolation {
   }
 }
 
-type Methods = readonly (readonly [path: string, method: Method])[];
-
-/** Ends streams that require a leader when there is none, so that their clients use another member. */
+/**
+ * Refuses calls that require a leader while there is none, before they have any effect, and ends such streams when the
+ * member is isolated. Their clients then use another member.
+ */
 export function withRequiredLeader(
-  methods: Methods,
+  methods: ReadonlyMap<string, Method>,
   { replica }: Member,
   isolation: Isolation,
-): Methods {
-  return methods.map(([path, method]) => {
-    if (method.kind !== 'stream') return [path, method];
+): ReadonlyMap<string, Method> {
+  const guarded = (method: Method): Method => {
+    if (method.kind === 'unary') {
+      const handle: typeof method.handle = (request, call) => {
+        if (replica.leader === null && requiresLeader(call)) call.fail(apiError('noLeader'));
+        else method.handle(request, call);
+      };
+      return { kind: 'unary', handle };
+    }
     const handle: typeof method.handle = (call) => {
-      if (call.metadata('hasleader') === 'true') {
+      if (requiresLeader(call)) {
         if (replica.leader === null) throw apiError('noLeader');
         isolation.during(call, () => call.abort(apiError('noLeader')));
       }
       return method.handle(call);
     };
-    return [path, { kind: 'stream', handle }];
-  });
+    return { kind: 'stream', handle };
+  };
+  return new Map([...methods].map(([path, method]) => [path, guarded(method)]));
 }
+
+const requiresLeader = (call: UnaryCall): boolean => call.metadata('hasleader') === 'true';

@@ -357,6 +357,17 @@ test('without a leader, only the streams that require one end', async () => {
   for (const end of ended) assert.match(end, /^true: .*no leader/);
 });
 
+test('without a leader, calls that require one are refused, even if they would need none', async () => {
+  const options = { metadata: ['hasleader', 'true'] };
+  for (const path of ['KV/Put', 'Maintenance/Status', 'Auth/Authenticate']) {
+    const answer = clients[0]?.unary(`/etcdserverpb.${path}`, Buffer.alloc(0), options);
+    await assert.rejects(async () => answer, { code: 14, message: 'etcdserver: no leader' });
+  }
+  const headers = { 'Grpc-Metadata-Hasleader': 'true' };
+  const url = `http://127.0.0.1:${members.ports[0]}/v3/maintenance/status`;
+  assert.equal((await fetch(url, { method: 'POST', headers, body: '{}' })).status, 503);
+});
+
 test('without a leader, reads are answered if they may be old', async () => {
   const range = { key: 'last', serializable: true };
   const { kvs } = await call<RangeResponse>('kv/range', range, 0);

@@ -7,13 +7,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import {
-  AuditFile,
-  maxWaitingBytes,
-  type OpenFile,
-  openAuditFile,
-} from '../../../../src/store/server/log/audit-file.ts';
+import { AuditFile, openAuditFile } from '../../../../src/store/server/log/audit-file.ts';
 import { AuditLog } from '../../../../src/store/server/log/audit-log.ts';
+import { maxWaitingBytes, type OpenFile } from '../../../../src/store/server/log/line-file.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -42,6 +38,7 @@ async function world(name: string) {
       disk.room -= written.bytesWritten;
       return written;
     },
+    fd: real.handle.fd,
     datasync: () => real.handle.datasync(),
     close: () => real.handle.close(),
   };

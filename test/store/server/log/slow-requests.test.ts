@@ -84,7 +84,7 @@ test("the lower of etcd's two limits counts", () => {
   assert.equal(slowMsOf('--warning-unary-request-duration=2s'), 2000);
   assert.equal(slowMsOf('--experimental-warning-apply-duration=50ms'), 50);
   assert.equal(slowMsOf('--warning-apply-duration=1s'), 300);
-  assert.throws(() => slowMsOf('--warning-unary-request-duration=5'), /is a duration from 1ms/);
+  assert.throws(() => slowMsOf('--warning-unary-request-duration=5'), /is a duration/);
 });
 
 test('a member logs a slow request of the gateway', async () => {

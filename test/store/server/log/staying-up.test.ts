@@ -43,8 +43,9 @@ test('a member serves although its log is full or has no reader, and its termina
 test('a reader that stops does not block the log, and learns later how many lines it has lost', async () => {
   const logger = new URL('../../../../src/store/server/log/logger.js', import.meta.url);
   const script = `
-    const { logAbove, logOutput } = await import('${logger}');
-    const log = logAbove('info', logOutput());
+    const { logAbove } = await import('${logger}');
+    const { openLogOutputs } = await import('${new URL('log-outputs.js', logger)}');
+    const log = logAbove('info', await openLogOutputs({ logOutputs: ['stderr'], logFormat: 'json' }));
     for (let at = 0; at < 20000; at++) log('info', 'x'.repeat(200));
     console.log('done');
     process.stdin.resume();`;

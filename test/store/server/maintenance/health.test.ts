@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { rangeRequest } from '../../../../src/store/api/kv.ts';
 import { healthCheckRequest, healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
@@ -90,19 +91,47 @@ test('over gRPC, a member serves also without a leader', async () => {
   client.close();
 });
 
+/** Each series in the alerts and the dashboard of etcd's contrib/mixin, with the labels that they use. */
+const usedByMixin = [
+  ['etcd_disk_backend_commit_duration_seconds_bucket', 'le'],
+  ['etcd_disk_wal_fsync_duration_seconds_bucket', 'le'],
+  ['etcd_mvcc_db_total_size_in_bytes'],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes'],
+  ['etcd_network_client_grpc_received_bytes_total'],
+  ['etcd_network_client_grpc_sent_bytes_total'],
+  ['etcd_network_peer_received_bytes_total'],
+  ['etcd_network_peer_round_trip_time_seconds_bucket', 'To', 'le'],
+  ['etcd_network_peer_sent_bytes_total'],
+  ['etcd_network_peer_sent_failures_total', 'To'],
+  ['etcd_server_has_leader'],
+  ['etcd_server_leader_changes_seen_total'],
+  ['etcd_server_proposals_applied_total'],
+  ['etcd_server_proposals_committed_total'],
+  ['etcd_server_proposals_failed_total'],
+  ['etcd_server_proposals_pending'],
+  ['etcd_server_quota_backend_bytes'],
+  ['grpc_server_handled_total', 'grpc_code', 'grpc_method', 'grpc_service', 'grpc_type'],
+  ['grpc_server_handling_seconds_bucket', 'grpc_method', 'grpc_type', 'le'],
+  ['grpc_server_started_total', 'grpc_service', 'grpc_type'],
+  ['process_resident_memory_bytes'],
+] as const;
+
 test("the metrics of etcd's dashboard and alerts are there", async () => {
-  const { ports } = await Members.start(2);
+  const members = await Members.start(2);
+  const { ports } = members;
   await post(ports[0], 'kv/put', { key: 'YQ==' });
   const both = [{ requestPut: { key: 'Yg==' } }, { requestDeleteRange: { key: 'YQ==' } }];
   await post(ports[0], 'kv/txn', { success: [{ requestRange: { key: 'YQ==' } }, ...both] });
   const client = await GrpcClient.connect(ports[0] ?? 0);
   await client.unary('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
   client.close();
-  const metrics = await (await fetch(`http://127.0.0.1:${ports[0]}/metrics`)).text();
-  const range = 'grpc_service="etcdserverpb.KV",grpc_method="Range",grpc_type="unary"';
+  const scrape = async (at: number): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${ports[at]}/metrics`)).text();
+  const metrics = await scrape(0);
+  const range = 'grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"';
   for (const series of [
     `grpc_server_started_total{${range}}`,
-    `grpc_server_handled_total{${range},grpc_code="OK"}`,
+    `grpc_server_handled_total{grpc_code="OK",${range}}`,
     `grpc_server_handling_seconds_count{${range}}`,
     'etcd_disk_wal_fsync_duration_seconds_count',
     'etcd_mvcc_db_total_size_in_bytes',
@@ -130,7 +159,25 @@ test("the metrics of etcd's dashboard and alerts are there", async () => {
   assert.match(metrics, /^etcd_server_version\{server_version="3\.6\.\d+"\} 1$/m);
   assert.match(metrics, /^etcd_server_proposals_pending \d/m);
   assert.match(metrics, /^etcd_server_proposals_failed_total\{reason="\w+"\} \d/m);
-  assert.match(metrics, /^etcd_network_peer_round_trip_time_seconds_bucket\{To="\w+"/m);
+  // Only the leader measures round trips.
+  const ofBoth = metrics + (await scrape(1));
+  for (const [name, ...labels] of usedByMixin) {
+    const pairs = labels.map((label) => `(?=.*[{,]${label}=")`).join('');
+    assert.match(ofBoth, new RegExp(`^${name}${pairs}[{ ]`, 'm'));
+  }
+
+  const id = /^etcd_server_id\{server_id="(\w+)"/m.exec(await scrape(1))?.[1];
+  const failures = async (): Promise<number> =>
+    Number(new RegExp(`_sent_failures_total\\{To="${id}"\\} (\\d+)`).exec(await scrape(0))?.[1]);
+  const before = await failures();
+  assert.ok(before >= 0);
+  await members.kill(1);
+  // The alert needs a count that goes on rising.
+  while ((await failures()) < before + 2) await setTimeout(20);
+  assert.match(
+    await scrape(0),
+    new RegExp(`^etcd_network_active_peers.*Remote="${id}"\\} 0$`, 'm'),
+  );
 });
 
 test('metrics are there when the keys are on disk', async () => {

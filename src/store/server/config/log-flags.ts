@@ -1,0 +1,119 @@
+/** The flags of the log. */
+
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { LogOutputOptions } from '../log/log-outputs.ts';
+import { type LogLevel, logLevels } from '../log/logger.ts';
+import type { Rotation } from '../log/rotation.ts';
+import { FlagFault, unitsMs } from './flag-values.ts';
+import type { Given } from './given.ts';
+
+export interface LogFlags extends LogOutputOptions {
+  readonly logLevel: LogLevel;
+}
+
+/** @throws FlagFault */
+export function logFlagsOf(given: Given): LogFlags {
+  if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
+    given.ignore('logger', 'lines have the form of zap; --log-format console is for people');
+  }
+  given.ignore('log-package-levels', 'the whole log has one level: --log-level');
+  const logOutputs = outputsOf(given);
+  return {
+    logLevel: given.isOn('debug') ? 'debug' : levelOf(given),
+    logFormat: given.text('log-format') ? given.choice('log-format', ['json', 'console']) : 'json',
+    logOutputs,
+    logRotation: rotationOf(given, logOutputs),
+  };
+}
+
+const otherLevels: ReadonlyMap<string, LogLevel> = new Map([
+  ['', 'info'],
+  ['warning', 'warn'],
+  ['dpanic', 'panic'],
+]);
+
+function levelOf(given: Given): LogLevel {
+  const text = given.text('log-level').toLowerCase();
+  const found = otherLevels.get(text) ?? logLevels.find((level) => level === text);
+  return found ?? given.choice('log-level', logLevels);
+}
+
+/** The names of outputs that are no files. A socket, such as the journal's, cannot be opened by its name in /dev. */
+const streams: ReadonlyMap<string, string> = new Map([
+  ['default', 'stderr'],
+  ['stderr', 'stderr'],
+  ['/dev/stderr', 'stderr'],
+  ['stdout', 'stdout'],
+  ['/dev/stdout', 'stdout'],
+  ['systemd/journal', 'systemd/journal'],
+]);
+
+function outputsOf(given: Given): string[] {
+  // Its name until etcd 3.4, where it wins unless it is the default.
+  const isOld = given.list('log-output').some((output) => output !== 'default');
+  const names = given.list(isOld ? 'log-output' : 'log-outputs');
+  const outputs = new Set(names.map((name) => streams.get(name) ?? pathOf(name)));
+  // As in etcd, it silences the others, too.
+  if (outputs.has('/dev/null')) return [];
+  if (outputs.has('systemd/journal')) outputs.delete('stderr');
+  return outputs.size === 0 ? ['stderr'] : [...outputs];
+}
+
+function pathOf(name: string): string {
+  try {
+    return /^\w+:\/\//.test(name) ? fileURLToPath(name) : resolve(name);
+  } catch {
+    throw new FlagFault(
+      `--log-outputs has stdout, stderr, systemd/journal or files, and not ${name}`,
+    );
+  }
+}
+
+function rotationOf(given: Given, outputs: readonly string[]): Rotation | null {
+  const name = 'log-rotation-config-json';
+  if (!given.isOn('enable-log-rotation')) {
+    given.ignore(name, '--enable-log-rotation is off');
+    return null;
+  }
+  if (outputs.every((output) => streams.has(output))) {
+    given.ignore('enable-log-rotation', '--log-outputs names no file');
+    return null;
+  }
+  const settings = settingsOf(given.text(name));
+  const fault = (key: string, kind: string): FlagFault =>
+    new FlagFault(`${key} in --${name} is ${kind}, and not ${JSON.stringify(settings.get(key))}`);
+  /** As in etcd, 0 stands for the default. */
+  const count = (key: string, otherwise: number): number => {
+    const value = settings.get(key) ?? 0;
+    if (typeof value !== 'number' || !Number.isInteger(value)) throw fault(key, 'a whole number');
+    return value > 0 ? value : otherwise;
+  };
+  const isOn = (key: string): boolean => {
+    const value = settings.get(key) ?? false;
+    if (typeof value !== 'boolean') throw fault(key, 'true or false');
+    return value;
+  };
+  return {
+    maxBytes: count('maxsize', 100) * 1024 ** 2,
+    maxAgeMs: count('maxage', Number.POSITIVE_INFINITY) * 24 * unitsMs.h,
+    maxBackups: count('maxbackups', Number.POSITIVE_INFINITY),
+    isLocalTime: isOn('localtime'),
+    isCompressed: isOn('compress'),
+  };
+}
+
+/** As in Go, the case of a key does not matter. */
+function settingsOf(json: string): ReadonlyMap<string, unknown> {
+  try {
+    const value: unknown = JSON.parse(json || '{}');
+    if (typeof value === 'object' && !Array.isArray(value)) {
+      return new Map(Object.entries(value ?? {}).map(([key, it]) => [key.toLowerCase(), it]));
+    }
+  } catch {
+    // The fault below says it better.
+  }
+  throw new FlagFault(
+    `--log-rotation-config-json is JSON such as {"maxsize": 100}, and not ${json}`,
+  );
+}

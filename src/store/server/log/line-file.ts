@@ -1,0 +1,213 @@
+/**
+ * A file to which lines are appended. No request waits for it: lines wait in memory, up to a limit, while it is full or stalls.
+ * It is opened again when its name belongs to another file, so it can be rotated without a signal.
+ */
+
+import { constants, type Stats, writeSync } from 'node:fs';
+import { type FileHandle, open, stat } from 'node:fs/promises';
+import { messageOf } from '../../../common/message-of.ts';
+import type { Clock } from '../../../replica/index.ts';
+
+/** An open file, and which one it is. */
+export interface OpenFile {
+  readonly path: string;
+  /** The permissions with which it is created. */
+  readonly mode: number;
+  readonly handle: Pick<FileHandle, 'fd' | 'datasync' | 'close'> & {
+    write(bytes: Buffer, offset: number): Promise<{ readonly bytesWritten: number }>;
+  };
+  readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
+  /** Whether it ends within a line, as after a crash. */
+  readonly isCutOff: boolean;
+}
+
+export interface LineFileOptions {
+  readonly file: OpenFile;
+  /** `every` ends with the member. `after` must still run while the file is closed. */
+  readonly clock: Pick<Clock, 'now' | 'after' | 'every'>;
+  /** Told each second why the file takes no lines, or null. */
+  readonly report: (cause: string | null) => void;
+  /** Called before a regular file grows to this size in bytes. It may rename the file. */
+  readonly beforeGrowth?: ((bytes: number) => Promise<void>) | undefined;
+}
+
+/** The most bytes of lines that wait for the file. The last line may exceed it. */
+export const maxWaitingBytes: number = 4 * 1024 * 1024;
+
+/** How often the file is synced, or tried again after a failure, in milliseconds. */
+const lookMs = 1000;
+
+/** How soon a pipe that was full is tried again, in milliseconds. */
+const pipeMs = 10;
+
+/** A file has stalled when it takes nothing for this time, in milliseconds. */
+const stallMs = 3000;
+
+const newline = 0x0a;
+
+/** @throws Error when it cannot be opened for writing */
+export async function openFile(path: string, mode: number): Promise<OpenFile> {
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK, O_NOCTTY } = constants;
+  // Without O_NONBLOCK, a pipe that nobody reads would hold one of the threads that Raft's log needs.
+  const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, mode);
+  try {
+    const stats = await handle.stat();
+    // This user may be allowed to write the file, and not to read it.
+    const isCutOff = await endsWithinLine(path, stats).catch(() => false);
+    return { path, mode, handle, stats, isCutOff };
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}
+
+async function endsWithinLine(path: string, stats: Stats): Promise<boolean> {
+  if (!stats.isFile() || stats.size === 0) return false;
+  const handle = await open(path);
+  const reading = handle.read(Buffer.alloc(1), 0, 1, stats.size - 1);
+  return (await reading.finally(() => handle.close())).buffer[0] !== newline;
+}
+
+export class LineFile {
+  readonly #clock: LineFileOptions['clock'];
+  readonly #report: LineFileOptions['report'];
+  readonly #beforeGrowth: LineFileOptions['beforeGrowth'];
+  #file: OpenFile;
+  #lines: string[] = [];
+  #linesBytes = 0;
+  /** The lines that are being written, and how many of their bytes the file has. */
+  #chunk = Buffer.alloc(0);
+  #offset = 0;
+  #writing: Promise<void> | null = null;
+  /** When the present writing began, or last got on. */
+  #progressMs = 0;
+  #failure: string | null = null;
+  #isSynced = true;
+  #isSyncDue = false;
+  #isClosed = false;
+
+  constructor({ file, clock, report, beforeGrowth }: LineFileOptions) {
+    this.#file = file;
+    this.#clock = clock;
+    this.#report = report;
+    this.#beforeGrowth = beforeGrowth;
+    clock.every(lookMs, () => this.#look());
+    if (file.isCutOff) this.add('');
+  }
+
+  /** Whether so much waits that no more lines may be added. */
+  get isFull(): boolean {
+    return this.#linesBytes + this.#chunk.length >= maxWaitingBytes;
+  }
+
+  /** The number of lines that the file does not have yet. */
+  get waitingLines(): number {
+    const rest = this.#chunk.toString('latin1', this.#offset);
+    return this.#lines.length + rest.split('\n').length - 1;
+  }
+
+  /** @param line without its newline */
+  add(line: string): void {
+    this.#lines.push(line);
+    this.#linesBytes += Buffer.byteLength(line) + 1;
+    if (this.#failure === null) void this.#write();
+  }
+
+  /** Writes the latest lines in this thread, for a process that exits next. Never throws. */
+  flushNow(): void {
+    try {
+      for (const line of this.#lines.splice(0)) writeSync(this.#file.handle.fd, `${line}\n`);
+    } catch {
+      // There is no later attempt.
+    }
+  }
+
+  /** Writes what waits, unless the file stalls. Never rejects. */
+  async close(): Promise<void> {
+    this.#isSyncDue = true;
+    await new Promise<void>((resolve) => {
+      const cancel = this.#clock.after(stallMs, resolve);
+      void this.#write().then(cancel).then(resolve);
+    });
+    this.#isClosed = true;
+    this.#file.handle.close().catch(() => {});
+  }
+
+  #look(): void {
+    const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
+    const cause = this.#failure ?? (isStalled ? 'the file takes no data' : null);
+    this.#report(cause);
+    this.#isSyncDue = !this.#isSynced;
+    if (this.#isSyncDue || this.#failure !== null) void this.#write();
+  }
+
+  #write(): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    this.#writing ??= this.#writeAll();
+    return this.#writing;
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#progressMs = this.#clock.now();
+    try {
+      do {
+        await this.#announceGrowth();
+        await this.#followName();
+        await this.#writeSome();
+        if (this.#isSyncDue) await this.#sync();
+        this.#failure = null;
+      } while (this.#lines.length + this.#chunk.length > 0 && !this.#isClosed);
+    } catch (error) {
+      this.#failure = messageOf(error);
+    }
+    this.#writing = null;
+  }
+
+  async #announceGrowth(): Promise<void> {
+    if (this.#beforeGrowth === undefined || this.#linesBytes === 0 || this.#chunk.length > 0)
+      return;
+    const named = await stat(this.#file.path).catch(() => null);
+    if (named?.isFile() && named.size > 0) await this.#beforeGrowth(named.size + this.#linesBytes);
+  }
+
+  /** Opens the file again if it was renamed or deleted. */
+  async #followName(): Promise<void> {
+    const { path, mode, stats, handle } = this.#file;
+    const named = await stat(path).catch(() => null);
+    const isSame = named?.ino === stats.ino && named.dev === stats.dev;
+    if (isSame && (named.size > 0 || !stats.isFile())) return;
+    // The start of a line that was written in part is gone with the earlier contents.
+    this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
+    if (isSame) return;
+    this.#file = await openFile(path, mode);
+    await handle.datasync().catch(() => {});
+    await handle.close().catch(() => {});
+  }
+
+  async #writeSome(): Promise<void> {
+    if (this.#chunk.length === 0) {
+      if (this.#lines.length === 0) return;
+      this.#chunk = Buffer.from(`${this.#lines.join('\n')}\n`);
+      this.#lines = [];
+      this.#linesBytes = 0;
+    }
+    try {
+      const { bytesWritten } = await this.#file.handle.write(this.#chunk, this.#offset);
+      this.#offset += bytesWritten;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+      return await new Promise((resolve) => this.#clock.after(pipeMs, resolve));
+    }
+    this.#progressMs = this.#clock.now();
+    this.#isSynced = !this.#file.stats.isFile();
+    if (this.#offset < this.#chunk.length) return;
+    this.#chunk = Buffer.alloc(0);
+    this.#offset = 0;
+  }
+
+  async #sync(): Promise<void> {
+    this.#isSyncDue = false;
+    if (!this.#isSynced) await this.#file.handle.datasync();
+    this.#isSynced = true;
+  }
+}

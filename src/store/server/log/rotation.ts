@@ -1,0 +1,98 @@
+/** Rotates a log file. Earlier files have the names that etcd gives them: etcd-2026-01-31T23-59-59.999.log.gz. */
+
+import { createReadStream, createWriteStream } from 'node:fs';
+import { chmod, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { join, parse } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+import { messageOf } from '../../../common/message-of.ts';
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
+
+export interface Rotation {
+  readonly maxBytes: number;
+  /** Earlier files are deleted at this age, in milliseconds. May be infinite. */
+  readonly maxAgeMs: number;
+  /** How many earlier files are kept. May be infinite. */
+  readonly maxBackups: number;
+  /** Whether names have the local time instead of UTC. */
+  readonly isLocalTime: boolean;
+  readonly isCompressed: boolean;
+}
+
+const stampPattern = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
+
+export class Rotator {
+  readonly #path: string;
+  readonly #rotation: Rotation;
+  readonly #nowMs: () => number;
+  #rotatedMs = 0;
+  /** Resolves when earlier files are deleted and compressed. Never rejects. */
+  tidied: Promise<void> = Promise.resolve();
+  /** Why the last attempt at that has failed, or null. */
+  fault: string | null = null;
+
+  /** @param nowMs the time of day */
+  constructor(path: string, rotation: Rotation, nowMs: () => number = timeOfDayMs) {
+    this.#path = path;
+    this.#rotation = rotation;
+    this.#nowMs = nowMs;
+    this.#tidyLater();
+  }
+
+  /** Replaces the file with an empty one, if it may not have this many bytes. */
+  readonly beforeGrowth = async (bytes: number): Promise<void> => {
+    if (bytes <= this.#rotation.maxBytes) return;
+    const { dir, name, ext } = parse(this.#path);
+    const { mode } = await stat(this.#path);
+    // Two files of one millisecond would have the same name.
+    this.#rotatedMs = Math.max(this.#nowMs(), this.#rotatedMs + 1);
+    await rename(this.#path, join(dir, `${name}-${this.#stampOf(this.#rotatedMs)}${ext}`));
+    // First, because it may make room on a full disk.
+    this.#tidyLater();
+    await writeFile(this.#path, '', { flag: 'a' });
+    await chmod(this.#path, mode);
+  };
+
+  #stampOf(ms: number): string {
+    const offsetMs = this.#rotation.isLocalTime ? new Date(ms).getTimezoneOffset() * 60_000 : 0;
+    return new Date(ms - offsetMs).toISOString().slice(0, -1).replaceAll(':', '-');
+  }
+
+  #tidyLater(): void {
+    this.tidied = this.tidied.then(async () => {
+      this.fault = await this.#tidy().then(
+        () => null,
+        (error: unknown) => `its earlier files cannot be tidied: ${messageOf(error)}`,
+      );
+    });
+  }
+
+  async #tidy(): Promise<void> {
+    const { maxAgeMs, maxBackups, isCompressed } = this.#rotation;
+    const { dir, name, ext } = parse(this.#path);
+    const nameOf = (stamp: string): string => `${name}-${stamp}${ext}`;
+    const files = await readdir(dir);
+    const stamps = files.flatMap((file) => {
+      const stamp = file.slice(name.length + 1, name.length + 24);
+      const isOwn = file === nameOf(stamp) || file === `${nameOf(stamp)}.gz`;
+      return isOwn && stampPattern.test(stamp) ? [stamp] : [];
+    });
+    const oldest = this.#stampOf(Math.max(0, this.#nowMs() - maxAgeMs));
+    const newestFirst = [...new Set(stamps)].sort().reverse();
+    const kept = newestFirst.slice(0, maxBackups).filter((stamp) => stamp >= oldest);
+    for (const stamp of newestFirst.slice(kept.length)) {
+      for (const end of ['', '.gz']) await rm(join(dir, nameOf(stamp) + end), { force: true });
+    }
+    for (const file of kept.map(nameOf)) {
+      if (isCompressed && files.includes(file)) await compress(join(dir, file));
+    }
+  }
+}
+
+/** After a crash, both files are there, and the next start compresses it again. */
+async function compress(path: string): Promise<void> {
+  const { mode } = await stat(path);
+  await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.gz`, { mode }));
+  await chmod(`${path}.gz`, mode);
+  await rm(path);
+}

@@ -1,0 +1,157 @@
+/** The flags of the log, its files and their rotation. */
+
+import assert from 'node:assert/strict';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { gunzipSync } from 'node:zlib';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { maxWaitingBytes } from '../../../../src/store/server/log/line-file.ts';
+import { openLogOutputs } from '../../../../src/store/server/log/log-outputs.ts';
+import { lineOf } from '../../../../src/store/server/log/logger.ts';
+import { type Rotation, Rotator } from '../../../../src/store/server/log/rotation.ts';
+import { Members } from '../members.ts';
+
+const directory = fs.mkdtempSync(join(tmpdir(), 'raftwright-log-'));
+after(() => fs.rmSync(directory, { recursive: true }));
+
+const flags = (...args: string[]) => parseMemberFlags(args, {});
+const textOf = (path: string): string => fs.readFileSync(path, 'utf8');
+const rotated = (json: string): string[] => [
+  ...['--log-outputs=stderr,a.log', '--enable-log-rotation'],
+  `--log-rotation-config-json=${json}`,
+];
+const defaults: Rotation = {
+  maxBytes: 100 * 1024 ** 2,
+  maxAgeMs: Number.POSITIVE_INFINITY,
+  maxBackups: Number.POSITIVE_INFINITY,
+  isLocalTime: false,
+  isCompressed: false,
+};
+
+test('outputs and levels have the spellings of etcd 3.4 to 3.7', () => {
+  for (const [arg, outputs] of [
+    ['--log-outputs=', ['stderr']],
+    ['--log-outputs=default,stderr,/dev/stdout,', ['stderr', 'stdout']],
+    ['--log-outputs=a.log,./a.log,file:///var/b.log', [resolve('a.log'), '/var/b.log']],
+    ['--log-outputs=stderr,/dev/null', []],
+    ['--log-outputs=systemd/journal,default', ['systemd/journal']],
+    ['--log-output=stdout', ['stdout']],
+  ] as const) {
+    assert.deepEqual(flags(arg).logOutputs, outputs, arg);
+  }
+  const levels = ['', 'INFO', 'Warn', 'warning', 'dpanic'].map((text) => `--log-level=${text}`);
+  assert.deepEqual(
+    [...levels, '--debug', '--debug=false'].map((arg) => flags(arg).logLevel),
+    ['info', 'info', 'warn', 'warn', 'panic', 'debug', 'info'],
+  );
+  for (const arg of ['--logger=capnslog', '--log-package-levels=a=INFO', '--enable-log-rotation']) {
+    assert.equal(flags(arg).remarks.length, 1, arg);
+  }
+  assert.deepEqual(flags('--logger=zap', '--log-format=').remarks, []);
+  for (const arg of ['--logger=other', '--log-format=xml', '--log-outputs=tcp://host:514']) {
+    assert.throws(() => flags(arg), { message: new RegExp(`^${arg.split('=')[0]} `) });
+  }
+});
+
+test("the settings of rotation are etcd's", () => {
+  assert.deepEqual(flags(...rotated('{"maxsize":0,"other":1}')).logRotation, defaults);
+  const json = '{"MaxSize":1,"maxage":2,"maxbackups":3,"localtime":true,"compress":true}';
+  assert.deepEqual(Object.values(flags(...rotated(json)).logRotation ?? {}), [
+    ...[1024 ** 2, 2 * 86_400_000, 3, true, true],
+  ]);
+  for (const wrong of ['{', '[]', '1', '{"maxsize":"1"}', '{"maxage":0.5}', '{"compress":1}']) {
+    assert.throws(() => flags(...rotated(wrong)), /--log-rotation-config-json is/, wrong);
+  }
+});
+
+test('a line for the console has columns, which no text can forge', () => {
+  const columns = lineOf('console', 'warn', 'a\tb\n', { key: '\x9b' }).split('\t');
+  assert.deepEqual(columns.slice(1), ['warn', 'raftwright', 'a\\tb\\n', '{"key":"\\u009b"}']);
+  assert.match(lineOf('console', 'info', 'text', {}), /^\d{4}-.*Z\tinfo\traftwright\ttext$/);
+});
+
+test('a file that fails holds up no other, and says later how many lines it has lost', async () => {
+  const [good, bad] = [join(directory, 'good'), join(directory, 'gone', 'bad')];
+  const clock = new VirtualClock();
+  const options = { logOutputs: [good, bad], logFormat: 'json', logRotation: null } as const;
+  await assert.rejects(openLogOutputs(options, clock), /--log-outputs cannot be opened.*gone/);
+  fs.mkdirSync(join(directory, 'gone'));
+  const output = await openLogOutputs(options, clock);
+  const until = async (holds: () => boolean): Promise<void> => {
+    while (!holds()) await Promise.all([clock.advance(1000), setTimeout(1)]);
+  };
+  fs.rmSync(join(directory, 'gone'), { recursive: true });
+  const line = 'x'.repeat(maxWaitingBytes / 2 - 1);
+  for (let count = 1; count <= 5; count++) {
+    output.write(line, 'info');
+    await until(() => fs.statSync(good).size === (count * maxWaitingBytes) / 2);
+    await until(() => /bad: ENOENT/.test(output.fault ?? ''));
+  }
+  fs.mkdirSync(join(directory, 'gone'));
+  await until(() => output.fault === null && /"lost":3.*\n$/.test(textOf(bad).slice(-999)));
+  await output.close();
+});
+
+test('a file is rotated before it is too large, and no line is lost', async () => {
+  const folder = join(directory, 'new', 'folder');
+  const logRotation = { ...defaults, maxBytes: 10 };
+  for (const line of ['1234', '5678', 'abcd', 'longer than a file', 'last']) {
+    const logOutputs = [join(folder, 'etcd.log')];
+    const output = await openLogOutputs(
+      { logOutputs, logFormat: 'json', logRotation },
+      new VirtualClock(),
+    );
+    output.write(line, 'info');
+    await output.close();
+    // Each start of a member takes longer than the millisecond in a name.
+    await setTimeout(2);
+  }
+  assert.deepEqual(
+    fs
+      .readdirSync(folder)
+      .sort()
+      .map((name) => textOf(join(folder, name))),
+    ['1234\n5678\n', 'abcd\n', 'longer than a file\n', 'last\n'],
+  );
+});
+
+test('earlier files are deleted by age and number, and compressed; other files stay', async () => {
+  const folder = fs.mkdtempSync(join(directory, 'tidy-'));
+  const ofDay = (day: number): string => `etcd-2026-01-0${day}T00-00-00.000.log`;
+  const others = ['etcd-2.log', 'etcd.log', `other-${ofDay(1)}`];
+  const earlier = [`${ofDay(1)}.gz`, ofDay(5), ofDay(6), `${ofDay(6)}.gz`];
+  for (const name of [...earlier, ...others]) fs.writeFileSync(join(folder, name), name);
+  const path = join(folder, 'etcd.log');
+  fs.chmodSync(path, 0o640);
+  const rotation = { ...defaults, maxAgeMs: 3 * 86_400_000, maxBackups: 3, isCompressed: true };
+  let day = 7;
+  const rotator = new Rotator(path, rotation, () => Date.UTC(2026, 0, day));
+  const left = async (...days: number[]): Promise<void> => {
+    await rotator.tidied;
+    const expected = [...days.map((kept) => `${ofDay(kept)}.gz`), ...others];
+    assert.deepEqual(fs.readdirSync(folder).sort(), expected.sort());
+  };
+  await left(5, 6);
+  assert.equal(String(gunzipSync(fs.readFileSync(join(folder, `${ofDay(6)}.gz`)))), ofDay(6));
+  await rotator.beforeGrowth(rotation.maxBytes + 1);
+  await left(5, 6, 7);
+  day = 8;
+  await rotator.beforeGrowth(rotation.maxBytes + 1);
+  await left(6, 7, 8);
+  assert.equal(fs.statSync(path).mode & 0o777, 0o640);
+});
+
+test('the file of a member has its last line, however it ends', async () => {
+  const path = join(directory, 'member.log');
+  const members = await Members.probed(1, ['--log-outputs', `stderr,${path}`]);
+  members.probe(0, 'throw -').catch(() => {});
+  await members.untilEnded(0);
+  assert.match(textOf(path), /"fatal".*asked to throw -/);
+  await members.restart(0);
+  assert.equal(await members.kill(0, 'SIGTERM'), 'SIGTERM');
+  assert.match(textOf(path), /ready to serve.*shutting down/s);
+});

@@ -1,0 +1,84 @@
+/** Alarms, sizes and limits, as an operator sees them. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
+import { parseRenewal, Roster } from '../../../../src/store/server/machine/roster.ts';
+import { alarmMethod } from '../../../../src/store/server/maintenance/alarms.ts';
+import type { Member } from '../../../../src/store/server/member.ts';
+import { Members, post } from '../members.ts';
+
+const { ports } = await Members.start(2, [
+  '--quota-backend-bytes=10000',
+  '--max-learners=1',
+  '--strict-reconfig-check=false',
+]);
+const put = async (at: number): Promise<number> =>
+  (await post(ports[at], 'kv/put', { key: 'YQ==', value: 'AAAA'.repeat(4000) })).status;
+const alarms = async (at: number, request: object = {}): Promise<object[]> =>
+  ((await post(ports[at], 'maintenance/alarm', request)).body['alarms'] ?? []) as object[];
+const sizes = async (): Promise<number[]> => {
+  const { body } = await post(ports[0], 'maintenance/status', {});
+  return [Number(body['dbSize']), Number(body['dbSizeInUse'])];
+};
+
+test('the size is what the quota counts, and all of it is in use', async () => {
+  assert.deepEqual(await sizes(), [1, 1]);
+  await put(0);
+  for (const port of ports) await post(port, 'kv/range', { key: 'YQ==' });
+  assert.deepEqual(await sizes(), [12_202, 12_202]);
+});
+
+test('a disarmed NOSPACE is gone at all members, until a write is refused', async () => {
+  const [alarm] = await alarms(0);
+  assert.deepEqual(await alarms(0, { alarm: 'CORRUPT' }), []);
+  for (const other of [{ alarm: 'CORRUPT' }, { memberID: '1' }, { alarm: 'NONE' }]) {
+    assert.deepEqual(await alarms(0, { action: 'DEACTIVATE', ...alarm, ...other }), []);
+  }
+  // The client asks the other member.
+  assert.deepEqual(await alarms(1, { action: 'DEACTIVATE', ...alarm }), [alarm]);
+  assert.deepEqual([await alarms(0), await alarms(1)], [[], []]);
+  assert.equal(await put(0), 429);
+  assert.deepEqual(await alarms(0), [alarm]);
+});
+
+test('a disarmed CORRUPT ends, and the members compare their keys again', async () => {
+  const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
+  const member = {
+    ...{ node: 'a', idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
+    machine: { roster, keyspace: { bytes: 0 } },
+    replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },
+    ...{ header() {}, rightsOf: () => null, query: (read: () => void) => read() },
+    command(_: number, request: Uint8Array, __: unknown, done: () => void) {
+      roster.renew(parseRenewal(request));
+      done();
+    },
+  } as unknown as Member;
+  const events: unknown[] = [];
+  const method = alarmMethod(member, { quotaBytes: 1, compareKeys: () => events.push('compare') });
+  const reply = (_: unknown, body: Uint8Array) =>
+    events.push(alarmResponse.decode(body).alarms.length);
+  const request = Buffer.from(alarmRequest.encode({ action: 2, memberID: 2n, alarm: 2 }));
+  assert.ok(method.kind === 'unary');
+  for (const _ of [1, 2])
+    method.handle(request, { reply, fail: assert.fail } as unknown as UnaryCall);
+  assert.deepEqual([events, roster.corrupt.size], [['compare', 1, 0], 0]);
+});
+
+test('--max-learners counts the learners that clients ask for, also at the same time', async () => {
+  const add = (host: number, isLearner: boolean) =>
+    post(ports[0], 'cluster/member/add', {
+      peerURLs: [`http://127.0.1.${host}:${ports[0]}`],
+      isLearner,
+    });
+  // It is a learner until it runs.
+  assert.equal((await add(1, false)).status, 200);
+  const answers = await Promise.all([add(2, true), add(3, true)]);
+  const tooMany = 'etcdserver: too many learner members in cluster';
+  assert.deepEqual(answers.map(({ body }) => body['message']).sort(), [tooMany, undefined]);
+  assert.equal((await add(4, true)).body['message'], tooMany);
+  const [added] = answers.flatMap(({ body }) => (body['member'] ?? []) as { ID: string }[]);
+  await post(ports[0], 'cluster/member/remove', { ID: added?.ID });
+  assert.equal((await add(4, true)).status, 200);
+});

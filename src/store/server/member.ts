@@ -85,8 +85,8 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
-  /** Whether a client has disarmed the alarm NOSPACE, and this member has refused no write since. */
-  isSpaceDisarmed = false;
+  /** What has last happened to the alarm NOSPACE: a refused write has raised it, or a client has disarmed it. */
+  spaceAlarm: 'raised' | 'disarmed' | null = null;
   onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
@@ -214,9 +214,8 @@ export class Member {
 
   /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
   checkSpace(quotaBytes: number): void {
-    if (this.machine.keyspace.bytes <= quotaBytes) return;
-    this.isSpaceDisarmed = false;
-    throw apiError('noSpace');
+    this.spaceAlarm = this.machine.keyspace.bytes > quotaBytes ? 'raised' : null;
+    if (this.spaceAlarm !== null) throw apiError('noSpace');
   }
 
   /**

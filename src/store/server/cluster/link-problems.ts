@@ -230,6 +230,7 @@ export function callerProblem(reason: string): Problem {
   const words = { other, holder: other, checker, readdress: 'correct its address' };
   return {
     what: 'a caller at the peer port is refused',
+    inEtcd: 'rejected connection on peer endpoint',
     cause: reason,
     remedy:
       remedyFor(reason, words) ?? 'find the program that calls: only members may use this port',

@@ -12,6 +12,8 @@ export interface Problem {
   readonly cause: string;
   /** What a person can do about it. */
   readonly remedy: string;
+  /** The message that etcd logs in this case, by which existing alerts search logs. */
+  readonly inEtcd?: string;
   /** The name of the other member that it concerns. */
   readonly peer?: string;
   /** More fields of the log line. */
@@ -118,9 +120,9 @@ export class Problems {
   }
 
   #warn(entry: Entry): void {
-    const { what, peer, cause, remedy, details } = entry.problem;
+    const { what, peer, cause, remedy, details, inEtcd } = entry.problem;
     const times = entry.times || undefined;
-    this.#log('warn', what, { peer, ...details, cause, remedy, times });
+    this.#log('warn', what, { peer, ...details, cause, remedy, times, 'etcd-msg': inEtcd });
     entry.logged = entry.problem;
     entry.loggedMs = this.#clock.now();
     entry.times = 0;

@@ -113,6 +113,7 @@ function watcherOf(
       // An election delays all methods at once, and gets one line.
       problems.note(cause === 'leader' ? 'slow-request' : `slow-request:${method} ${cause}`, {
         what: 'a request took too long',
+        inEtcd: 'request stats',
         ...causes[cause],
         details: {
           method,

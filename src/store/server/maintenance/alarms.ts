@@ -23,7 +23,7 @@ const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
 /** @param quotaBytes how large the state may become */
 export function alarmsOf(member: Member, quotaBytes: number): readonly Alarm[] {
   const { keyspace, roster } = member.machine;
-  const isFull = keyspace.bytes > quotaBytes && !member.isSpaceDisarmed;
+  const isFull = keyspace.bytes > quotaBytes && member.spaceAlarm !== 'disarmed';
   return [
     ...(isFull ? [{ node: member.node, memberID: member.id, name: 'NOSPACE' } as const] : []),
     ...Array.from(roster.corrupt, (node): Alarm => {
@@ -44,7 +44,7 @@ export function alarmMethod(member: Member, { quotaBytes, compareKeys }: AlarmOp
   const { machine, replica } = member;
   machine.onSpaceDisarmed = () => {
     // Commands from before the start say nothing about the present.
-    if (member.hasCaughtUp) member.isSpaceDisarmed = true;
+    if (member.hasCaughtUp) member.spaceAlarm = 'disarmed';
   };
   return unary((bytes, call) => {
     const { action, memberID, alarm: type } = alarmRequest.decode(bytes);
@@ -53,8 +53,10 @@ export function alarmMethod(member: Member, { quotaBytes, compareKeys }: AlarmOp
       const alarms = found.map(({ memberID, name }) => ({ memberID, alarm: alarmTypes[name] }));
       call.reply(member.header(), alarmResponse.encode({ alarms }));
     };
+    // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
+    const limitBytes = (): number => (member.spaceAlarm === 'raised' ? -1 : quotaBytes);
     const ofType = (): Alarm[] =>
-      alarmsOf(member, quotaBytes).filter(({ name }) => type === 0 || alarmTypes[name] === type);
+      alarmsOf(member, limitBytes()).filter(({ name }) => type === 0 || alarmTypes[name] === type);
     if (action === actions.get) {
       const list = (): void => reply(ofType());
       if (ofType().length === 0 || replica.leader === null) return list();

@@ -17,6 +17,9 @@ export interface SpaceWatchOptions {
 
 const lookMs = 1000;
 
+/** How long NOSPACE is still listed when there is room again, unless a put comes sooner. In milliseconds. */
+const listedMs = 5000;
+
 /** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
 const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
@@ -31,11 +34,13 @@ const makeRoom =
 export function watchSpace(options: SpaceWatchOptions): void {
   const { member, flags, clock, problems } = options;
   const { quotaBytes } = flags;
+  let listedLooks = 0;
   clock.every(lookMs, () => {
     // Until then, the member passes through earlier states.
     if (!member.hasCaughtUp) return;
     const { bytes } = member.machine.keyspace;
-    if (bytes <= quotaBytes) member.isSpaceDisarmed = false;
+    listedLooks = bytes <= quotaBytes && member.spaceAlarm !== null ? listedLooks + 1 : 0;
+    if (listedLooks * lookMs >= listedMs) member.spaceAlarm = null;
     const cause = `the keys and their history take ${sizeText(bytes)}, and the quota is ${sizeText(quotaBytes)}`;
     const full = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',

@@ -74,6 +74,7 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: string
   const [kind, , remedy] = kinds.find(([, cause]) => cause.test(fault)) ?? other;
   problems.note(`client-tls:${kind}`, {
     what: 'the TLS handshake of a client has failed',
+    inEtcd: 'rejected connection on client endpoint',
     cause: `${fault} (a caller from ${hostOf(socket)})`,
     remedy,
   });

@@ -43,6 +43,15 @@ test('a disarmed NOSPACE is gone at all members, until a write is refused', asyn
   assert.deepEqual(await alarms(0), [alarm]);
 });
 
+test('after room is made, the member is healthy, and NOSPACE ends with the next put', async () => {
+  const { body } = await post(ports[0], 'kv/deleterange', { key: 'YQ==' });
+  const { revision } = body['header'] as { revision: string };
+  await post(ports[0], 'kv/compaction', { revision, physical: true });
+  assert.equal((await fetch(`http://127.0.0.1:${ports[0]}/health`)).status, 200);
+  await post(ports[0], 'kv/put', { key: 'YQ==' });
+  assert.deepEqual(await alarms(0), []);
+});
+
 test('a disarmed CORRUPT ends, and the members compare their keys again', async () => {
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {

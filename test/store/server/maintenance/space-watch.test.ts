@@ -20,7 +20,9 @@ test('the quota, alarms and a full file system are reported while they last', as
   assert.equal(await openAt(79), '');
   assert.equal(await openAt(80), 'quota');
   assert.equal(await openAt(101), 'quota,alarm:NOSPACE');
+  member.spaceAlarm = 'raised';
   assert.equal(await openAt(79), 'quota');
+  assert.equal(member.spaceAlarm, null);
   assert.equal(await openAt(74), '');
   disk.bavail = 99;
   assert.equal(await openAt(0), 'space');

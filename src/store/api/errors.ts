@@ -17,6 +17,8 @@ const texts = {
     permissionNotGiven: 'etcdserver: permission not given',
     invalidAuthManagement: 'etcdserver: invalid auth management',
     authenticationFailed: 'etcdserver: authentication failed, invalid user ID or password',
+    downgradeFormat: 'etcdserver: wrong downgrade target version format',
+    downgradeTarget: 'etcdserver: invalid downgrade target version',
     invalidURLs: 'etcdserver: given member URLs are invalid',
   },
   outOfRange: {

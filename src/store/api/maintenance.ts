@@ -226,6 +226,26 @@ export const moveLeaderRequest: MessageType<MoveLeaderRequest> = new MessageType
   'as here',
 );
 
+export interface DowngradeRequest {
+  readonly action: number;
+  readonly version: string;
+}
+
+export const downgradeRequest: MessageType<DowngradeRequest> = new MessageType(
+  { action: enumOf(1, 'VALIDATE', 'ENABLE', 'CANCEL'), version: text(2) },
+  'as here',
+);
+
+export interface DowngradeResponse {
+  readonly header: ResponseHeader | undefined;
+  readonly version: string;
+}
+
+export const downgradeResponse: MessageType<DowngradeResponse> = new MessageType(
+  { header: message(1, () => responseHeader), version: text(2) },
+  'as here',
+);
+
 export interface HealthCheckRequest {
   readonly service: string;
 }

@@ -23,7 +23,7 @@ const withoutUser: ReadonlySet<string> = new Set([
 /** The methods that only root may call. Other users do not even learn whether a request is valid. */
 const onlyRoot: ReadonlySet<string> = new Set([
   drainMethod,
-  ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader'].map(
+  ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader', 'Downgrade'].map(
     (name) => `/etcdserverpb.Maintenance/${name}`,
   ),
   ...['Add', 'Remove', 'Update', 'Promote'].map((name) => `/etcdserverpb.Cluster/Member${name}`),

@@ -98,6 +98,11 @@ export const routes: { readonly [path: string]: Route } = {
     maintenance.hashKvRequest,
     maintenance.hashKvResponse,
   ),
+  'maintenance/downgrade': route(
+    'Maintenance/Downgrade',
+    maintenance.downgradeRequest,
+    maintenance.downgradeResponse,
+  ),
   'maintenance/snapshot': route('Maintenance/Snapshot', emptyMessage, maintenance.snapshotResponse),
   'auth/enable': change('AuthEnable', emptyMessage),
   'auth/disable': change('AuthDisable', emptyMessage),

@@ -3,6 +3,8 @@
 import type { Method } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
+  downgradeRequest,
+  downgradeResponse,
   drainMethod,
   emptyMessage,
   hashKvRequest,
@@ -23,6 +25,9 @@ export interface MaintenanceOptions extends AlarmOptions {
   /** Called when a client has moved leadership away from this member. */
   readonly onMoved: () => void;
 }
+
+/** The action of a `DowngradeRequest`. */
+const cancelDowngrade = 2;
 
 export function maintenanceServices(
   member: Member,
@@ -81,6 +86,19 @@ export function maintenanceServices(
           options.onMoved();
           reply();
         });
+      }),
+    ],
+    // The store has the API of one version only. Cancelling always succeeds, as in etcd.
+    [
+      '/etcdserverpb.Maintenance/Downgrade',
+      unary((bytes, call) => {
+        const { action, version } = downgradeRequest.decode(bytes);
+        if (action !== cancelDowngrade) {
+          throw apiError(
+            /^\d+\.\d+(?:\.\d.*)?$/.test(version) ? 'downgradeTarget' : 'downgradeFormat',
+          );
+        }
+        call.reply(downgradeResponse.encode({ version: apiVersion.replace(/\.\d+$/, '') }));
       }),
     ],
     [

@@ -27,7 +27,7 @@ const differences: readonly (readonly [Probe, etcd: number, store: number])[] = 
   [{ target: '/' }, 404, 200],
   [{ target: '/debug/vars' }, 200, 404],
   [{ target: '/v3' }, 307, 404],
-  [{ target: '/v3/maintenance/downgrade', body: '{"version":"3.5"}' }, 200, 404],
+  [{ target: '/v3/maintenance/downgrade', body: '{"version":"3.5"}' }, 200, 400],
   [{ target: '/health', verb: 'HEAD' }, 405, 200],
   [{ target: '/version', verb: 'HEAD' }, 405, 200],
   [{ target: '/livez', verb: 'HEAD' }, 405, 200],

@@ -75,6 +75,19 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   assert.deepEqual([events, roster.corrupt.size], [['compare', 1, 0], 0]);
 });
 
+test("a downgrade is refused in etcd's words, and there is none to cancel", async () => {
+  const ask = async (request: object): Promise<unknown> => {
+    const { body } = await post(ports[0], 'maintenance/downgrade', request);
+    return body['message'] ?? body['version'];
+  };
+  assert.equal(
+    await ask({ action: 'ENABLE', version: '3.5' }),
+    'etcdserver: invalid downgrade target version',
+  );
+  assert.equal(await ask({ version: '3' }), 'etcdserver: wrong downgrade target version format');
+  assert.equal(await ask({ action: 'CANCEL' }), '3.6');
+});
+
 test('--max-learners counts the learners that clients ask for, also at the same time', async () => {
   const add = (host: number, isLearner: boolean) =>
     post(ports[0], 'cluster/member/add', {

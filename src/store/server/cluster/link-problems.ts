@@ -192,13 +192,21 @@ const headlines: { readonly [Kind in Failure['kind']]: Pick<Problem, 'what'> } =
   oneWay: { what: 'a member does not connect to this one' },
 };
 
+/** What etcd logs when a certificate keeps it from a member. */
+function inEtcdOf({ kind, reason }: Failure): string | null {
+  const isRefused = kind === 'refused' && /certificate/.test(reason);
+  if (isRefused || /common name/.test(reason)) return 'remote error: tls: bad certificate';
+  return /no host that is allowed/.test(reason) ? 'client certificate authentication failed' : null;
+}
+
 /** @param hasTls whether this member has a peer certificate */
 export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolean): Problem {
   const { name, url, id = null, toldUrl = null } = other;
   const { kind, reason } = failure;
   const [holder, checker] = kind === 'refused' ? ['this member', name] : [name, 'this member'];
   const cause = `${url}: ${reason.replace('the caller', () => holder)}`;
-  const problem = { ...headlines[kind], peer: name, cause };
+  const inEtcd = inEtcdOf(failure);
+  const problem = { ...headlines[kind], peer: name, cause, ...(inEtcd && { inEtcd }) };
   const update = (to: string): string =>
     `run "etcdctl member update ${id?.toString(16) ?? 'ID'} --peer-urls=${to}"`;
   if (kind === 'oneWay') {

@@ -115,6 +115,20 @@ function routeOf(
       };
     case '/metrics':
       return () => text(200, textFormat.encode(registry.collect()), 'text/plain; version=0.0.4');
+    // Of Go's variables, the store has only Raft's.
+    case '/debug/vars':
+      return () => {
+        const {
+          currentTerm: term,
+          commitIndex: commit,
+          appliedIndex: applied,
+          leader,
+        } = member.replica.status();
+        const lead = leader === null ? '0' : member.idOfMember(leader).toString(16);
+        return json(200, {
+          'raft.status': { id: member.id.toString(16), term, commit, lead, applied },
+        });
+      };
     case '/recent':
       return () => json(200, recent.after(query.get('life'), Number(query.get('after'))));
     case '/':

@@ -25,7 +25,6 @@ interface Probe extends Request {
 /** The known differences: requests, and the statuses of etcd and the store. */
 const differences: readonly (readonly [Probe, etcd: number, store: number])[] = [
   [{ target: '/' }, 404, 200],
-  [{ target: '/debug/vars' }, 200, 404],
   [{ target: '/v3' }, 307, 404],
   [{ target: '/v3/maintenance/downgrade', body: '{"version":"3.5"}' }, 200, 400],
   [{ target: '/health', verb: 'HEAD' }, 405, 200],

@@ -63,6 +63,8 @@ test('an address for metrics tells of health, and of no keys', async () => {
     (await fetch(`http://127.0.0.1:${own}${path}`)).text();
   assert.equal(await read('/health'), '{"health":"true","reason":""}');
   assert.match(await read('/metrics'), /^etcd_server_has_leader 1$/m);
+  const { id, lead } = JSON.parse(await read('/debug/vars'))['raft.status'];
+  assert.equal(lead, id);
   assert.doesNotMatch(await read('/'), /<html/);
 });
 

@@ -2,7 +2,9 @@
 
 import { messageOf } from '../common/message-of.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
-import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
+import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts';
+import type { Given } from '../store/server/config/given.ts';
+import { readFlags } from '../store/server/config/read-flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { withAdvice } from '../store/server/log/advice.ts';
 import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
@@ -101,9 +103,11 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(`etcd Version: ${apiVersion}\nraftwright Version: ${version}\n`);
     return exitStatus.valid;
   }
+  let given: Given;
   let flags: MemberFlags;
   try {
-    flags = parseMemberFlags(args, process.env);
+    given = readFlags(args, process.env);
+    flags = memberFlagsOf(given);
   } catch (error) {
     if (error instanceof FlagFault) throw new UsageError(error.message);
     throw error;
@@ -112,15 +116,15 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
   const output = await openLogOutputs(flags).catch((error: unknown) => {
     throw new UsageError(messageOf(error));
   });
-  return await run(flags, output).finally(() => output.close());
+  return await run(flags, given, output).finally(() => output.close());
 }
 
-async function run(flags: MemberFlags, output: LogOutput): Promise<number> {
+async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise<number> {
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
   process.umask(0o077);
   const log = logAbove(flags.logLevel, output, flags.logFormat);
   for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
-  if (flags.local > 0) return await runLocal(flags, output);
+  if (flags.local > 0) return await runLocal(flags, given, output);
   surviveHangUp(log);
   log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });
   fitGarbageCollector(flags.memory.budgetBytes);

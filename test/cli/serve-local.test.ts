@@ -13,11 +13,22 @@ async function start(directory: string): Promise<Child> {
   for (;;) {
     const [port] = await freePorts(1);
     const address = ['--listen-client-urls', `http://127.0.0.1:${port}`];
-    const args = ['serve', '--local', '1', '--data-dir', directory, ...address];
+    const args = [
+      'serve',
+      '--local',
+      '1',
+      '--data-dir',
+      directory,
+      ...address,
+      '--cors=https://a.test',
+    ];
     const store = new Child(repositoryFile('bin/raftwright'), args);
     await store.until(({ stderr }) => /ready to serve|cannot start/.test(stderr));
     if (!store.stderr.includes('cannot start')) {
       assert.match(store.stdout, new RegExp(`--endpoints 127.0.0.1:${port} put`));
+      const foreign = { method: 'POST', headers: { Origin: 'https://b.test' } };
+      const { status } = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, foreign);
+      assert.equal(status, 403, 'the member has got the other flags');
       return store;
     }
     await store.ended;

@@ -415,7 +415,7 @@ class Running implements Omit<RunningMember, 'ready'> {
   #watchCertificates(): void {
     watchCertificates({
       ...{ ...this.#setup, clock: this.#timers, problems: this.#problems },
-      renewPeerTls: (renewed) => this.#peers.network.renewTls(renewed),
+      renewPeerTls: (renewed) => this.#peers.renewTls(renewed),
       renewClientTls: (renewed) => {
         for (const listener of this.#listeners) listener.renewTls(renewed);
       },

@@ -60,6 +60,7 @@ export class Peers {
   readonly #addressBook: AddressBook;
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
+  #tls: Certificates | null;
   #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
@@ -68,6 +69,7 @@ export class Peers {
   constructor(options: PeersOptions) {
     this.#options = options;
     const { bootstrap, flags, peerTls, version, disk, machine, clock, log, problems } = options;
+    this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
       ...{ clock, problems, hasTls: peerTls !== null, peers: () => this.#addressBook.peers },
@@ -108,7 +110,7 @@ export class Peers {
     this.#discovery = new PeerDiscovery({
       ...{ bootstrap, flags, clock, log, guard: this.guard, addressBook: this.#addressBook },
       ask: async (others) => {
-        const answers = await ask(others, flags, peerTls, clock);
+        const answers = await ask(others, flags, this.#tls, clock);
         return this.#isStopped ? [] : answers;
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
@@ -119,6 +121,12 @@ export class Peers {
 
   get #status(): RaftStatus | null {
     return this.#member?.replica.status() ?? null;
+  }
+
+  /** Uses other certificates for new links and questions. */
+  renewTls(tls: Certificates): void {
+    this.network.renewTls(tls);
+    this.#tls = tls;
   }
 
   /** Called once the member runs and its data directory exists. */

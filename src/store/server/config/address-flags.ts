@@ -9,7 +9,7 @@ import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
-import { isPeerUrl, tidy } from './urls.ts';
+import { bindingsOf, isPeerUrl, tidy } from './urls.ts';
 
 export interface AddressFlags {
   readonly name: string;
@@ -42,6 +42,9 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const name = given.text('name');
   const clientUrls = urlsOf(given, 'listen-client-urls');
   const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
+  if (bindingsOf(listenPeerUrls).some(({ hasPlain, hasTls }) => hasPlain && hasTls)) {
+    throw new FlagFault('--listen-peer-urls needs a port for http and another for https');
+  }
   const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
   const isDefault = given.text('initial-cluster') === defaultCluster;
   const stated = clusterOf(given.list('initial-cluster'), isJoining);

@@ -22,16 +22,13 @@ const mostStreams = 2 ** 32 - 1;
 
 /** @throws FlagFault */
 export function connectionsOf(given: Given): ConnectionFlags {
-  given.ignore('socket-reuse-address', 'a port can always be used again at once after a restart');
-  given.ignore('socket-reuse-port', 'each port belongs to one process');
   const msOf = (name: ValueName): number =>
     given.text(name).startsWith('-') ? 0 : given.duration(name, 0);
   const intervalMs = msOf('grpc-keepalive-interval');
   const timeoutMs = msOf('grpc-keepalive-timeout');
   return {
     keepalive: intervalMs > 0 && timeoutMs > 0 ? { intervalMs, timeoutMs } : null,
-    // etcd's default cuts off clients that do no harm. Floods of pings are limited in any case.
-    pingPauseMs: given.has('grpc-keepalive-min-time') ? msOf('grpc-keepalive-min-time') : 0,
+    pingPauseMs: msOf('grpc-keepalive-min-time'),
     maxStreams: given.count('max-concurrent-streams', 0, mostStreams) || mostStreams,
   };
 }

@@ -46,12 +46,6 @@ export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
   if (other !== undefined) {
     throw new FlagFault(`--${way} and --${other} both say who the members are: give one`);
   }
-  for (const name of ['discovery-fallback', 'discovery-proxy'] as const) {
-    given.ignore(name, 'there is no v2 discovery');
-  }
-  for (const name of ['dial-timeout', 'keepalive-time', 'keepalive-timeout'] as const) {
-    given.ignore(`discovery-${name}`, 'the client of the discovery service has its own times');
-  }
   if (way === 'discovery-endpoints') return serviceOf(given);
   if (given.text('discovery-token') !== '') {
     throw new FlagFault('--discovery-token needs --discovery-endpoints');

@@ -72,7 +72,9 @@ export class FlagReader {
    * Removes the spaces, line ends and quotes that a shell or systemd would have removed, and that `docker --env-file`
    * and Compose pass on. A path that exists stays as it is, because data may be there.
    */
-  cleaned(given: string, source: string): string {
+  cleaned(name: string, given: string, source: string): string {
+    // A password may begin and end with anything.
+    if (name === 'discovery-password' || name === 'discovery-user') return given;
     const trimmed = given.trim();
     const value = (/^(["'])(.*)\1$/s.exec(trimmed)?.[2] ?? trimmed).trim();
     const isHalfQuoted = /^["']|["']$/.test(value);

@@ -16,7 +16,8 @@ export const defaults = {
   'listen-peer-urls': 'http://127.0.0.1:2380',
   'initial-advertise-peer-urls': '',
   'initial-cluster': '',
-  'grpc-keepalive-min-time': '5s',
+  // etcd's 5s cut off clients that do no harm. Floods of pings are limited in any case.
+  'grpc-keepalive-min-time': '0',
   'grpc-keepalive-interval': '2h',
   'grpc-keepalive-timeout': '20s',
   'max-concurrent-streams': '4294967295',
@@ -25,17 +26,12 @@ export const defaults = {
   'discovery-endpoints': '',
   'discovery-token': '',
   'discovery-request-timeout': '5s',
-  'discovery-dial-timeout': '2s',
-  'discovery-keepalive-time': '2s',
-  'discovery-keepalive-timeout': '6s',
   'discovery-cacert': '',
   'discovery-cert': '',
   'discovery-key': '',
   'discovery-user': '',
   'discovery-password': '',
   discovery: '',
-  'discovery-fallback': 'exit',
-  'discovery-proxy': '',
 
   'initial-cluster-state': 'new',
   'initial-cluster-token': 'etcd-cluster',
@@ -43,8 +39,6 @@ export const defaults = {
   'cert-file': '',
   'key-file': '',
   'trusted-ca-file': '',
-  'client-cert-file': '',
-  'client-key-file': '',
   'client-crl-file': '',
   'client-cert-allowed-cn': '',
   'client-cert-allowed-hostname': '',
@@ -93,7 +87,6 @@ export const defaults = {
   'log-format': 'json',
   'log-outputs': 'default',
   'log-output': 'default',
-  'log-package-levels': '',
   'log-rotation-config-json': '',
 } as const;
 
@@ -103,8 +96,6 @@ export const switches = {
   rejoin: false,
   'force-new-cluster': false,
 
-  'socket-reuse-address': false,
-  'socket-reuse-port': false,
   'discovery-insecure-transport': true,
   'discovery-insecure-skip-tls-verify': false,
 

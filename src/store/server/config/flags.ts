@@ -42,8 +42,11 @@ export interface MemberFlags
 }
 
 /** @throws FlagFault naming the flag or variable that is wrong */
-export function parseMemberFlags(args: readonly string[], env: Environment): MemberFlags {
-  const given = readFlags(args, env);
+export const parseMemberFlags = (args: readonly string[], env: Environment): MemberFlags =>
+  memberFlagsOf(readFlags(args, env));
+
+/** @throws FlagFault naming the flag or variable that is wrong */
+export function memberFlagsOf(given: Given): MemberFlags {
   try {
     return flagsOf(given);
   } catch (error) {

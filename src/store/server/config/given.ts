@@ -41,6 +41,10 @@ export class Given {
     return this.#settings.has(name);
   }
 
+  all(): (readonly [name: string, value: string])[] {
+    return [...this.#settings].map(([name, { value }]) => [name, value]);
+  }
+
   text(name: FlagName): string {
     return this.#settings.get(name)?.value ?? String(allDefaults[name]);
   }

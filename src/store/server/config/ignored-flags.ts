@@ -7,6 +7,8 @@ const leases = 'leases of more than a minute always keep their age over election
 const versions = 'a new version starts to count when all members have it';
 const tracing = 'the store has metrics, and no traces';
 const v2 = 'the store has no v2 API';
+const discovery = 'the client of the discovery service has its own times';
+const gateway = 'the gateway needs no connection to its own member';
 const retired = 'etcd has no such setting any more';
 
 type Reasons = { readonly [name: string]: string };
@@ -24,6 +26,8 @@ export const ignoredSwitches: Reasons = {
   'enable-pprof': 'for a profile, start Node.js with --inspect or --cpu-prof',
   'enable-distributed-tracing': tracing,
   'enable-v2': v2,
+  'socket-reuse-address': 'a port can always be used again at once after a restart',
+  'socket-reuse-port': 'each port belongs to one process',
   ...{ force: retired, snapshot: retired, v: retired, vv: retired },
 };
 
@@ -46,6 +50,14 @@ export const ignoredValues: Reasons = {
   'distributed-tracing-instance-id': tracing,
   'distributed-tracing-sampling-rate': tracing,
   'distributed-tracing-service-name': tracing,
+  'log-package-levels': 'the whole log has one level: --log-level',
+  'client-cert-file': gateway,
+  'client-key-file': gateway,
+  'discovery-dial-timeout': discovery,
+  'discovery-keepalive-time': discovery,
+  'discovery-keepalive-timeout': discovery,
+  'discovery-fallback': v2,
+  'discovery-proxy': v2,
   'enable-v2v3': v2,
   'v2-deprecation': v2,
   proxy: v2,

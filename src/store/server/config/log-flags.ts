@@ -17,7 +17,6 @@ export function logFlagsOf(given: Given): LogFlags {
   if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
     given.ignore('logger', 'lines have the form of zap; --log-format console is for people');
   }
-  given.ignore('log-package-levels', 'the whole log has one level: --log-level');
   const logOutputs = outputsOf(given);
   return {
     logLevel: given.isOn('debug') ? 'debug' : levelOf(given),

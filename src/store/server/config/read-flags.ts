@@ -44,7 +44,7 @@ function* variablesIn(env: Environment, reader: FlagReader): Generator<Stated> {
     const variable = key.trim();
     if (!variable.startsWith('ETCD_') || isOfService.test(`${variable}=${given}`)) continue;
     const name = stableName(variable.slice(5).toLowerCase().replaceAll('_', '-'));
-    const value = isFlag(name) ? reader.cleaned(given, variable) : given.trim();
+    const value = isFlag(name) ? reader.cleaned(name, given, variable) : given.trim();
     // An empty one means none, as for etcd.
     if (value !== '') yield [name, value, variable];
   }
@@ -64,6 +64,6 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<Stated
     }
     const value = given ?? (isSwitch(name) ? 'true' : args[++at]);
     if (value === undefined) throw new FlagFault(`${source} needs a value`);
-    yield [name, reader.cleaned(value, source), source];
+    yield [name, reader.cleaned(name, value, source), source];
   }
 }

@@ -9,7 +9,7 @@ import { directoriesOf } from './directory-flags.ts';
 import type { FlagName, ValueName } from './flag-table.ts';
 import { FlagFault, unitsMs } from './flag-values.ts';
 import type { Given } from './given.ts';
-import { hostOf, isSecure } from './urls.ts';
+import { hostOf, isPeerUrl, isSecure } from './urls.ts';
 
 export interface TlsFlags {
   /** Null: no address for clients or metrics has TLS. */
@@ -66,12 +66,11 @@ function clientTlsOf(
   protocol: Protocol,
 ): CertificateFiles | null {
   const urls = [...listenClientUrls, ...listenMetricsUrls];
-  ignore(given, ['client-cert-file', 'client-key-file'], 'the gateway needs no connection');
   if (!urls.some(isSecure)) {
     ignore(given, ['auto-tls', 'cert-file', 'key-file'], 'no address for clients is https');
     return null;
   }
-  const files = filesOf('client', given, urls, advertiseClientUrls, protocol);
+  const files = filesOf('client', given, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
   // etcd forgets the authority with --auto-tls. The store keeps the check that it asks for.
   const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
   return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };

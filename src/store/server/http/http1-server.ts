@@ -22,6 +22,8 @@ interface Connection {
   readonly socket: Socket;
   readonly client: Client;
   openRequests: number;
+  /** The answer to the newest request. */
+  last?: ServerResponse;
 }
 
 export class Http1Server {
@@ -51,6 +53,7 @@ export class Http1Server {
       return void request.socket.destroy();
     }
     this.#events.onBusy(connection.socket);
+    connection.last = response;
     const answer = (): void => this.#answer(connection, request, response);
     // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
     if (response.socket === null) response.once('socket', () => setImmediate(answer));
@@ -72,11 +75,14 @@ export class Http1Server {
   /** Node.js has let go of the socket. */
   #onUpgrade(request: IncomingMessage, rest: Buffer): void {
     const connection = this.#connections.get(request.socket);
-    // Its answer would get between those to earlier requests.
-    if (connection === undefined || connection.openRequests > 0) {
-      return void request.socket.destroy();
+    if (connection === undefined) return void request.socket.destroy();
+    const { socket, client, last } = connection;
+    if (connection.openRequests > 0) {
+      // Its answer would get between those to earlier requests.
+      if (connection.openRequests > 1 || !last?.writableEnded) return void socket.destroy();
+      // With TLS, the client may have the last answer before Node.js says that it is sent.
+      return void last.once('close', () => socket.destroyed || this.#onUpgrade(request, rest));
     }
-    const { socket, client } = connection;
     // Java's client, for one, offers HTTP/2 in this way, and expects an ordinary answer otherwise.
     if (!isWebSocket(request)) {
       const again = Buffer.concat([withoutUpgrade(request), rest]);

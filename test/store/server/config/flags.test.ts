@@ -135,6 +135,7 @@ test('what is not supported or not right is refused by name', () => {
       /is a duration, such as 10m or 720h, and not soon$/,
     ],
     [['--data-dri', 'x'], {}, /^--data-dri is unknown: did you mean --data-dir\?$/],
+    [['--listen-peer-urls=http://h:1,https://h:1'], {}, /a port for http and another for https$/],
     [['--name'], {}, /^--name needs a value$/],
     [['n1'], {}, /^n1 is no flag$/],
     [

@@ -21,6 +21,7 @@ test('line ends, quotes and spaces around a value are left out, with a warning',
   const { name, dataDir, isWithoutSync } = parseMemberFlags([], empty);
   assert.deepEqual([name, dataDir, isWithoutSync], ['default', 'raftwright.data', true]);
   assert.ok(parse('--rejoin\r').isRejoining && parse('--rejoin', '\r').isRejoining);
+  assert.deepEqual(remarked(parse('--discovery-password= sec"ret"')), []);
   assert.throws(() => parseMemberFlags([], { ETCD_NAME: '"n1' }), /ETCD_NAME has a stray quote/);
 });
 

@@ -14,7 +14,7 @@ const peerPair = '--peer-cert-file=c --peer-key-file=k';
 test('certificates that a member makes are for all its addresses, and in its data directory', () => {
   const { clientTls, peerTls } = parse(`--auto-tls --data-dir=/data --self-signed-cert-validity=2
     --listen-client-urls=https://10.0.0.1:2379,https://[::1]:2379,https://[::1]:2378
-    --advertise-client-urls=https://db:2379`);
+    --advertise-client-urls=https://db:2379,https://:2379`);
   assert.equal(peerTls, null);
   assert.equal(clientTls?.pair?.key, '/data/fixtures/client/key.pem');
   assert.deepEqual(clientTls?.own, {
@@ -30,7 +30,7 @@ test('files take the place of certificates that a member makes', () => {
 
 test('empty values ask for nothing, and cause no line in the log', () => {
   const { clientTls, peerTls, undoneChecks, remarks } = parse(`--cert-file= --key-file=
-    --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-cert-file= --client-crl-file=
+    --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-crl-file=
     --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
     --cipher-suites= --tls-min-version= --tls-max-version= --self-signed-cert-validity=0`);
   assert.deepEqual([clientTls, peerTls, undoneChecks.size, remarks], [null, null, 0, []]);

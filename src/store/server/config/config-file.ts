@@ -48,6 +48,9 @@ const isList = /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|c
 /** In a file, etcd reads the number of a duration as nanoseconds. Raft's two times are milliseconds. */
 const isDuration = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
 
+/** The flags that say where the data is, or who may reach it. */
+const guarding = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
+
 /** @throws FlagFault with the file and the line */
 export function readConfigFile(file: string, reader: FlagReader): void {
   try {
@@ -113,7 +116,9 @@ function readSetting(path: string, node: YamlNode, source: string, reader: FlagR
     const remark = withoutEffect(source, 'the store knows no such setting', 'warn');
     const [section = '', key = ''] = path.split('.');
     const asFlag = { client: key, peer: `peer-${key}` }[section.replace('-transport-security', '')];
-    reader.noteUnknown(asFlag ?? name, source, remark);
+    // etcd 3.3 had `ca-file`, which old files still set.
+    if (key === 'ca-file') reader.remarks.push(remark);
+    else reader.noteUnknown(asFlag ?? name, source, remark, guarding);
   }
 }
 

@@ -18,17 +18,12 @@ export const isSwitch = (name: string): boolean =>
 /** etcd has several flags a second time, with the name from before they were stable. */
 export const stableName = (name: string): string => name.replace(/^experimental-/, '');
 
-/** The flag that a misspelled name probably means. etcd 3.3 had `peer-ca-file`, which old files still set. */
+/** The flag that a misspelled name probably means. */
 export const meantBy = (name: string): string | null =>
-  name.endsWith('-ca-file') && !name.includes('trust')
-    ? null
-    : nearest(
-        name,
-        names.filter((known) => !ignored.has(known)),
-      );
-
-/** The flags that say where the data is, or who may reach it. etcd passes over a mistake in their names. */
-const guarding = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
+  nearest(
+    name,
+    names.filter((known) => !ignored.has(known)),
+  );
 
 /** Each method throws a FlagFault that begins with the source. */
 export class FlagReader {
@@ -42,7 +37,9 @@ export class FlagReader {
    * @param source the flag or variable as it was given, or the file and line
    */
   take(name: string, given: string, source: string): void {
-    const value = isSwitch(name) ? switchValue(given, source) : given;
+    // Scripts use names such as ETCD_SNAPSHOT for their own values.
+    const isRead = Object.hasOwn(switches, name) || name === 'enable-v2';
+    const value = isRead ? switchValue(given, source) : given;
     if (name === 'feature-gates') return this.#takeGates(value, source);
     // A proxy of etcd would become a member with a keyspace of its own.
     if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {
@@ -54,15 +51,19 @@ export class FlagReader {
     this.remarks.push(withoutEffect(source, reason, level));
   }
 
-  /** Notes a variable or key that is no flag. Images and scripts have their own, such as ETCD_VERSION. */
-  noteUnknown(name: string, source: string, remark: Remark): void {
+  /**
+   * Notes a variable or key that is no flag. etcd passes over these, so running deployments have them.
+   *
+   * @param guarding the flags in whose names a mistake is refused
+   */
+  noteUnknown(name: string, source: string, remark: Remark, guarding: RegExp): void {
     const meant = meantBy(name);
     if (meant === null) return void this.remarks.push(remark);
     if (guarding.test(meant)) this.#strangers.push({ source, meant });
     this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': meant } });
   }
 
-  /** Refuses an unknown name that looks like a flag which guards something, unless that flag is set too. */
+  /** Refuses an unknown name that looks like a guarding flag, unless that flag is set too. */
   checkSpelling(): void {
     const wrong = this.#strangers.find(({ meant }) => !this.settings.has(meant));
     if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);

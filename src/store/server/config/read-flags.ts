@@ -22,13 +22,14 @@ export function readFlags(args: readonly string[], env: Environment): Given {
   if (file !== undefined) readConfigFile(file, reader);
   for (const [name, value, source] of stated) {
     if (name === 'config-file') continue;
-    if (file !== undefined && !ownFlags.includes(name)) {
-      reader.remarks.push(withoutEffect(source, `the settings come from ${file}`, 'warn'));
-    } else if (isFlag(name)) reader.take(name, value, source);
-    else {
+    if (isFlag(name)) {
+      if (file === undefined || ownFlags.includes(name)) reader.take(name, value, source);
+      else reader.remarks.push(withoutEffect(source, `the settings come from ${file}`, 'warn'));
+    } else if (file === undefined) {
       const fields = { 'environment-variable': source };
       const msg = 'unrecognized environment variable';
-      reader.noteUnknown(name, source, { level: 'warn', msg, fields });
+      // Images have many variables of their own that look like flags, such as ETCD_CONF_FILE.
+      reader.noteUnknown(name, source, { level: 'warn', msg, fields }, /^data-dir$/);
     }
   }
   reader.checkSpelling();
@@ -56,6 +57,9 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<Stated
     // Go ends flags at `--`, and a script with Windows line ends leaves a carriage return.
     if (at + 1 === args.length && /^(?:--|\r)$/.test(arg)) return;
     const [, asGiven, given] = /^--?([^-=][^=]*?)\r?(?:=(.*))?$/s.exec(arg) ?? [];
+    if (at === 0 && (arg === 'gateway' || arg === 'grpc-proxy')) {
+      throw new FlagFault(`the store has no ${arg} command: that of etcd works with it`);
+    }
     if (asGiven === undefined) throw new FlagFault(`${arg} is no flag`);
     const [name, source] = [stableName(asGiven), `--${asGiven}`];
     if (!isFlag(name)) {

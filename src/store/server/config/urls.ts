@@ -12,9 +12,12 @@ const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
-/** Without spaces around it, and with the scheme in lower case. */
+/** Without spaces around it or brackets around an IPv4 address, and with the scheme in lower case. */
 export const tidy = (url: string): string =>
-  url.trim().replace(/^\w+:/, (scheme) => scheme.toLowerCase());
+  url
+    .trim()
+    .replace(/^\w+:/, (scheme) => scheme.toLowerCase())
+    .replace(/(?<=^https?:\/\/)\[([\d.]+)]/, '$1');
 
 /** Port 0 stands for any free one. */
 export function socketAddressOf(url: string): SocketAddress {

@@ -54,6 +54,7 @@ peer-transport-security:
   <<: *tls
   cert-file: peer.crt
   allowed-cn: []
+  ca-file:
 log-outputs: [stderr]
 `;
 

@@ -136,6 +136,7 @@ test('what is not supported or not right is refused by name', () => {
     ],
     [['--data-dri', 'x'], {}, /^--data-dri is unknown: did you mean --data-dir\?$/],
     [['--listen-peer-urls=http://h:1,https://h:1'], {}, /a port for http and another for https$/],
+    [['grpc-proxy', 'start'], {}, /^the store has no grpc-proxy command/],
     [['--name'], {}, /^--name needs a value$/],
     [['n1'], {}, /^n1 is no flag$/],
     [

@@ -37,9 +37,16 @@ test('a fault names the variable that has caused it', () => {
   assert.throws(() => parseMemberFlags([], env), /: ETCD_MAX_TXN_OPS: --max-txn-ops is a whole/);
 });
 
-test('a variable that looks like a flag may be that of a script which sets the flag', () => {
-  const env = { ETCD_DATADIR: '/data', ETCD_PEER_CA_FILE: 'ca.crt' };
+test('a variable that looks like a flag may be that of a script', () => {
+  const env = { ETCD_DATADIR: '/data', ETCD_CONF_FILE: '/x', ETCD_SNAPSHOT: '/backup.db' };
   assert.equal(parseMemberFlags(['--data-dir=/data'], env).dataDir, '/data');
+});
+
+test('an IPv4 address may have the brackets that templates add for IPv6', () => {
+  const { listenClientUrls } = parse(
+    '--listen-client-urls=http://[10.0.0.1]:2379,http://[::1]:2379',
+  );
+  assert.deepEqual(listenClientUrls, ['http://10.0.0.1:2379', 'http://[::1]:2379']);
 });
 
 test('numbers and durations are those of Go', () => {

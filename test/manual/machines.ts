@@ -98,7 +98,8 @@ export class Machine {
   async #administer(command: string): Promise<void> {
     const last = command.split(' ').at(-1) ?? '';
     if (command === 'systemctl stop raftwright') await this.stop('SIGTERM');
-    else if (/^systemctl (start|enable --now)( --no-block)? raftwright$/.test(command)) this.#start();
+    else if (/^systemctl (start|enable --now)( --no-block)? raftwright$/.test(command))
+      this.#start();
     else if (command === 'systemctl restart raftwright') await this.#restart();
     else if (command === 'journalctl -u raftwright') await this.#member?.until(isReady);
     else if (command.startsWith('git clone ')) symlinkSync(repositoryFile(''), last);

@@ -5,6 +5,7 @@
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import type { FlagValues } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { shellWord } from '../../common/shell-word.ts';
 import { canonicalEdn, EdnError, readEdn } from '../checker/edn.ts';
 import {
   type CheckResult,
@@ -116,13 +117,8 @@ function told({ initialValue, ignoreNullReads }: RegisterRules): string {
   const conditions = [
     ...(value === null
       ? []
-      : [`every key held ${value} at first (--initial-value ${quoted(value)})`]),
+      : [`every key held ${value} at first (--initial-value ${shellWord(value)})`]),
     ...(ignoreNullReads === true ? ['reads of nil tell nothing (--ignore-nil-reads)'] : []),
   ];
   return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/bench.md.`;
-}
-
-/** As a shell takes it. */
-function quoted(value: string): string {
-  return /^[\w.-]+$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`;
 }

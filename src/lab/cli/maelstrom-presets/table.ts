@@ -1,6 +1,7 @@
 /** Prints the results: a few lines after each run, and a table at the end. */
 
 import { join, relative } from 'node:path';
+import { shellWord } from '../../../common/shell-word.ts';
 import { plural } from '../../pages/report/words.ts';
 import { raftwright } from './command.ts';
 import { isAtLimit, isGood, type Outcome } from './outcome.ts';
@@ -63,11 +64,11 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
 function whereToLook({ directory, historyName, workload }: Outcome): string[] {
   if (directory === null) return [];
   if (historyName === null) return [`  ${shown(directory)}`];
-  const program = inShell(shown(raftwright));
-  const run = inShell(shown(directory));
+  const program = shellWord(shown(raftwright));
+  const run = shellWord(shown(directory));
   return [
     `  ${shown(directory)}`,
-    `  judge it again: ${program} check -w ${workload} ${inShell(shown(join(directory, historyName)))}`,
+    `  judge it again: ${program} check -w ${workload} ${shellWord(shown(join(directory, historyName)))}`,
     `  make a report:  ${program} report ${run}`,
   ];
 }
@@ -125,9 +126,4 @@ function sum(numbers: readonly number[]): number {
 function shown(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere.startsWith('..') ? path : fromHere;
-}
-
-/** A path as a shell takes it. */
-function inShell(path: string): string {
-  return /^[\w./:@%+=-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

@@ -9,7 +9,8 @@ import { bindingOf, isBefore, type Position } from '../../identity/record.ts';
 import { readState } from '../../identity/state-file.ts';
 import { examineStore } from '../../storage/examine.ts';
 import { nodeDisk } from '../../storage/index.ts';
-import { type Bootstrap, membersFile } from '../../store/server/cluster/bootstrap.ts';
+import type { Bootstrap } from '../../store/server/cluster/bootstrap.ts';
+import { membersFile } from '../../store/server/directory/files.ts';
 
 export interface Copy {
   readonly path: string;

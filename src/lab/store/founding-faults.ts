@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { nextInteger } from '../../raft/index.ts';
-import { membersFile } from '../../store/server/cluster/bootstrap.ts';
+import { membersFile } from '../../store/server/directory/files.ts';
 import { runClone } from './clones.ts';
 import { isKnownOld, type MemberCopy, takeCopy } from './copying.ts';
 import type { IdentityFault } from './fault-kinds.ts';

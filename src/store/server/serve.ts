@@ -341,7 +341,7 @@ class Running implements Omit<RunningMember, 'ready'> {
       ...bootstrap,
       replica,
       machine: this.#machine,
-      firstPeerURLs: flags.initialCluster,
+      firstPeerURLs: new Map(bootstrap.etcdPeerURLs ?? flags.initialCluster),
     });
     const services = new Services({
       ...{ member, flags, clock: this.#tasks, log, signedTokens },

@@ -7,12 +7,18 @@ import { createHash } from 'node:crypto';
 
 const mark = ' restored as ';
 
-/** @param origin all that the state of the cluster depends on. It is the same for all members */
-export function restoredCluster(token: string, origin: readonly unknown[]): string {
+/** etcd does not keep its token, and its members need not have the same. So this name fits every token. */
+const continued = 'etcd continued as ';
+
+/**
+ * @param token null for a cluster that continues that of etcd
+ * @param origin all that the state of the cluster depends on. It is the same for all members
+ */
+export function restoredCluster(token: string | null, origin: readonly unknown[]): string {
   const id = createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 12);
-  return token + mark + id;
+  return (token === null ? continued : token + mark) + id;
 }
 
 /** Whether a cluster has this token, restored or not. */
 export const hasToken = (cluster: string, token: string): boolean =>
-  cluster === token || cluster.startsWith(token + mark);
+  cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continued);

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { identityFile } from '../../../storage/identity.ts';
+import { isOfEtcd } from '../takeover/etcd-data.ts';
 import { RestoreFault } from './restoring.ts';
 
 /** It is named like a snapshot, so that a log store of any version refuses the directory, too. */
@@ -11,7 +12,10 @@ export const barrier = 'restore-was-interrupted.snapshot';
 /** @throws RestoreFault when a restore has begun in this directory, and is not complete */
 export function checkNotInterrupted(path: string): void {
   if (!existsSync(join(path, barrier)) || existsSync(join(path, identityFile))) return;
+  const remedy = isOfEtcd(path)
+    ? "take etcd's data over again"
+    : 'empty the directory, and restore again';
   throw new RestoreFault(
-    `${path} holds a restore that is not complete. Unless that still runs, empty the directory, and restore again`,
+    `${path} holds a restore that is not complete. Unless that still runs, ${remedy}`,
   );
 }

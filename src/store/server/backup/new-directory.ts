@@ -25,6 +25,7 @@ import { FileStore, nodeDisk } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
+import { memberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import { barrier, checkNotInterrupted } from './interrupted.ts';
@@ -61,7 +62,7 @@ export function writeBesideEtcd<Result>(
     if (existsSync(join(path, barrier)) && !hasStore(path)) {
       removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
     }
-    const present = storeFilesIn(path).join(', ');
+    const present = memberFiles(path);
     if (present !== '') {
       throw new RestoreFault(
         `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +

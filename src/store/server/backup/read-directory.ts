@@ -46,7 +46,7 @@ export async function readDirectory(
   disk: Disk,
   directory: string,
   onProgress: OnProgress,
-): Promise<RestoredState> {
+): Promise<RestoredState & { readonly isRaisePending: boolean }> {
   const { node, cluster } = await readIdentity(disk);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
   const state = new CopiedState(join(disk.path, stateDirectory), directory, onProgress);
@@ -64,7 +64,9 @@ export async function readDirectory(
     }
     const { index, term } = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
     const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
-    return await restoredFrom(state, old.keyspace, old.access.save(), `${name}-${term}-${index}`);
+    const source = `${name}-${term}-${index}`;
+    const restored = await restoredFrom(state, old.keyspace, old.access.save(), source);
+    return { ...restored, isRaisePending: old.isRaisePending };
   } catch (error) {
     await state.close();
     throw error;

@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { canCheck } from '../auth/passwords.ts';
 import { statedAddresses } from '../cluster/bootstrap.ts';
+import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hasStore, isSameDirectory } from '../directory/files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
@@ -48,10 +49,9 @@ export interface RestoreReport {
 /** @throws RestoreFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
 export async function restore(options: RestoreOptions, given: MemberFlags): Promise<RestoreReport> {
   const { source, bumpRevision = null, onProgress } = options;
-  const { name, advertisePeerUrls, dataDir } = given;
-  const alone = new Map([[name, advertisePeerUrls]]);
+  const { dataDir } = given;
   const flags = given.forcesNewCluster
-    ? { ...given, initialCluster: alone, discovery: null }
+    ? { ...given, initialCluster: clusterOfOne(given), discovery: null }
     : given;
   const isDirectory = source !== '-' && statSync(source).isDirectory();
   // After a takeover, the files of the store are the newer ones.
@@ -96,26 +96,31 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
   const isContinued = !forcesNewCluster && (isBeside || isSameDirectory(source, etcdDataDir));
   if (!isContinued) checkHasMembers(flags);
   return readEtcdDirectory(source, walDir, onProgress, ({ load, ...etcd }) => {
-    const initialCluster = isContinued
-      ? continuedCluster(etcd.voters, flags)
-      : flags.initialCluster;
+    const initialCluster = isContinued ? continuedCluster(etcd, flags) : flags.initialCluster;
     const isComplete =
-      etcd.voters.length === 1 || etcd.voters.every((it) => initialCluster.has(it.name));
+      !etcd.isOfLearner &&
+      (etcd.voters.length === 1 || etcd.voters.every((it) => initialCluster.has(it.name)));
     const { bumpRevision = isContinued || isComplete ? 0 : null } = options;
     const sortBytes = sortBytesOf(flags.memory.budgetBytes);
     return (isBeside ? writeBesideEtcd : writeNewDirectory)(dataDir, async (path) => {
       const state = await load({ directory: join(path, stateDirectory), sortBytes, onProgress });
-      return { etcd, ...(await found(path, state, bumpRevision, { ...flags, initialCluster })) };
+      const members = { ...flags, initialCluster };
+      return { etcd, ...(await found(path, state, bumpRevision, members, isContinued)) };
     });
   });
 }
 
-/** Makes a state the first one of a new cluster, and closes its files. */
+/**
+ * Makes a state the first one of a new cluster, and closes its files.
+ *
+ * @param isContinued the members are those of etcd, which ignores the token and `--initial-cluster` after its first start
+ */
 export async function found(
   path: string,
   state: RestoredState,
   bumpRevision: number | null,
   { name, initialCluster, clusterToken }: MemberFlags,
+  isContinued = false,
 ): Promise<RestoreReport> {
   const { machine, access, source, keyCount } = state;
   const from = machine.keyspace.revision;
@@ -126,12 +131,14 @@ export async function found(
   machine.beginRestore(access, pending);
   // A member that was restored with other options would have a different state at the same log index.
   const members = [...initialCluster.keys()].sort();
-  const cluster = restoredCluster(clusterToken, [source, bumpRevision, members, pending]);
+  const origin = [source, bumpRevision, members, pending];
+  const cluster = restoredCluster(isContinued ? null : clusterToken, origin);
   const bootstrap = {
     cluster,
     node: name,
     first: members,
     addresses: statedAddresses(initialCluster),
+    ...(isContinued && members.length > 1 && { etcdPeerURLs: [...initialCluster] }),
   };
   await writeLogStore(path, bootstrap, state).finally(() => state.files.close());
   const lockedOut = access.users

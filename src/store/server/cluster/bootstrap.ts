@@ -12,7 +12,7 @@ import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
-import { replaceFile } from '../directory/files.ts';
+import { membersFile, replaceFile } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
 import { wait } from '../state/pauses.ts';
@@ -39,6 +39,8 @@ export interface Bootstrap {
   readonly addresses: { readonly [node: string]: string };
   /** Whether each of these addresses uses TLS. In earlier versions, either all or none do. */
   readonly isSecure?: { readonly [node: string]: boolean };
+  /** The first members and their URLs, if they are from the data of etcd. They replace `--initial-cluster`. */
+  readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
   readonly isRemoved?: boolean;
   /** The cluster's level: see levels.ts. */
   readonly level?: number;
@@ -52,8 +54,6 @@ export interface Published {
   /** How often the member has rejoined with a new data directory. */
   readonly generation: number;
 }
-
-export const membersFile = 'members.json';
 
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 250;
@@ -170,10 +170,10 @@ export const statedAddresses = (
 
 /**
  * `restore` has decided who the members of a new cluster are. Until the first start, which stores a
- * level, their addresses may still change.
+ * level, their addresses may still change, unless they are from the data of etcd.
  */
 function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): Bootstrap | null {
-  if (stored === null || stored.level !== undefined) return stored;
+  if (stored === null || stored.level !== undefined || stored.etcdPeerURLs) return stored;
   const isMember = ([node]: readonly [string, string]): boolean => stored.first.includes(node);
   const addresses = Object.fromEntries(Object.entries(stated).filter(isMember));
   return { ...stored, addresses: { ...stored.addresses, ...addresses } };
@@ -199,7 +199,8 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   );
 }
 
-function readBootstrap(flags: MemberFlags): Bootstrap | null {
+/** Null if the directory has none. */
+export function readBootstrap(flags: MemberFlags): Bootstrap | null {
   const path = join(flags.dataDir, membersFile);
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as Bootstrap;

@@ -4,9 +4,8 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
 import { identityDraft, identityFile } from '../../../storage/identity.ts';
-import { removeAll, storeFilesIn } from '../directory/files.ts';
+import { membersFile, removeAll, storeFilesIn } from '../directory/files.ts';
 import { removeLogDirectory } from '../directory/log-directory.ts';
-import { membersFile } from './bootstrap.ts';
 
 /** Other files, such as certificates, stay. */
 export function discardStore(directory: string): void {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { MemberFlags } from '../config/flags.ts';
+import { membersFile } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
-import { membersFile } from './bootstrap.ts';
 import { membersInDns } from './dns-discovery.ts';
 import { membersAtService } from './service-discovery.ts';
 

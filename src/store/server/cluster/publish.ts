@@ -24,7 +24,8 @@ export interface PublishOptions {
 export function publish({ member, flags, clock, log, hasEnded, onReady }: PublishOptions): void {
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
-  const publication = { node, name, clientURLs, peerURLs: initialCluster.get(flags.founder) };
+  const peerURLs = member.firstPeerURLs.get(flags.founder) ?? initialCluster.get(flags.founder);
+  const publication = { node, name, clientURLs, peerURLs };
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {
     if (hasEnded()) return;

@@ -69,13 +69,21 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
     listenPeerUrls,
     advertisePeerUrls,
     isPeerUrlGuessed: peers.length === 0 && !stated.has(name) && listenPeerUrls.some(isWildcard),
-    initialCluster: isStated && stated.has(name) ? stated : new Map([[name, advertisePeerUrls]]),
+    initialCluster:
+      isStated && stated.has(name) ? stated : clusterOfOne({ name, advertisePeerUrls }),
     founder: name,
     discovery,
     isJoining,
     socketMode: 0o777 & ~process.umask(),
   };
 }
+
+/** The `initialCluster` of a member that is the only one. */
+export const clusterOfOne = ({
+  name,
+  advertisePeerUrls,
+}: Pick<AddressFlags, 'name' | 'advertisePeerUrls'>): AddressFlags['initialCluster'] =>
+  new Map([[name, advertisePeerUrls]]);
 
 const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
 

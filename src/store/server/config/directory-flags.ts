@@ -1,6 +1,8 @@
 /** The flags that say where a member's data is. */
 
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
+import { identityFile } from '../../../storage/identity.ts';
+import { snapshotFileSuffix } from '../../../storage/snapshot-file.ts';
 import { defaults } from './flag-table.ts';
 import type { Given } from './given.ts';
 
@@ -17,10 +19,8 @@ export interface DirectoryFlags {
 export function directoriesOf(given: Given): DirectoryFlags {
   const named = given.has('data-dir') ? given.text('data-dir') : '';
   const etcdDataDir = named || `${given.text('name')}.etcd`;
-  const isRestoredThere = (): boolean =>
-    !existsSync(defaults['data-dir']) && isOfStore(etcdDataDir);
   return {
-    dataDir: named || (isRestoredThere() ? etcdDataDir : defaults['data-dir']),
+    dataDir: named || (isOfStore(etcdDataDir) ? etcdDataDir : defaults['data-dir']),
     etcdDataDir,
     walDir: given.text('wal-dir') || null,
     forcesNewCluster: given.isOn('force-new-cluster'),
@@ -30,7 +30,9 @@ export function directoriesOf(given: Given): DirectoryFlags {
 /** While a directory is being restored or replaced, it has a name that ends like that of a snapshot. */
 function isOfStore(directory: string): boolean {
   try {
-    return readdirSync(directory).some((name) => /^store\.json$|\.snapshot$/.test(name));
+    return readdirSync(directory).some(
+      (name) => name === identityFile || name.endsWith(snapshotFileSuffix),
+    );
   } catch {
     return false;
   }

@@ -12,8 +12,15 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { stateFile } from '../../../identity/index.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { nodeDisk } from '../../../storage/node-disk.ts';
+import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
+import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
+import { stateDirectory } from '../state/state-directory.ts';
+
+/** See cluster/bootstrap.ts. */
+export const membersFile = 'members.json';
 
 /** The names in a directory, in order. One that does not exist has none. */
 export function namesIn(directory: string): string[] {
@@ -27,11 +34,17 @@ export function namesIn(directory: string): string[] {
 
 export const hasStore = (directory: string): boolean => existsSync(join(directory, identityFile));
 
-const storeFile = /^((store|cluster|members)\.json|state|\d{10,}\.(wal|snapshot))$/;
+/** The names of the segments of the store's log. */
+export const segmentsIn = (directory: string): string[] =>
+  segmentNumbers(namesIn(directory)).map(segmentName);
+
+const fixedNames: readonly string[] = [identityFile, stateFile, membersFile, stateDirectory];
 
 /** The names of the files that hold a member's state. Certificates and the files of etcd are not among them. */
-export const storeFilesIn = (directory: string): string[] =>
-  namesIn(directory).filter((name) => storeFile.test(name));
+export const storeFilesIn = (directory: string): string[] => [
+  ...segmentsIn(directory),
+  ...namesIn(directory).filter((name) => fixedNames.includes(name) || isSnapshotFile(name)),
+];
 
 export function removeAll(directory: string, names: readonly string[]): void {
   for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });

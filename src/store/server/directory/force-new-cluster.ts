@@ -11,6 +11,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { nodeDisk } from '../../../storage/index.ts';
 import { readDirectory } from '../backup/read-directory.ts';
 import { found } from '../backup/restore.ts';
+import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../log/logger.ts';
 import { stateDirectory } from '../state/state-directory.ts';
@@ -37,7 +38,7 @@ const mark = 'force-new-cluster-was-set';
 
 /** @throws Error when the directory is damaged or in use. It is then as before */
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
-  const { dataDir, name, advertisePeerUrls, forcesNewCluster } = flags;
+  const { dataDir, forcesNewCluster } = flags;
   if (forcesNewCluster === existsSync(join(dataDir, mark))) {
     const remedy = 'remove the flag. It acts again after a start without it';
     if (forcesNewCluster) log('warn', '--force-new-cluster acts only once', { remedy });
@@ -53,8 +54,8 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
         path === dataDir ? { ...nodeDisk(path), acquire: async () => {} } : nodeDisk(path),
       );
       const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
-      const alone = { ...flags, initialCluster: new Map([[name, advertisePeerUrls]]) };
-      const { cluster, from } = await found(parts, state, 0, alone);
+      const alone = { ...flags, initialCluster: clusterOfOne(flags) };
+      const { cluster, from } = await found(parts, state, state.isRaisePending ? null : 0, alone);
       replaceFile(join(parts, mark), '');
       advance(dataDir, 'writing', 'complete');
       log('warn', 'this member is now a cluster of its own', { cluster, revision: from });

@@ -8,14 +8,14 @@ import { join, relative, resolve } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
 import { identityDraft, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, nodeDisk } from '../../../storage/index.ts';
-import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
 import { RestoreFault } from '../backup/restoring.ts';
 import {
   hasStore,
   isSameDirectory,
-  namesIn,
   removeAll,
   replaceFile,
+  segmentsIn,
+  storeFilesIn,
   sync,
   whileLocked,
 } from './files.ts';
@@ -23,7 +23,7 @@ import {
 /** In the data directory: the path of the log's directory, and a line feed. */
 const logPointer = 'log-directory';
 
-/** In the log's directory: the path of the data directory. Only messages use it. */
+/** In the log's directory: the path of the data directory. */
 const dataPointer = 'data-directory';
 
 function pointerIn(directory: string, name: string): string | null {
@@ -34,13 +34,30 @@ function pointerIn(directory: string, name: string): string | null {
 /** The data directory whose log is in this directory, or null. */
 export const dataDirectoryOf = (walDir: string): string | null => pointerIn(walDir, dataPointer);
 
-const segmentsIn = (directory: string): string[] =>
-  segmentNumbers(namesIn(directory)).map(segmentName);
+/** Another data directory that uses the log in `walDir`, such as the original of a copy. Null if there is none. */
+function otherOwner(dataDir: string, walDir: string): string | null {
+  const owner = dataDirectoryOf(walDir);
+  if (owner === null || isSameDirectory(owner, dataDir)) return null;
+  const isUsed = isSameDirectory(pointerIn(owner, logPointer) ?? owner, walDir);
+  return isUsed && segmentsIn(walDir).length > 0 ? owner : null;
+}
+
+/** The paths of all files of a member, as words for a shell. Those of etcd may be beside them. */
+export function memberFiles(dataDir: string): string {
+  const walDir = pointerIn(dataDir, logPointer);
+  const paths = storeFilesIn(dataDir).map((name) => join(dataDir, name));
+  if (walDir !== null) {
+    const segments = otherOwner(dataDir, walDir) === null ? segmentsIn(walDir) : [];
+    paths.push(join(dataDir, logPointer), ...segments.map((name) => join(walDir, name)));
+  }
+  return paths.map(shellWord).join(' ');
+}
 
 const missingLog = (dataDir: string, walDir: string): RestoreFault =>
   new RestoreFault(
     `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
-      `--wal-dir that has it. If it is lost, empty ${dataDir}, and start the member with --rejoin`,
+      '--wal-dir that has it. If it is lost, start the member with --rejoin after you have moved ' +
+      `these files away: ${memberFiles(dataDir)}`,
   );
 
 /**
@@ -82,7 +99,7 @@ export function logStoreDisk(dataDir: string, diskOf: (path: string) => Disk = n
 export function removeLogDirectory(dataDir: string): void {
   const walDir = pointerIn(dataDir, logPointer);
   if (walDir === null) return;
-  removeAll(walDir, segmentsIn(walDir));
+  if (otherOwner(dataDir, walDir) === null) removeAll(walDir, segmentsIn(walDir));
   sync(walDir);
   removeAll(dataDir, [logPointer]);
 }
@@ -95,14 +112,25 @@ export function removeLogDirectory(dataDir: string): void {
  */
 export async function placeLog(dataDir: string, walDir: string | null): Promise<void> {
   const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
-  if (resolve(from) === resolve(to) || isSameDirectory(from, to)) return;
+  const isHome = (path: string): boolean =>
+    resolve(path) === resolve(dataDir) || isSameDirectory(path, dataDir);
+  const stays = resolve(from) === resolve(to) || isSameDirectory(from, to);
+  // If the data directory was moved or copied, the log's directory names another one.
+  if (stays && (isHome(to) || isHome(dataDirectoryOf(to) ?? to))) return;
   await whileLocked(dataDir, async () => {
-    const isHome = (path: string): boolean => isSameDirectory(path, dataDir);
+    const owner = otherOwner(dataDir, to);
+    if (owner !== null) {
+      throw new Error(
+        `${to} has a log that does not belong to ${dataDir}, but to ${owner}. A copy of a data ` +
+          `directory needs a copy of the log in its own --wal-dir. If it replaces ${owner}, move that away`,
+      );
+    }
     const isThere = await hasLogOf(dataDir, to);
-    if (!isHome(from) && (await hasLogOf(dataDir, from))) {
+    const isLeft = !stays && !isHome(from) && otherOwner(dataDir, from) === null;
+    if (isLeft && (await hasLogOf(dataDir, from))) {
       throw new Error(
         `the log of ${dataDir} is in ${from}. Start the member with --wal-dir ${shellWord(from)}, or ` +
-          `move the log: mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
+          `move the log: mkdir -p ${shellWord(to)} && mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
       );
     }
     if (!isThere && segmentsIn(to).length > 0) {

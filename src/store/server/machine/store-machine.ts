@@ -108,6 +108,11 @@ export class StoreMachine
     return this.#pendingRestore !== undefined;
   }
 
+  /** Whether the end of that restore raises the revision. */
+  get isRaisePending(): boolean {
+    return this.#pendingRestore?.raisesRevision === true;
+  }
+
   /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
     this.#roster.raise({ level: neededLevels.get(commandKinds.finishRestore) ?? 0, members: [] });

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
 import { identityFile } from '../../../storage/identity.ts';
+import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hasStore, namesIn } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
@@ -19,18 +20,19 @@ export function etcdSegments(directory: string, walDir: string | null): string[]
   return named.length > 0 ? named : segmentsIn(join(directory, 'member', 'wal'));
 }
 
-/** Whether a directory has etcd's database or log. */
+/** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */
 export const isOfEtcd = (directory: string): boolean =>
-  namesIn(join(directory, 'member')).some((name) => name === 'snap' || name === 'wal');
+  namesIn(join(directory, 'member')).includes('snap') || etcdSegments(directory, null).length > 0;
 
 /**
  * With an empty keyspace, clients would conclude that everything was deleted.
  *
- * @throws Error when etcd has data at these flags, and the store has none
+ * @throws Error when etcd has data at these flags, and this member has none
  */
 export function checkEtcdData(flags: MemberFlags, log: Log): void {
   const { dataDir, etcdDataDir, walDir } = flags;
-  if (hasStore(dataDir)) return noteNewerData(flags, log);
+  if (hasStore(dataDir) && !(isOfEtcd(etcdDataDir) && isOfAnother(flags)))
+    return noteNewerData(flags, log);
   const directory = [etcdDataDir, dataDir].find(isOfEtcd);
   if (directory !== undefined) {
     throw new Error(
@@ -43,6 +45,12 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
     `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database. Correct ` +
       '--data-dir. To start without that data, move the log away',
   );
+}
+
+/** Without `--data-dir`, all members have the same directory, while etcd has one for each name. */
+function isOfAnother(flags: MemberFlags): boolean {
+  const stored = flags.dataDir === flags.etcdDataDir ? null : readBootstrap(flags);
+  return stored !== null && (stored.published?.name ?? stored.node) !== flags.name;
 }
 
 /** Somebody has gone back to etcd after a takeover, or has tried the store while etcd ran. */
@@ -62,14 +70,12 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
 
 /** It needs no addresses or certificates, because the members are in etcd's data. */
 function commandFor(directory: string, flags: MemberFlags): string {
-  const { dataDir, walDir, name, clusterToken, forcesNewCluster } = flags;
+  const { walDir, name, clusterToken, forcesNewCluster } = flags;
   const words = [
     ...['raftwright', 'restore', directory.replace(/^-/, './-'), `--name=${name}`],
-    // With this flag, etcd's default directory would no longer be that of the member.
-    ...(dataDir === flags.etcdDataDir ? [`--data-dir=${dataDir}`] : []),
+    `--data-dir=${directory}`,
     ...(walDir === null ? [] : [`--wal-dir=${walDir}`]),
-    `--initial-cluster-token=${clusterToken}`,
-    ...(forcesNewCluster ? ['--force-new-cluster'] : []),
+    ...(forcesNewCluster ? [`--initial-cluster-token=${clusterToken}`, '--force-new-cluster'] : []),
   ];
   return words.map(shellWord).join(' ');
 }

@@ -23,6 +23,8 @@ import { EtcdRequests } from './etcd-requests.ts';
 
 export interface EtcdDirectory {
   readonly voters: readonly EtcdMember[];
+  /** Whether the directory is that of a learner. Its log may lack acknowledged writes. */
+  readonly isOfLearner: boolean;
   /** The last entry of the log. */
   readonly last: Position;
   /** How many entries are in the log alone. Negative if the database is ahead. */
@@ -100,6 +102,7 @@ function opened(
         await requests.apply(entry);
         await pause();
       }
+      requests.checkDropped();
       if (requests.isCorrupt) {
         throw new RestoreFault(
           'etcd has the alarm CORRUPT: the keys of its members differ. Choose a member that you ' +
@@ -119,6 +122,7 @@ function opened(
   };
   return {
     voters: [...members.values()].filter(({ isLearner }) => !isLearner),
+    isOfLearner: members.get(id)?.isLearner === true,
     last: log.last,
     lateEntries: log.last.index - applied,
     isTorn: log.isTorn,

@@ -4,6 +4,7 @@ import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Backup } from '../backup/read-backup.ts';
 import { RestoreFault } from '../backup/restoring.ts';
+import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { EtcdEntry } from './etcd-log.ts';
 
@@ -22,28 +23,52 @@ const change = new MessageType<{ type: number; member: bigint; context: string }
 
 const changeTypes = { addVoter: 0, remove: 1, update: 2, addLearner: 3 } as const;
 
-function parse(json: Buffer): EtcdMember {
+/** A member in the database, or in a change. */
+type Stated = EtcdMember & { readonly isPromote: boolean };
+
+function parse(json: Buffer): Stated {
   try {
-    const { name, peerURLs, isLearner } = JSON.parse(json.toString()) as Partial<EtcdMember>;
-    return { name: name ?? '', peerURLs: [...(peerURLs ?? [])], isLearner: isLearner === true };
+    const { name, peerURLs, isLearner, isPromote } = JSON.parse(json.toString()) as Partial<Stated>;
+    return {
+      name: name ?? '',
+      peerURLs: [...(peerURLs ?? [])],
+      isLearner: isLearner === true,
+      isPromote: isPromote === true,
+    };
   } catch {
     throw new RestoreFault("etcd's list of members is damaged");
   }
 }
 
-/** By their IDs in hexadecimal digits. */
+/**
+ * By their IDs in hexadecimal digits. The log also has the changes that etcd has refused. (etcd,
+ * `ValidateConfigurationChange`)
+ */
 export function membersOf(backup: Backup, entries: Iterable<EtcdEntry>): Map<string, EtcdMember> {
   const members = new Map([...backup.entries('members')].map(([id, json]) => [id, parse(json)]));
+  const removed = new Set([...backup.entries('members_removed')].map(([id]) => id));
+  // etcd may have refused these for its --max-learners, so their addresses count as free.
+  const extraLearners = new Set<string>();
   for (const entry of entries) {
     if (entry.type !== 1) continue;
     const { type, member, context } = change.decode(Buffer.from(entry.data, 'latin1'));
     const id = member.toString(16);
-    if (type === changeTypes.remove) members.delete(id);
-    else if (context !== '') {
-      const given = parse(Buffer.from(context, 'latin1'));
-      const known = members.get(id) ?? given;
-      if (type === changeTypes.update) members.set(id, { ...known, peerURLs: given.peerURLs });
-      else members.set(id, { ...known, isLearner: type === changeTypes.addLearner });
+    if (type === changeTypes.remove && members.delete(id)) removed.add(id);
+    if (type === changeTypes.remove || removed.has(id) || context === '') continue;
+    const [given, known] = [parse(Buffer.from(context, 'latin1')), members.get(id)];
+    const others = [...members].filter(([other]) => other !== id && !extraLearners.has(other));
+    const isTaken = others.some(([, it]) =>
+      it.peerURLs.some((url) => given.peerURLs.includes(url)),
+    );
+    if (given.isPromote) {
+      if (known !== undefined) members.set(id, { ...known, isLearner: false });
+      extraLearners.delete(id);
+    } else if (type === changeTypes.update) {
+      if (known !== undefined && !isTaken) members.set(id, { ...known, peerURLs: given.peerURLs });
+    } else if (known === undefined && !isTaken) {
+      const isLearner = type === changeTypes.addLearner;
+      if (isLearner && others.some(([, it]) => it.isLearner)) extraLearners.add(id);
+      members.set(id, { ...given, isLearner });
     }
   }
   return members;
@@ -53,13 +78,23 @@ export function membersOf(backup: Backup, entries: Iterable<EtcdEntry>): Map<str
  * The cluster that continues etcd's. After its first start, etcd ignores `--initial-cluster`, so the flag is often out
  * of date: with kubeadm, the first member names only itself.
  *
- * @throws RestoreFault when the flags are not those of one of the voters
+ * @throws RestoreFault when the directory or the flags are not those of one of the voters
  */
 export function continuedCluster(
-  voters: readonly EtcdMember[],
-  { name, initialCluster, advertisePeerUrls }: MemberFlags,
+  {
+    voters,
+    isOfLearner,
+  }: { readonly voters: readonly EtcdMember[]; readonly isOfLearner: boolean },
+  flags: MemberFlags,
 ): MemberFlags['initialCluster'] {
-  if (voters.length === 1) return new Map([[name, advertisePeerUrls]]);
+  const { name, initialCluster } = flags;
+  if (isOfLearner) {
+    throw new RestoreFault(
+      "this is the directory of a learner. Take over etcd's voters, and then add this member again " +
+        'with a new data directory. If all voters are lost, use --force-new-cluster',
+    );
+  }
+  if (voters.length === 1) return clusterOfOne(flags);
   const nameAt = (urls: readonly string[]): string | undefined =>
     [...initialCluster].find(([, stated]) => stated.some((url) => urls.includes(url)))?.[0];
   const cluster = new Map(

@@ -57,10 +57,15 @@ export class EtcdRequests {
   readonly #machine: StoreMachine;
   #access: AccessControl;
   #alarms: readonly AlarmMember[];
+  /** etcd has certainly reached this revision of users and roles: its database or a sender says so. */
+  #confirmed: number;
+  /** A request that was dropped for an old revision, and the revision that all such drops need. */
+  #dropped = { index: 0, revision: 0 };
 
   constructor(machine: StoreMachine, backup: Backup) {
     this.#machine = machine;
     this.#access = new AccessControl(backup.access);
+    this.#confirmed = this.#access.revision;
     const keys = [...backup.entries('alarm')].map(([key]) => Buffer.from(key, 'latin1'));
     this.#alarms = keys.map((key) => alarmMember.decode(key));
   }
@@ -76,6 +81,17 @@ export class EtcdRequests {
     return this.#hasAlarm(corrupt);
   }
 
+  /**
+   * Called after the last entry. A change that only this replay has counted would drop all later writes.
+   *
+   * @throws RestoreFault when no sender has seen the revision for which a request was dropped
+   */
+  checkDropped(): void {
+    const { index, revision } = this.#dropped;
+    if (revision > this.#confirmed)
+      throw uncertain(index, 'a request that may be older than a change of users or roles');
+  }
+
   /** @throws RestoreFault when it is not certain what etcd does with this entry */
   async apply({ type, index, data }: EtcdEntry): Promise<void> {
     if (type !== 0) return;
@@ -83,6 +99,9 @@ export class EtcdRequests {
     if (parts.has(fields.v2)) return;
     const sender = header.decode(parts.get(fields.header) ?? Buffer.alloc(0));
     parts.delete(fields.header);
+    if (sender.revision > this.#access.revision)
+      throw uncertain(index, 'a request that follows an unknown change of users or roles');
+    this.#confirmed = Math.max(this.#confirmed, sender.revision);
     for (const [field, request] of parts) {
       const method = accessMethods[field];
       if (method !== undefined) await this.#changeAccess(method, request, sender);
@@ -99,7 +118,7 @@ export class EtcdRequests {
   /** Null if etcd refuses the request before it looks at the keys. */
   #commandOf(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | null {
     const isFull = this.#hasAlarm(noSpace);
-    const may = (check: (rights: Rights) => void): boolean => this.#may(sender, check);
+    const may = (check: (rights: Rights) => void): boolean => this.#may(sender, index, check);
     const commandIf = (isTaken: boolean, kind: CommandKind, bytes: Uint8Array = request) =>
       isTaken ? commandOf(kind, bytes) : null;
     switch (field) {
@@ -139,7 +158,7 @@ export class EtcdRequests {
     }
   }
 
-  #may({ user, revision }: Sender, check: (rights: Rights) => void): boolean {
+  #may({ user, revision }: Sender, index: number, check: (rights: Rights) => void): boolean {
     const access = this.#access;
     if (!access.isEnabled) return true;
     const rights = new Rights(access, this.#machine.keyspace.leases, {
@@ -147,7 +166,10 @@ export class EtcdRequests {
       since: null,
       revision,
     });
-    return revision >= access.revision && succeeds(() => check(rights));
+    if (!succeeds(() => check(rights))) return false;
+    if (revision >= access.revision) return true;
+    if (revision >= this.#dropped.revision) this.#dropped = { index, revision: revision + 1 };
+    return false;
   }
 
   #isAdmin({ user }: Sender): boolean {
@@ -174,7 +196,10 @@ export class EtcdRequests {
       succeeds(() => access.addUser(user.name, hash));
     } else if (method === 'UserChangePassword') {
       const user = passwordRequest.decode(request);
-      const hash = access.find(user.name)?.password === '' ? '' : await hashOf(user);
+      const hasPassword = access.find(user.name)?.password !== '';
+      // A client can send a hash of its own.
+      if (hasPassword && !isBase64(user.hashedPassword)) return;
+      const hash = hasPassword ? await hashOf(user) : '';
       succeeds(() => access.changePassword(user.name, hash));
     } else if (method === 'RoleGrantPermission') succeeds(() => this.#grant(request));
     else succeeds(() => accessChanges[method]?.apply(access, request));
@@ -186,6 +211,8 @@ export class EtcdRequests {
   #grant(request: Buffer): void {
     const { name, perm } = grantPermissionRequest.decode(request);
     const granted = perm && toPermission(perm);
+    // Unlike the store, etcd refuses a range from the empty key.
+    if (granted?.key === '') return;
     const permissions = [...this.#access.role(name).permissions];
     this.#access.grantPermission(name, granted);
     if (granted === undefined) return;
@@ -246,6 +273,12 @@ function asEarlierChecked(txn: TxnRequest): TxnRequest {
     requestTxn: undefined,
   }));
   return { ...txn, success, failure: [] };
+}
+
+/** As Go's `base64.StdEncoding` reads it. */
+function isBase64(text: string): boolean {
+  const digits = text.replace(/[\r\n]/g, '');
+  return digits.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(digits);
 }
 
 /** Up to 3.4, etcd's log has the password itself. */

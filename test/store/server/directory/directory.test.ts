@@ -13,14 +13,22 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { readDirectory } from '../../../../src/store/server/backup/read-directory.ts';
 import { discardStore } from '../../../../src/store/server/cluster/discard.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
 import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
 import { StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
-import { directoryWith, newDirectory, restored, stateOf } from '../takeover/states.ts';
+import {
+  directoryWith,
+  etcdDirectory,
+  newDirectory,
+  restored,
+  stateOf,
+} from '../takeover/states.ts';
 
 const segment = '0000000001.wal';
 
@@ -57,7 +65,7 @@ test('the log moves to --wal-dir, and no change of the flag loses it', async () 
   assert.deepEqual(await stateOf(data), expected);
   await restored(data, '--data-dir', newDirectory());
 
-  await assert.rejects(prepared(data), /the log of .* is in .*mv /);
+  await assert.rejects(prepared(data), /the log of .* is in .*mkdir -p .* && mv /);
   await assert.rejects(prepared(data, '--wal-dir', other), /the log of .* is in/);
   await assert.rejects(prepared(newDirectory(), '--wal-dir', wal), /does not belong to/);
   moveLog(wal, other);
@@ -85,6 +93,34 @@ test('a move of the log goes on after a crash, but never replaces another log', 
     prepared(data, '--wal-dir', directoryWith({ [segment]: 'x' })),
     /does not belong/,
   );
+});
+
+test('a copy of a data directory never uses the log of the original, also after that has moved', async () => {
+  const [first, data, wal] = [member(), newDirectory(), newDirectory()];
+  await prepared(first, '--wal-dir', wal);
+  renameSync(first, data);
+  await prepared(data, '--wal-dir', wal);
+  const copy = copyOf(data);
+  await assert.rejects(prepared(copy, '--wal-dir', wal, '--force-new-cluster'), /, but to /);
+  await assert.rejects(prepared(copy), (error) => !`${error}`.includes(wal));
+  await prepared(copy, '--wal-dir', copyOf(wal), '--force-new-cluster');
+  assert.deepEqual(await stateOf(data), expected);
+});
+
+test('--force-new-cluster keeps the rise of the revision that a restore has left for the first start', async () => {
+  const [raised, kept] = [newDirectory(), etcdDirectory()];
+  await restored(member(), '--data-dir', raised);
+  await restored(kept, '--data-dir', kept);
+  for (const data of [raised, kept]) {
+    await prepared(data, '--force-new-cluster');
+    const { files, isRaisePending } = await readDirectory(
+      logStoreDisk(data),
+      newDirectory(),
+      () => {},
+    );
+    await files.close();
+    assert.equal(isRaisePending, data === raised);
+  }
 });
 
 test('the stored form: a file names the directory of the log, from the data directory if within it', async () => {

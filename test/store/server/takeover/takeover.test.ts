@@ -4,10 +4,14 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
 import { Writer } from '../../../../src/rpc/protobuf/writer.ts';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
-import { barrier } from '../../../../src/store/server/backup/interrupted.ts';
+import type { AccessState } from '../../../../src/store/mvcc/access.ts';
+import { hasToken } from '../../../../src/store/server/backup/cluster-name.ts';
+import { barrier, checkNotInterrupted } from '../../../../src/store/server/backup/interrupted.ts';
+import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
 import { EtcdLog } from '../../../../src/store/server/takeover/etcd-log.ts';
@@ -42,7 +46,7 @@ for (const version of ['3.4', '3.6']) {
 
 test('a member refuses to start where etcd would find data, and names the command', async () => {
   const data = etcdDirectory();
-  const command = `raftwright restore ${data} --name=default --data-dir=${data} --initial-cluster-token=`;
+  const command = `raftwright restore ${data} --name=default --data-dir=${data}$`;
   await assert.rejects(prepared('--data-dir', data), new RegExp(command));
   for (const path of [firstSegment, 'member/snap/db']) {
     await assert.rejects(prepared('--data-dir', directoryWith({ [path]: '' })), /data of etcd/);
@@ -56,11 +60,14 @@ test('a member refuses to start where etcd would find data, and names the comman
     for (const flags of [[], ['--data-dir=']]) {
       await assert.rejects(
         prepared('--name', 'a b', ...flags),
-        /restore 'a b.etcd' '--name=a b' --in/,
+        /restore 'a b.etcd' '--name=a b' '--data-dir=a b.etcd'$/,
       );
     }
     await prepared('--name', 'other');
     await prepared('--name', 'a b', '--data-dir', 'raftwright.data');
+    await restored(data, '--name', 'other');
+    await prepared('--name', 'other');
+    await assert.rejects(prepared('--name', 'a b'), /a b.etcd has the data of etcd/);
     await restored(data, '--data-dir', 'default.etcd');
     assert.equal(parseMemberFlags([], {}).dataDir, 'default.etcd');
   } finally {
@@ -73,8 +80,33 @@ test('an interrupted takeover is repeated, and nobody is told to empty the direc
   for (const name of [barrier, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
   await assert.rejects(prepared('--data-dir', data), /data of etcd/);
+  assert.throws(() => checkNotInterrupted(data), /take etcd's data over again/);
   await restored(data, '--data-dir', data);
   assert.ok(!existsSync(join(data, barrier)));
+});
+
+test("with --wal-dir, the advice names all files of the store, and none of etcd's", async () => {
+  const data = etcdDirectory();
+  const flags = ['--data-dir', data, '--wal-dir', join(data, 'member/wal')];
+  const follow = async (attempt: Promise<unknown>): Promise<void> => {
+    const advice = await attempt.then(() => assert.fail('not refused'), String);
+    for (const path of advice.split(' away: ')[1]?.split(' ') ?? [])
+      rmSync(path, { recursive: true });
+  };
+  await restored(data, ...flags);
+  await prepared(...flags);
+  await follow(restored(data, ...flags));
+  await restored(data, ...flags);
+  await prepared(...flags);
+  rmSync(join(data, 'member/wal/0000000001.wal'));
+  await follow(prepared('--data-dir', data));
+  assert.deepEqual(readdirSync(data), ['member']);
+  assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal'));
+});
+
+test("the store's own member/wal is no data of etcd", async () => {
+  const data = newDirectory();
+  for (const _ of [1, 2]) await prepared('--data-dir', data, '--wal-dir', join(data, 'member/wal'));
 });
 
 type Field = readonly [number: number, value: number | string | Uint8Array];
@@ -96,10 +128,10 @@ const entry = (term: number, index: number, data: Uint8Array | string, type = 0)
 ];
 const put = (term: number, index: number, key: string): LogRecord =>
   entry(term, index, encoded([4, putRequest.encode({ key, value: 'v'.repeat(2000) })]));
-const voter = (term: number, index: number, id: number, name: string): LogRecord => {
-  const member = JSON.stringify({ name, peerURLs: [`http://127.0.0.1:${id}`] });
-  return entry(term, index, encoded([2, 0], [3, id], [4, member]), 1);
-};
+const [addVoter, remove, update, addLearner] = [0, 1, 2, 3];
+const change = (index: number, type: number, id: number, member: object): LogRecord =>
+  entry(term, index, encoded([2, type], [3, id], [4, JSON.stringify(member)]), 1);
+const memberAt = (port: number, name = '') => ({ name, peerURLs: [`http://127.0.0.1:${port}`] });
 const committed = (index: number): LogRecord => [3, encoded([3, index])];
 const snapshot = (term: number, index: number): LogRecord => [5, encoded([1, index], [2, term])];
 
@@ -206,7 +238,10 @@ test('a snapshot that etcd has received replaces its database and the log before
 });
 
 test("the voters are etcd's, and only those with the same changes form a cluster", async () => {
-  const three = [voter(term, next, 2, 'f'), voter(term, next + 1, 3, 'g')];
+  const three = [
+    change(next, addVoter, 2, memberAt(2, 'f')),
+    change(next + 1, addVoter, 3, memberAt(3, 'g')),
+  ];
   const taken = (name: string, more: readonly LogRecord[], ...flags: readonly string[]) => {
     const data = continued(...three, ...more);
     return restored(data, '--data-dir', data, '--name', name, ...flags);
@@ -215,8 +250,67 @@ test("the voters are etcd's, and only those with the same changes form a cluster
   assert.deepEqual([e.members, e.bumpRevision], [['e', 'f', 'g'], 0]);
   assert.equal((await taken('f', [entry(term + 1, next + 2, '')])).cluster, e.cluster);
   assert.notEqual((await taken('g', [put(term, next + 2, '+')])).cluster, e.cluster);
+  assert.equal((await taken('f', [], '--initial-cluster-token=prod')).cluster, e.cluster);
+  // A member that has lost its data must recognize the cluster.
+  assert.ok(hasToken(e.cluster, 'prod'));
   await assert.rejects(taken('h', []), /etcd's voters are e=/);
   // The others may have had more revisions.
   const alone = await taken('e', [], '--force-new-cluster');
   assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
+});
+
+test('changes of members that etcd has refused do not count, nor does an old --initial-cluster', async () => {
+  const changes = [
+    [addVoter, 2, memberAt(2, 'f')],
+    [addVoter, 3, memberAt(2, 'same address')],
+    [addLearner, 2, memberAt(4, 'same id')],
+    [update, 5, memberAt(5, 'unknown')],
+    [addVoter, 5, { isPromote: true }],
+    [addLearner, 6, memberAt(6, 'g')],
+    [addLearner, 7, memberAt(7, 'one learner too many')],
+    [addVoter, 8, memberAt(7, 'h')],
+    [addVoter, 6, { isPromote: true }],
+    [update, 6, memberAt(2)],
+    [update, 8, memberAt(8)],
+    [addVoter, 9, memberAt(9, 'removed')],
+    [remove, 9, {}],
+    [addVoter, 9, memberAt(9, 'removed')],
+  ] as const;
+  const data = continued(...changes.map(([type, id, it], at) => change(next + at, type, id, it)));
+  const flags = ['--data-dir', data, '--name=e'];
+  assert.deepEqual((await restored(data, ...flags)).members, ['e', 'f', 'g', 'h']);
+  const old = parseMemberFlags([...flags, '--initial-cluster=e=http://e:1,h=http://h:1'], {});
+  const { addresses } = await findBootstrap(old, null, realClock);
+  assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
+});
+
+test("a learner's directory founds a cluster only by force, and with a raised revision", async () => {
+  const data = continued(
+    [1, encoded([1, 2], [2, 7])],
+    change(next, addLearner, 2, memberAt(2, 'f')),
+  );
+  const flags = ['--data-dir', data, '--name=f'];
+  await assert.rejects(restored(data, ...flags), /directory of a learner/);
+  assert.equal((await restored(data, ...flags, '--force-new-cluster')).bumpRevision, null);
+});
+
+test('changes of users that etcd has refused do not count, and no write is dropped in doubt', async () => {
+  const database = join(directoryWith({ db: fixture('last.db') }), 'db');
+  const { revision } = (await stateOfDatabase(database))['access'] as AccessState;
+  const write = (key: string): Field => [4, putRequest.encode({ key })];
+  const enable: Field = [1000, ''];
+  const addRole: Field = [1200, encoded([1, 'new'])];
+  /** Each request is from root, who has seen this many changes. */
+  const keysAfter = (...requests: readonly (readonly [Field, number])[]): Promise<string[]> => {
+    const entries = [[enable, 0] as const, ...requests].map(([request, seen], at) =>
+      entry(term, next + at, encoded([100, encoded([2, 'root'], [3, revision + seen])], request)),
+    );
+    return newKeysOf(continued(...entries));
+  };
+  const emptyKey: Field = [1203, encoded([1, 'app'], [2, encoded([1, 2], [3, '\0'])])];
+  const noBase64: Field = [1103, encoded([1, 'app'], [3, '$2a$'])];
+  assert.deepEqual(await keysAfter([emptyKey, 0], [noBase64, 0], [write('+a'), 0]), ['+a']);
+  assert.deepEqual(await keysAfter([addRole, 0], [write('+old'), 0], [write('+a'), 1]), ['+a']);
+  await assert.rejects(keysAfter([addRole, 0], [write('+a'), 0]), /may be older than a change/);
+  await assert.rejects(keysAfter([write('+a'), 1]), /follows an unknown change/);
 });

@@ -16,11 +16,16 @@ export interface DirectoryFlags {
   readonly forcesNewCluster: boolean;
 }
 
+const loopback = /\/\/(?:127\.|localhost:|\[::1])/;
+
 export function directoriesOf(given: Given): DirectoryFlags {
   const named = given.has('data-dir') ? given.text('data-dir') : '';
   const etcdDataDir = named || `${given.text('name')}.etcd`;
+  // The members of one machine may share their working directory, as in etcd's own Procfile.
+  const local = given.list('initial-cluster').filter((member) => loopback.test(member));
+  const isByName = isOfStore(etcdDataDir) || (local.length > 1 && !isOfStore(defaults['data-dir']));
   return {
-    dataDir: named || (isOfStore(etcdDataDir) ? etcdDataDir : defaults['data-dir']),
+    dataDir: named || (isByName ? etcdDataDir : defaults['data-dir']),
     etcdDataDir,
     walDir: given.text('wal-dir') || null,
     forcesNewCluster: given.isOn('force-new-cluster'),

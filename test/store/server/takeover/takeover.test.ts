@@ -68,6 +68,11 @@ test('a member refuses to start where etcd would find data, and names the comman
     await restored(data, '--name', 'other');
     await prepared('--name', 'other');
     await assert.rejects(prepared('--name', 'a b'), /a b.etcd has the data of etcd/);
+    // Members of one machine get a directory each, unless there is one already.
+    const local = ['--name=x', '--initial-cluster=x=http://127.0.0.1:1,y=http://localhost:2'];
+    assert.equal(parseMemberFlags(local, {}).dataDir, 'raftwright.data');
+    rmSync('raftwright.data', { recursive: true });
+    assert.equal(parseMemberFlags(local, {}).dataDir, 'x.etcd');
     await restored(data, '--data-dir', 'default.etcd');
     assert.equal(parseMemberFlags([], {}).dataDir, 'default.etcd');
   } finally {

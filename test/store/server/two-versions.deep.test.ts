@@ -88,7 +88,9 @@ for (const isEarlierLeader of [true, false]) {
     const { body } = await post(first, 'maintenance/hashkv', {});
     for (const port of members.ports) {
       const request = { revision: body['hash_revision'] };
-      assert.equal((await call(port, 'maintenance/hashkv', request))['hash'], body['hash']);
+      // The earlier version writes it as a text.
+      const { hash } = await call(port, 'maintenance/hashkv', request);
+      assert.equal(String(hash), String(body['hash']));
     }
   });
 }

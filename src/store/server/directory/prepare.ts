@@ -4,6 +4,7 @@ import { checkNotInterrupted } from '../backup/interrupted.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../log/logger.ts';
 import { checkEtcdData } from '../takeover/etcd-data.ts';
+import { takeOverRestored } from '../takeover/restored-by-etcdutl.ts';
 import { finishForcing, forceNewCluster } from './force-new-cluster.ts';
 import { placeLog } from './log-directory.ts';
 
@@ -11,6 +12,7 @@ import { placeLog } from './log-directory.ts';
 export async function prepareDirectory(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, walDir } = flags;
   await finishForcing(dataDir);
+  await takeOverRestored(flags, log);
   checkEtcdData(flags, log);
   checkNotInterrupted(dataDir);
   await placeLog(dataDir, walDir);

@@ -113,7 +113,8 @@ function opened(
       // A follower may apply an entry before it has written it to its log.
       const { term, index } =
         applied > log.last.index ? { ...log.last, index: applied } : log.lastChange;
-      const source = `etcd-${log.owner.cluster.toString(16)}-${term}-${index}`;
+      // etcdutl gives different backups the same log.
+      const source = ['etcd', log.owner.cluster, term, index, machine.keyspace.revision].join('-');
       return await restoredFrom(state, machine.keyspace, requests.access, source);
     } catch (error) {
       await state.close();

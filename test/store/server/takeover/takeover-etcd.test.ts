@@ -39,6 +39,42 @@ test('the entries of the log have the effect that they had in etcd', { skip }, a
   }
 });
 
+test('a member starts from what etcdutl has restored, unless etcd has run there', {
+  skip,
+}, async () => {
+  const directory = newDirectory();
+  const [first, second] = ['first', 'second'].map((name) => join(directory, name)) as [
+    string,
+    string,
+  ];
+  const { port, peer, flags } = await siteAt('e', first);
+  const own = [...flags, '--initial-cluster', `e=${peer}`];
+  const member = await started(program, ['serve', ...own]);
+  const client = await StoreClient.of({ ports: [port] });
+  await client.put('key', 'in the backup');
+  const backup = join(directory, 'backup.db');
+  writeFileSync(backup, await client.backup());
+  await killed(member);
+  const restoring = (target: string) =>
+    run('etcdutl', [
+      ...['snapshot', 'restore', backup, '--data-dir', target, '--name', 'e'],
+      ...['--initial-cluster', `e=${peer}`, '--initial-advertise-peer-urls', peer],
+      ...['--bump-revision', '1000', '--mark-compacted'],
+    ]);
+
+  assert.equal((await restoring(second)).status, 0);
+  const again = await started(program, ['serve', ...own, '--data-dir', second]);
+  const { kvs, revision } = await (await StoreClient.of({ ports: [port] })).all();
+  assert.deepEqual([kvs.map(({ value }) => value), revision], [['in the backup'], 1002]);
+  await killed(again);
+
+  const used = join(directory, 'used');
+  await restoring(used);
+  await killed(await started('etcd', [...own, '--data-dir', used]));
+  const { stderr } = await run(program, ['serve', ...own, '--data-dir', used]);
+  assert.match(stderr, /has the data of etcd/);
+});
+
 for (const count of [1, 3]) {
   test(`after SIGKILL under load, a cluster of ${count} has what etcd had acknowledged`, {
     skip,

@@ -2,6 +2,7 @@
 
 import type { Guard } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
+import { majority } from '../../../raft/index.ts';
 import { type Clock, defaultTickMs } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -89,7 +90,7 @@ export class Leadership {
     const { voters } = membership;
     const missing = voters.filter((node) => node !== id && !peers.reaches(node));
     const names = missing.map((node) => peers.nameOf(node)).join(', ');
-    const needed = Math.floor(voters.length / 2) + 1;
+    const needed = majority(voters.length);
     const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
     const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
     const { standing } = peers.guard;

@@ -1,5 +1,6 @@
 /** Joins the reports of some members into one picture of the cluster: who runs, who leads, and who lags. */
 
+import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
 
 /** The level of the first version that makes reports. */
@@ -58,7 +59,7 @@ export function pictureOf(reports: readonly Report[]): Picture {
 }
 
 /** The size of a majority. */
-export const quorumOf = (voters: readonly Seen[]): number => Math.floor(voters.length / 2) + 1;
+export const quorumOf = (voters: readonly Seen[]): number => majority(voters.length);
 
 const spareOf = (voters: readonly Seen[]): number =>
   voters.filter(({ works }) => works).length - quorumOf(voters);

@@ -1,6 +1,7 @@
 /** Reports alarms, and a quota or a file system that is nearly full. */
 
 import { statfs } from 'node:fs/promises';
+import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -25,8 +26,6 @@ const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
 /** A file system is nearly full with less than a tenth of it, and less than this, available. In bytes. */
 const enoughBytes = 1024 ** 3;
-
-const sizeText = (bytes: number): string => `${(bytes / 1024 ** 2).toFixed(1)} MiB`;
 
 const makeRoom =
   'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';

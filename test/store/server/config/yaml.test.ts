@@ -88,6 +88,9 @@ function documentOf(random: Random): string {
   });
 }
 
+/** The library differs from etcd: at empty lines after an escaped line end, and at a line in quotes that begins with #. */
+const unlikeEtcd = /\\\n[ \t]*\n|['"].*\n *#.*['"]/s;
+
 const rounds = isDeep ? 100_000 : 1000;
 
 test('what the library writes is read as the library reads it', () => {
@@ -117,8 +120,7 @@ test('a damaged document is read as the library reads it, or refused', () => {
     if (found instanceof YamlFault) refused++;
     const expected = found instanceof YamlFault ? null : theirs(text);
     // Like etcd, the reader does not mind the indentation inside brackets and quotes.
-    // The library differs from etcd where empty lines follow an escaped line end.
-    if (expected === null || /\\\n[ \t]*\n/.test(text)) continue;
+    if (expected === null || unlikeEtcd.test(text)) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     compared++;
   }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { blockBytes, giveBack, takeBlock } from '../../src/rpc/blocks.ts';
+import { Output } from '../../src/rpc/http2/output.ts';
+import { FakeSocket } from './fake-socket.ts';
 
 test('blocks that nobody needs are freed', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] });
@@ -29,4 +32,16 @@ test('memory that was not a block is not taken', () => {
   giveBack(other);
   giveBack(Buffer.from('short'));
   assert.notEqual(takeBlock().buffer, other.buffer);
+});
+
+test('a block is free as soon as the system has taken its bytes, and not before', () => {
+  for (const isSlow of [false, true]) {
+    const block = takeBlock();
+    giveBack(block);
+    const socket = Object.assign(new FakeSocket(), { isSlow });
+    const output = new Output(socket as unknown as Socket);
+    output.bytes(Buffer.alloc(20_000));
+    output.flush();
+    assert.equal(takeBlock().buffer === block.buffer, !isSlow);
+  }
 });

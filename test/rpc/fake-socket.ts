@@ -10,7 +10,7 @@ export class FakeSocket extends EventEmitter {
   isSlow = false;
 
   write(bytes: Uint8Array): boolean {
-    this.written.push(bytes);
+    this.written.push(Buffer.from(bytes));
     if (this.isSlow) this.writableLength += bytes.length;
     return !this.isSlow;
   }

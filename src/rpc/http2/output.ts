@@ -129,8 +129,12 @@ export class Output {
     this.#frameAt = null;
     if (this.#socket.destroyed || !this.#socket.writable) return;
     if (!isBlock) return void this.#socket.write(Buffer.from(buffer.subarray(0, length)));
+    let isWaiting = false;
     this.#socket.write(buffer.subarray(0, length), (error) => {
-      if (!error) giveBack(buffer);
+      if (isWaiting && !error) giveBack(buffer);
     });
+    // The callback comes only after this turn, which may write to hundreds of sockets.
+    isWaiting = this.#socket.writableLength > 0;
+    if (!isWaiting) giveBack(buffer);
   }
 }

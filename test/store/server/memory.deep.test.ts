@@ -35,6 +35,12 @@ const phases: { readonly [name: string]: (socket: Socket) => void } = {
     stream.send(watchRequest.encode({ createRequest } as never));
     socket.pause();
   },
+  'watches as JSON that are not read': (socket) => {
+    const watch = { key: 'AA==', range_end: 'AA==', start_revision: 1 };
+    const body = JSON.stringify({ create_request: watch });
+    socket.write(`POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n`);
+    socket.pause().write(body);
+  },
   'ranges as JSON': (socket) => {
     const body = JSON.stringify({ key: 'AA==', range_end: 'AA==' });
     socket.write(`POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n`);

@@ -5,7 +5,10 @@ import { blockBytes, giveBack, takeBlock } from '../../src/rpc/blocks.ts';
 import { Output } from '../../src/rpc/http2/output.ts';
 import { FakeSocket } from './fake-socket.ts';
 
-test('blocks that nobody needs are freed', (context) => {
+test('blocks that nobody needs are freed', async (context) => {
+  // Other tests of this process may have started the real timer of the shared module.
+  const own = new URL('../../src/rpc/blocks.js?own', import.meta.url).href;
+  const { giveBack, takeBlock }: typeof import('../../src/rpc/blocks.ts') = await import(own);
   context.mock.timers.enable({ apis: ['setTimeout'] });
   const blocks = Array.from({ length: 10 }, takeBlock);
   for (const block of blocks) giveBack(block);

@@ -6,6 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../../src/lab/testbed/free-ports.ts';
 import { Child, hangMs } from '../../process.ts';
 import { startLive, useAll } from './live-cluster.ts';
@@ -51,16 +52,23 @@ function without(tool: string): { readonly skip: string | false } {
   return { skip: isThere ? false : `${tool} is not installed: make tools` };
 }
 
-test('every name of the interface has samples in a running cluster, in both formats', async (t) => {
+test('every name of the interface has samples in a running cluster, in both formats', {
+  timeout: hangMs,
+}, async (t) => {
   const cluster = await startLive(t);
   await useAll(cluster);
-  // How long the loop took is known from the second scrape on.
-  await cluster.scrape(0);
   for (const [accept, type] of [
     ['text/plain', /^text\/plain; version=0\.0\.4;/],
     [openMetrics, /^application\/openmetrics-text; version=1\.0\.0;/],
   ] as const) {
-    const scrapes = await Promise.all(cluster.names.map((_, node) => cluster.scrape(node, accept)));
+    const scrapeAll = () =>
+      Promise.all(cluster.names.map((_, node) => cluster.scrape(node, accept)));
+    let scrapes = await scrapeAll();
+    // How long the loop took is known only if a node has measured it since its last scrape.
+    while (!scrapes.some(({ text }) => /^nodejs_eventloop_lag_min/m.test(text))) {
+      await setTimeout(50);
+      scrapes = await scrapeAll();
+    }
     for (const scrape of scrapes) assert.match(scrape.type, type);
     const samples = scrapes
       .flatMap(({ text }) => text.split('\n'))
@@ -151,8 +159,6 @@ async function until<Found>(look: () => Promise<Found | null>): Promise<Found> {
     const found = await look();
     if (found !== null) return found;
     assert.ok(performance.now() < deadlineMs, 'never seen');
-    await new Promise((resolve) => {
-      setTimeout(resolve, 50);
-    });
+    await setTimeout(50);
   }
 }

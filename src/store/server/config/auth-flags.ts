@@ -18,8 +18,7 @@ export interface AuthFlags {
 /** @throws FlagFault */
 export function authOf(given: Given): AuthFlags {
   const bcryptCost = given.count('bcrypt-cost', 0, mostCost);
-  if (bcryptCost <= 10)
-    given.ignore('bcrypt-cost', 'passwords get hashes by scrypt, which cost more');
+  if (bcryptCost <= 10) given.ignore('bcrypt-cost', 'passwords get hashes by scrypt');
   return {
     tokenTtlMs: 1000 * (given.count('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),
     signing: signingOf(given.text('auth-token') || 'simple'),

@@ -81,7 +81,7 @@ export const gates: { readonly [name: string]: { flag: string } | { reason: stri
   StopGRPCServiceOnDefrag: { reason: engine },
   TxnModeWriteWithSharedBuffer: { reason: engine },
   SetMemberLocalAddr: { reason: 'the system chooses the address from which a member calls' },
-  FastLeaseKeepAlive: { reason: 'renewals never wait for the log' },
+  FastLeaseKeepAlive: { reason: 'the store has one way to renew leases' },
   PriorityRequest: { reason: 'the expiry of leases never waits behind clients' },
   AllBeta: { reason: 'none of these gates has an effect' },
 };

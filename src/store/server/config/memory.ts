@@ -12,7 +12,7 @@ const mebibyte = 2 ** 20;
 const leastMemoryBytes = 128 * mebibyte;
 
 /** The least of the machine's memory, the limit of the control group, and the limit of the heap. In bytes. */
-export function availableMemoryBytes(): number {
+function availableMemoryBytes(): number {
   const constrained = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   return Math.min(totalmem(), constrained, getHeapStatistics().heap_size_limit);
 }

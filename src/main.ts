@@ -3,8 +3,8 @@
 import { exitStatus, UsageError } from './cli/exit-status.ts';
 import { tuneGarbageCollector } from './cli/garbage-collector.ts';
 import { endOnUnhandledSignals } from './cli/process-one.ts';
-import { version } from './cli/version.ts';
 import { escapeControlsInLines } from './common/escape-controls.ts';
+import { version } from './common/version.ts';
 
 const help = `Usage: raftwright COMMAND [flags]
 

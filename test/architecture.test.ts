@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
-import { version } from '../src/cli/version.ts';
+import { version } from '../src/common/version.ts';
 import { anchorOf, linksOf, sectionsOf } from './guide/markdown.ts';
 import { repositoryFile } from './process.ts';
 
@@ -76,6 +76,11 @@ const product: { readonly [folder: string]: Rule } = {
     ],
   },
   'store/client': { values: ['store/api', 'rpc', 'common', 'node:'] },
+  'store/embedded': { values: ['store/client', 'store/api', 'rpc', 'storage', 'common', 'node:'] },
+  'store/thread': {
+    values: ['store/server', 'transport', 'common', 'node:'],
+    types: ['store/embedded'],
+  },
   'observe/metrics': { values: ['common', 'node:'] },
   'observe/instruments': { values: ['replica', 'raft', 'observe/metrics', 'common'] },
   'observe/trace': { values: ['common', 'raft', 'node:'] },
@@ -102,6 +107,7 @@ const product: { readonly [folder: string]: Rule } = {
         'rpc',
         'maelstrom',
         'store/server',
+        'store/embedded',
         'lsm',
         'storage',
         'replica',

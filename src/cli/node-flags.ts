@@ -1,13 +1,13 @@
 /** The command line of a node: `raft-node`, and `lin-kv` for that machine only. */
 
 import { randomInt } from 'node:crypto';
+import { version } from '../common/version.ts';
 import { defaultRequestTimeoutMs } from '../maelstrom/client-timeout.ts';
 import type { AnyWorkload } from '../maelstrom/workload.ts';
 import { workloads } from '../maelstrom/workloads/index.ts';
 import { UsageError } from './exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from './flags.ts';
 import type { TraceWish } from './node-trace.ts';
-import { version } from './version.ts';
 
 /** The program that was called. For `lin-kv`, the name determines the machine. */
 export type NodeProgram = 'raft-node' | 'lin-kv';

@@ -1,9 +1,9 @@
 /** The state of a node for `/status`. */
 
+import { version } from '../common/version.ts';
 import type { ServingReplica, WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import type { LiveMember, LiveRoleChange, LiveStatus } from '../observe/pages/live-status.ts';
 import { defaultTickMs, joinObservers, type Observer } from '../replica/index.ts';
-import { version } from './version.ts';
 
 /** The number of role changes to remember: enough for some hours of a healthy node. */
 const roleChangesMax = 256;

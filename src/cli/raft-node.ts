@@ -2,6 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { version } from '../common/version.ts';
 import { logToStderr } from '../maelstrom/log-line.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
 import { registerNodeMetrics } from '../maelstrom/node-metrics.ts';
@@ -25,7 +26,6 @@ import { writeTarget } from './metrics-targets.ts';
 import { type NodeFlags, type NodeProgram, parseNodeFlags } from './node-flags.ts';
 import { withTrace } from './node-trace.ts';
 import { NodeWatch } from './node-watch.ts';
-import { version } from './version.ts';
 
 type AnyServeOptions = ServeOptions<unknown, unknown, unknown, unknown>;
 

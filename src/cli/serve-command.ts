@@ -1,12 +1,14 @@
 /** `raftwright serve`: runs a member of the store, or several in one terminal. */
 
 import { messageOf } from '../common/message-of.ts';
+import { version } from '../common/version.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts';
 import type { Given } from '../store/server/config/given.ts';
 import { readFlags } from '../store/server/config/read-flags.ts';
 import { apiVersion } from '../store/server/config/version.ts';
 import { withAdvice } from '../store/server/log/advice.ts';
+import { surviveSystemErrors } from '../store/server/log/failed-tasks.ts';
 import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
 import { logAbove } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
@@ -16,8 +18,7 @@ import { fitGarbageCollector } from './garbage-collector.ts';
 import { notifySystemd } from './notify-systemd.ts';
 import { endAfter } from './process-one.ts';
 import { runLocal } from './serve-local.ts';
-import { surviveHangUp, surviveSystemErrors, watchLogOutput } from './staying-up.ts';
-import { version } from './version.ts';
+import { surviveHangUp, watchLogOutput } from './staying-up.ts';
 
 const help = `Usage: raftwright serve [flags]
 
@@ -129,14 +130,19 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });
   fitGarbageCollector(flags.memory.budgetBytes);
   compileEarly();
-  const running = await serve(flags, log, version).catch((error: unknown) => {
+  const running = await serve(flags, log).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: withAdvice(error, dataDir), 'data-dir': dataDir };
     log('fatal', 'the member cannot start', told);
     return null;
   });
   if (running === null) return 1;
-  surviveSystemErrors(running, log, output);
+  surviveSystemErrors(running, (reason) => {
+    log('fatal', 'the member has stopped', { reason });
+    // The process must not go on while a file takes this line.
+    output.flushNow();
+    process.exit(1);
+  });
   watchLogOutput(running, output);
   void running.ready.then(() => notifySystemd(running.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {

@@ -1,10 +1,8 @@
-/** Keeps the process of a member running when its terminal, its log or a system call fails. */
+/** Keeps the process of a member running when its terminal or its log fails. */
 
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { reasonOf } from '../replica/applier.ts';
 import { ifStillRunning } from '../rpc/timers.ts';
-import { noteFailedTask, systemCodeOf } from '../store/server/log/failed-tasks.ts';
 import type { LogOutput } from '../store/server/log/log-outputs.ts';
 import type { Log } from '../store/server/log/logger.ts';
 import type { Problems } from '../store/server/log/problems.ts';
@@ -20,26 +18,6 @@ export function surviveHangUp(log: Log): void {
   process.on('exit', () => {
     for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
   });
-}
-
-/**
- * Handles the errors that nothing else has caught. A failed system call is survived: the log store reports its own
- * failures to the replica. Any other error may be a broken invariant, so it ends the process.
- */
-export function surviveSystemErrors(
-  member: { readonly problems: Problems },
-  log: Log,
-  output: LogOutput,
-): void {
-  const handle = (error: unknown): void => {
-    if (systemCodeOf(error) !== null) return noteFailedTask(member.problems, error);
-    log('fatal', 'the member has stopped', { reason: reasonOf(error) });
-    // The process must not go on while a file takes this line.
-    output.flushNow();
-    process.exit(1);
-  };
-  process.on('uncaughtException', handle);
-  process.on('unhandledRejection', handle);
 }
 
 /** Makes a failing log a problem, so that the doctor and the page show it. */

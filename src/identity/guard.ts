@@ -39,6 +39,8 @@ export interface GuardOptions {
   readonly isRestoreNew: boolean;
   /** Null: a node that has lost its data waits for a person. */
   readonly rejoinsAs: RejoinRole | null;
+  /** Whether the system has chosen this node's port. Then no member that it has forgotten can call it. */
+  readonly hasRandomPort?: boolean;
   /** The standing has changed, or the names of the members. */
   readonly onChange: (standing: Standing) => void;
   /** The file cannot be saved; null when that is over. It is tried again. */
@@ -173,8 +175,12 @@ export class Guard implements Gate {
     if (knowledge.isCatchingUp(core)) return true;
     // Any other node is stopped by its closed connections.
     if (!isAlone(core)) return false;
-    return this.#ticks < listeningTicks || !knowledge.counts(core, saver.saved);
+    return !this.#hasListened(true) || !knowledge.counts(core, saver.saved);
   };
+
+  #hasListened(isTick: boolean): boolean {
+    return this.#options.hasRandomPort === true || (isTick && this.#ticks >= listeningTicks);
+  }
 
   /** Whether the replica may get a message that has passed a checkpoint. */
   admits(message: PeerMessage<unknown, unknown>): boolean {
@@ -237,7 +243,7 @@ export class Guard implements Gate {
     const heard = this.#checkpoints.heard();
     const called = this.#checkpoints.heard(true);
     const { hasTriedAll } = this.#checkpoints;
-    const hasWaited = isTick && this.#ticks >= listeningTicks;
+    const hasWaited = this.#hasListened(isTick);
     const core = this.#core;
     knowledge.advance({ heard, called, core, hasTriedAll, hasWaited }, saver.saved);
     if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);

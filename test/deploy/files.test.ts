@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { version } from '../../src/cli/version.ts';
+import { version } from '../../src/common/version.ts';
 import { parseMemberFlags } from '../../src/store/server/config/flags.ts';
 import { repositoryFile } from '../process.ts';
 import { composeContainers, deployFile, plainContainer, pods, probeOf } from './files.ts';

@@ -7,6 +7,7 @@ import { working } from '../../common/end-of-turn.ts';
 import { Ending } from '../../common/ending.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { addressText } from '../../common/socket-address.ts';
+import { version } from '../../common/version.ts';
 import { Registry } from '../../observe/metrics/index.ts';
 import { asNodeId, membershipOf, type RoleChange } from '../../raft/index.ts';
 import {
@@ -20,7 +21,7 @@ import {
 import { TimerScope } from '../../replica/timer-scope.ts';
 import { type Disk, type DiskObserver, FileStore, nodeDisk } from '../../storage/index.ts';
 import { withLoading } from '../../storage/with-loading.ts';
-import { type Connection, connect } from '../../transport/index.ts';
+import { type Connection, connect, type Network } from '../../transport/index.ts';
 import { type Bootstrap, findBootstrap } from './cluster/bootstrap.ts';
 import { caughtUp } from './cluster/caught-up.ts';
 import { discardStore } from './cluster/discard.ts';
@@ -33,7 +34,7 @@ import { publish } from './cluster/publish.ts';
 import { type Credentials, readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { raftSettings } from './config/raft-settings.ts';
-import { type Binding, bindingsOf, socketAddressOf } from './config/urls.ts';
+import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from './config/urls.ts';
 import { logStoreDisk } from './directory/log-directory.ts';
 import { prepareDirectory } from './directory/prepare.ts';
 import { SyncTimes } from './doctor/sync-times.ts';
@@ -78,12 +79,23 @@ export interface RunningMember {
   /** Resolves when the member has ended, with the reason if it was a failure. */
   readonly ended: Promise<string | null>;
   readonly problems: Problems;
+  /** The addresses at which it listens for clients, with the ports that the system has chosen. */
+  readonly clientUrls: readonly string[];
+  /** Whether it leads, and a majority confirms that within this time. */
+  leads(timeoutMs: number): Promise<boolean>;
   /** Hands over leadership, answers open calls, and ends. */
   stop(): Promise<void>;
 }
 
-/** @throws Error when an address or the data cannot be used */
-export async function serve(flags: MemberFlags, log: Log, version: string): Promise<RunningMember> {
+/**
+ * @param wrapNetwork comes between this member and the others, for partitions in tests
+ * @throws Error when an address or the data cannot be used
+ */
+export async function serve(
+  flags: MemberFlags,
+  log: Log,
+  wrapNetwork: Setup['wrapNetwork'] = (network) => network,
+): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
   // It comes first, because a start that it refuses must leave no certificates or logs behind.
   await prepareDirectory(flags, log);
@@ -101,6 +113,7 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
       flags: whole,
       log,
       version,
+      wrapNetwork,
       bootstrap,
       maxFiles,
       auditFile,
@@ -132,6 +145,10 @@ export async function serve(flags: MemberFlags, log: Log, version: string): Prom
     get problems() {
       return running.problems;
     },
+    get clientUrls() {
+      return running.clientUrls;
+    },
+    leads: (timeoutMs) => running.leads(timeoutMs),
     stop: () => running.stop(),
   };
 }
@@ -140,6 +157,7 @@ interface Setup extends Credentials {
   readonly flags: MemberFlags;
   readonly log: Log;
   readonly version: string;
+  readonly wrapNetwork: (network: Network) => Network;
   readonly bootstrap: Bootstrap;
   /** How many files this process may open. */
   readonly maxFiles: number;
@@ -167,6 +185,7 @@ class Running implements Omit<RunningMember, 'ready'> {
   readonly #leadership: Leadership;
   readonly #diskWatch: DiskWatch;
   readonly #syncs = new SyncTimes(clock);
+  readonly clientUrls: string[] = [];
   #isDrained = false;
   #links: Connection<SessionCommand<Uint8Array>, SessionResult<Uint8Array>> | null = null;
   #replica: Replica<Uint8Array, StoreQuery, Uint8Array> | null = null;
@@ -248,11 +267,18 @@ class Running implements Omit<RunningMember, 'ready'> {
       const ready = caughtUp(member, clock, hasEnded);
       const { flags, log } = this.#setup;
       const { listenClientUrls: clients, listenMetricsUrls: metrics } = flags;
-      for (const at of bindingsOf(clients)) await this.#listen(at, services.methods, ready);
+      let advertiseClientUrls = flags.advertiseClientUrls;
+      for (const at of bindingsOf(clients)) {
+        const port = await this.#listen(at, services.methods, ready);
+        this.clientUrls.push(withPort(at.url, port));
+        if (hasAnyPort(at.url))
+          advertiseClientUrls = advertiseClientUrls.map((url) => withPort(url, port));
+      }
       for (const at of bindingsOf(metrics)) await this.#listen(at, new Map(), ready);
       this.#watchCertificates();
       this.#recent.begin();
-      publish({ member, flags, clock: this.#tasks, log, hasEnded, onReady });
+      const published = { ...flags, advertiseClientUrls };
+      publish({ member, flags: published, clock: this.#tasks, log, hasEnded, onReady });
       // The member may have failed meanwhile.
       if (this.#ending.reason !== null) replica.stop();
       if (this.#ending.hasBegun) await this.#endServing();
@@ -315,7 +341,7 @@ class Running implements Omit<RunningMember, 'ready'> {
       id: bootstrap.node,
       cluster: bootstrap.cluster,
       isDurable: true,
-      network: this.#metrics.measured(this.#peers.network),
+      network: this.#metrics.measured(this.#setup.wrapNetwork(this.#peers.network)),
       guard: this.#peers.guard,
       relaying: true,
       clock,
@@ -366,13 +392,17 @@ class Running implements Omit<RunningMember, 'ready'> {
     return services;
   }
 
-  /** @param methods none for an address that only tells of metrics and health */
+  /**
+   * Returns the port.
+   *
+   * @param methods none for an address that only tells of metrics and health
+   */
   async #listen(
     binding: Binding,
     methods: Services['methods'],
     ready: Promise<void>,
-  ): Promise<void> {
-    if (this.#ending.reason !== null) return;
+  ): Promise<number> {
+    if (this.#ending.reason !== null) return 0;
     const { url, address, hasPlain, hasTls } = binding;
     const { flags, log, ...setup } = this.#setup;
     const clientTls = hasTls ? setup.clientTls : null;
@@ -410,6 +440,7 @@ class Running implements Omit<RunningMember, 'ready'> {
     const fields = { address: addressText({ ...socketAddressOf(url), port: listener.port }) };
     if (hasPlain) log(isLocal ? 'info' : 'warn', `serving ${what} insecurely`, fields);
     if (hasTls) log('info', `serving ${what} securely`, fields);
+    return listener.port;
   }
 
   #watchCertificates(): void {
@@ -460,6 +491,14 @@ class Running implements Omit<RunningMember, 'ready'> {
     await this.#handOver();
     // The call that has asked for this is open, too, and ends first.
     void this.#closeListeners();
+  }
+
+  leads(timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const member = this.#member as Member;
+      const isLeader = (): void => resolve(member.replica.leader === member.node);
+      member.query(isLeader, { timeoutMs, fail: () => resolve(false) });
+    });
   }
 
   async stop(): Promise<void> {

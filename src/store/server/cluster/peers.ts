@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
 import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, isPeerUrl, isSecure, listened } from '../config/urls.ts';
+import { dialled, hasAnyPort, isPeerUrl, isSecure, listened } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
@@ -80,6 +80,7 @@ export class Peers {
     this.guard = new Guard({
       ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
       createId: () => randomBytes(16).toString('hex'),
+      hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
       // Membership sync makes it a voter again.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       onChange: (standing) => this.#noteStanding(standing),

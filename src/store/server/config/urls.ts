@@ -31,6 +31,13 @@ export function socketAddressOf(url: string): SocketAddress {
   };
 }
 
+/** Whether the system chooses the port. */
+export const hasAnyPort = (url: string): boolean => !isUnix(url) && url.endsWith(':0');
+
+/** Puts the port that the system has chosen in place of 0. */
+export const withPort = (url: string, port: number): string =>
+  hasAnyPort(url) ? url.replace(/0$/, String(port)) : url;
+
 /** The same text for an address with and without TLS: host:port, or unix://PATH. */
 export const hostOf = (url: string): string =>
   isUnix(url) ? url.replace(/^\w+:(?:\/\/)?/, 'unix://') : addressText(socketAddressOf(url));
@@ -68,8 +75,7 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
   for (const url of urls) {
     const stated = socketAddressOf(url);
     const address = { ...stated, host: listeningHosts.get(stated.host) ?? stated.host };
-    const isAnyPort = address.port === 0 && address.path === undefined;
-    const key = isAnyPort ? url : addressText(address);
+    const key = hasAnyPort(url) ? url : addressText(address);
     const known = sockets.get(key) ?? { url, address, hasPlain: false, hasTls: false };
     sockets.set(key, { ...known, [isSecure(url) ? 'hasTls' : 'hasPlain']: true });
   }

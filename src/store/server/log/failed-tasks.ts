@@ -6,6 +6,7 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
+import { reasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';
 
@@ -29,6 +30,20 @@ export function surviving(clock: Clock, problems: Pick<Problems, 'note'>): Clock
     every: (ms, action) => clock.every(ms, guarded(action)),
     defer: (action) => clock.defer(guarded(action)),
   };
+}
+
+/**
+ * Handles the errors that nothing else in this thread has caught. A failed system call is survived: the log store
+ * reports its own failures to the replica. Any other error may be a broken invariant, so `end` must end the thread.
+ */
+export function surviveSystemErrors(
+  member: { readonly problems: Problems },
+  end: (reason: string) => void,
+): void {
+  const handle = (error: unknown): void =>
+    systemCodeOf(error) === null ? end(reasonOf(error)) : noteFailedTask(member.problems, error);
+  process.on('uncaughtException', handle);
+  process.on('unhandledRejection', handle);
 }
 
 /** Reports the error of a task. Errors of one kind are a series. */

@@ -1,0 +1,105 @@
+/** The members of a cluster for a test: each with its current thread, and the partition between them. */
+
+import type { LocalMember } from './local-members.ts';
+import { MemberThread } from './member-thread.ts';
+
+/** A member of a cluster for a test. It keeps its data and its ports when it restarts. */
+export interface ClusterMember {
+  /** `n1`, `n2`, and so on. */
+  readonly name: string;
+  /** The URL at which clients reach this member. */
+  readonly endpoint: string;
+  readonly isRunning: boolean;
+  /** Hands over leadership, answers open calls, and ends, as after `SIGTERM`. */
+  stop(): Promise<void>;
+  /** Ends at once, as after `SIGKILL`. */
+  kill(): Promise<void>;
+  /** Stops the member if it runs, and starts it. Waits until it has caught up, unless it can reach no majority. */
+  restart(): Promise<void>;
+}
+
+export class ClusterMembers {
+  readonly all: readonly ClusterMember[];
+  readonly #threads = new Map<string, MemberThread>();
+  readonly #logOf: (name: string) => (line: string) => void;
+  /** The names on one side of the partition. */
+  #apart: readonly string[] = [];
+  #hasEnded = false;
+
+  /** Starts all members. */
+  constructor(members: readonly LocalMember[], logOf: (name: string) => (line: string) => void) {
+    this.#logOf = logOf;
+    this.all = members.map((member) => this.#handleOf(member));
+    for (const member of members) this.#start(member);
+  }
+
+  #handleOf(member: LocalMember): ClusterMember {
+    const { name, endpoint } = member;
+    const thread = (): MemberThread => this.#threads.get(name) as MemberThread;
+    return {
+      name,
+      endpoint,
+      get isRunning() {
+        return !thread().hasEnded;
+      },
+      stop: () => thread().stop(),
+      kill: () => thread().kill(),
+      restart: async () => {
+        await thread().stop();
+        if (this.#hasEnded) throw new Error(`${name} cannot restart: its cluster has stopped`);
+        // Another call may have started it meanwhile.
+        const started = thread().hasEnded ? this.#start(member) : thread();
+        await started.listening;
+        if (this.#majority().includes(name)) await started.ready;
+      },
+    };
+  }
+
+  #start({ name, flags }: LocalMember): MemberThread {
+    const thread = new MemberThread({
+      flags,
+      cutFrom: this.#cutFrom(name),
+      onLog: this.#logOf(name),
+    });
+    this.#threads.set(name, thread);
+    return thread;
+  }
+
+  get threads(): MemberThread[] {
+    return [...this.#threads.values()];
+  }
+
+  /** Separates these members from the others, and repairs all other links. */
+  async partition(apart: readonly string[]): Promise<void> {
+    this.#apart = apart;
+    await Promise.all([...this.#threads].map(([name, thread]) => thread.cut(this.#cutFrom(name))));
+  }
+
+  #cutFrom(name: string): string[] {
+    const isApart = this.#apart.includes(name);
+    return this.all.map((it) => it.name).filter((it) => this.#apart.includes(it) !== isApart);
+  }
+
+  /** The names of the running members that reach each other, if they are a majority. */
+  #majority(): string[] {
+    const running = this.all.filter(({ isRunning }) => isRunning).map(({ name }) => name);
+    const sides = [true, false].map((isApart) =>
+      running.filter((name) => this.#apart.includes(name) === isApart),
+    );
+    return sides.find(({ length }) => length > this.all.length / 2) ?? [];
+  }
+
+  async leader(): Promise<ClusterMember> {
+    for (let names = this.#majority(); names.length > 0; names = this.#majority()) {
+      const leads = await Promise.all(names.map((name) => this.#threads.get(name)?.leads()));
+      const leader = this.all.find(({ name }) => name === names[leads.indexOf(true)]);
+      if (leader?.isRunning) return leader;
+    }
+    throw new Error('there can be no leader: no majority of the members runs and is connected');
+  }
+
+  async end(): Promise<void> {
+    this.#hasEnded = true;
+    await Promise.all(this.all.map((member) => member.kill()));
+  }
+}

@@ -1,0 +1,132 @@
+/** A cluster for a test, whose members can be stopped, restarted and separated. */
+
+import { randomInt, randomUUID } from 'node:crypto';
+import { shown } from '../../common/options.ts';
+import type { StoreClient } from '../client/index.ts';
+import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
+import { createTemporary, removeTemporary } from './directories.ts';
+import { localMembers } from './local-members.ts';
+import type { MemberThread } from './member-thread.ts';
+import {
+  type ClusterOptions,
+  checkOptions,
+  clusterOptionKinds,
+  logOf,
+  sharedFlags,
+} from './options.ts';
+import { enableUsers, ownClient } from './own-client.ts';
+
+/** Several members in this process. `await using` stops them at the end of the block. */
+export interface Cluster<Value = string> extends AsyncDisposable {
+  /** A client of all members. */
+  readonly client: StoreClient<Value>;
+  /** The URLs of all members, for other clients. */
+  readonly endpoints: readonly string[];
+  readonly members: readonly ClusterMember[];
+  /**
+   * Waits for a leader that a majority confirms.
+   *
+   * @throws Error when no majority of the members runs and is connected
+   */
+  leader(): Promise<ClusterMember>;
+  /**
+   * Silently drops all messages between these members and the others, in place of an earlier partition. Clients still
+   * reach every member.
+   */
+  partition(members: ClusterMember | readonly ClusterMember[]): Promise<void>;
+  /** Ends the partition. */
+  heal(): Promise<void>;
+  /** Closes `client`, ends all members, and deletes their data. */
+  stop(): Promise<void>;
+}
+
+const maxSize = 9;
+
+/**
+ * Members need each other's ports before they start, and keep them while they are down. Linux hands out none of these
+ * by itself: see `ip_local_port_range` in ip(7).
+ */
+const ports = { from: 61_000, below: 65_536 };
+
+/** How often to draw other ports, because one was in use. */
+const maxAttempts = 20;
+
+/**
+ * Starts a cluster for a test, with each member in a worker thread. It is ready when this resolves.
+ *
+ * @param size the number of members, from 1 to 9
+ * @throws TypeError when an option or a flag is unknown or wrong
+ */
+export async function startCluster<Value = string>(
+  size: number = 3,
+  options: ClusterOptions<Value> = {},
+): Promise<Cluster<Value>> {
+  if (!Number.isInteger(size) || size < 1 || size > maxSize) {
+    throw new TypeError(
+      `startCluster(size, options) needs a size from 1 to ${maxSize}, and not ${shown(size)}`,
+    );
+  }
+  checkOptions('startCluster', options, clusterOptionKinds);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await startAt(randomInt(ports.from, ports.below - 2 * size), size, options);
+    } catch (error) {
+      if (attempt === maxAttempts || !String(error).includes('EADDRINUSE')) throw error;
+    }
+  }
+}
+
+async function startAt<Value>(
+  firstPort: number,
+  size: number,
+  options: ClusterOptions<Value>,
+): Promise<Cluster<Value>> {
+  // With its own token, it never joins the cluster of another test.
+  const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
+  const directory = createTemporary();
+  const hasTls = Boolean(options.tls);
+  const layout = localMembers({
+    ...{ size, directory, hasClientTls: hasTls, hasPeerTls: hasTls },
+    portsOf: (member) => ({ client: firstPort + member - 1, peer: firstPort + size + member - 1 }),
+  });
+  const members = new ClusterMembers(
+    layout.map((member) => ({ ...member, flags: [...shared, ...member.flags] })),
+    (name) => logOf(options, name, true),
+  );
+  let client: StoreClient<Value> | undefined;
+  const stop = async (): Promise<void> => {
+    client?.close();
+    await members.end();
+    removeTemporary(directory);
+  };
+  try {
+    const { threads } = members;
+    client = ownClient(await Promise.all(threads.map(({ listening }) => listening)), options);
+    await Promise.all(threads.map(({ ready }) => ready));
+    await enableUsers(threads[0] as MemberThread, options);
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return {
+    client,
+    endpoints: layout.map(({ endpoint }) => endpoint),
+    members: members.all,
+    leader: () => members.leader(),
+    partition: async (...apart) => members.partition(namesOf(apart, members.all)),
+    heal: () => members.partition([]),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+/** @throws TypeError unless the one argument is some of the members, but not all */
+function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): string[] {
+  const given = new Set(args.flat());
+  const apart = all.filter((member) => given.has(member));
+  const isSide = apart.length === given.size && apart.length > 0 && apart.length < all.length;
+  if (args.length === 1 && isSide) return apart.map(({ name }) => name);
+  throw new TypeError(
+    'partition needs the members of one side, as in partition(await cluster.leader()) or partition(cluster.members.slice(0, 2))',
+  );
+}

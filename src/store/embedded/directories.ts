@@ -1,0 +1,37 @@
+/** The data directories of members in this process. Only their owner may read them: they have keys and password hashes. */
+
+import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createDirectory } from '../../storage/node-disk.ts';
+
+/** A directory with files in it keeps the permissions that somebody has given it. */
+export async function createPrivate(directory: string): Promise<void> {
+  await createDirectory(directory);
+  try {
+    if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
+  } catch {
+    // A volume may belong to another user. If the directory cannot be used at all, the member says why.
+  }
+}
+
+const temporary = new Set<string>();
+
+/** Creates a directory that is removed at the exit of the process, at the latest. */
+export function createTemporary(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
+  if (temporary.size === 0) process.on('exit', removeAll);
+  temporary.add(directory);
+  return directory;
+}
+
+export function removeTemporary(directory: string): void {
+  temporary.delete(directory);
+  if (temporary.size === 0) process.off('exit', removeAll);
+  // At the exit, its member still runs, and may create a file.
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+}
+
+function removeAll(): void {
+  for (const directory of temporary) removeTemporary(directory);
+}

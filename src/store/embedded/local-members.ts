@@ -1,0 +1,42 @@
+/** The flags of several members on the loopback, for `startCluster` and `raftwright serve --local`. */
+
+import { join } from 'node:path';
+
+export interface LocalLayout {
+  readonly size: number;
+  /** Each member has a directory with its name in it. */
+  readonly directory: string;
+  readonly hasClientTls: boolean;
+  readonly hasPeerTls: boolean;
+  /** The ports of a member. The first member is 1. */
+  readonly portsOf: (member: number) => { readonly client: number; readonly peer: number };
+}
+
+export interface LocalMember {
+  readonly name: string;
+  /** Where it serves clients. */
+  readonly endpoint: string;
+  readonly flags: readonly string[];
+}
+
+export function localMembers(layout: LocalLayout): LocalMember[] {
+  const url = (hasTls: boolean, port: number): string =>
+    `${hasTls ? 'https' : 'http'}://127.0.0.1:${port}`;
+  const members = Array.from({ length: layout.size }, (_, at) => {
+    const { client, peer } = layout.portsOf(at + 1);
+    const [endpoint, peerUrl] = [url(layout.hasClientTls, client), url(layout.hasPeerTls, peer)];
+    return { name: `n${at + 1}`, endpoint, peerUrl };
+  });
+  const cluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`);
+  return members.map(({ name, endpoint, peerUrl }) => ({
+    name,
+    endpoint,
+    flags: [
+      `--name=${name}`,
+      `--data-dir=${join(layout.directory, name)}`,
+      `--listen-client-urls=${endpoint}`,
+      `--listen-peer-urls=${peerUrl}`,
+      `--initial-cluster=${cluster}`,
+    ],
+  }));
+}

@@ -1,0 +1,106 @@
+/**
+ * A member in a worker thread of its own. So the program's event loop, timers and uncaught errors are not the
+ * member's, and ending the thread is like a crash.
+ */
+
+import { Worker } from 'node:worker_threads';
+import { messageOf } from '../../common/message-of.ts';
+import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
+
+export interface MemberThreadOptions extends ThreadData {
+  readonly onLog: (line: string, level: LogLevel) => void;
+}
+
+export class MemberThread {
+  /** Rejects if the member cannot start: with a TypeError if a flag is wrong. */
+  readonly listening: Promise<Access>;
+  /** Resolves when the member has joined a cluster that has a majority. Rejects if it ends before. */
+  readonly ready: Promise<void>;
+  /** Resolves when the thread has ended, with the reason if it was a failure. */
+  readonly ended: Promise<string | null>;
+  readonly #worker: Worker;
+  /** For each open request, the function that takes its answer. */
+  readonly #waiting: ((isTrue: boolean) => void)[] = [];
+  #state: 'starting' | 'running' | 'ended' = 'starting';
+
+  constructor({ onLog, ...workerData }: MemberThreadOptions) {
+    const code = new URL('../../../programs/member-thread.js', import.meta.url);
+    // The program's own flags, such as --input-type or a loader, do not fit this code.
+    const worker = new Worker(code, { workerData, execArgv: [] });
+    this.#worker = worker;
+    let failure: Error | null = null;
+    const on = <Kind extends Report['kind']>(
+      kind: Kind,
+      take: (report: Extract<Report, { kind: Kind }>) => void,
+    ): void => void worker.on('message', (report) => report.kind === kind && take(report));
+    on('log', ({ line, level }) => onLog(line, level));
+    on('answer', ({ isTrue }) => this.#waiting.shift()?.(isTrue));
+    on('wrongFlag', ({ message }) => (failure = new TypeError(message)));
+    on('failed', ({ reason }) => (failure = new Error(reason)));
+    worker.on('error', (error) => (failure = new Error(threadFault(error), { cause: error })));
+    this.ended = new Promise((resolve) => {
+      worker.on('exit', () => {
+        this.#state = 'ended';
+        for (const answer of this.#waiting.splice(0)) answer(false);
+        resolve(failure?.message ?? null);
+      });
+    });
+    const unlessEnded = <Value>(
+      wait: (resolve: (value: Value) => void) => void,
+    ): Promise<Value> => {
+      const promise = new Promise<Value>((resolve, reject) => {
+        wait(resolve);
+        void this.ended.then(() => reject(failure ?? new Error('the member has stopped')));
+      });
+      // Nobody has to wait for it.
+      promise.catch(() => {});
+      return promise;
+    };
+    this.listening = unlessEnded((resolve) =>
+      on('listening', ({ access }) => {
+        this.#state = 'running';
+        resolve(access);
+      }),
+    );
+    this.ready = unlessEnded((resolve) => on('ready', () => resolve()));
+  }
+
+  get hasEnded(): boolean {
+    return this.#state === 'ended';
+  }
+
+  /** Whether the member leads, and a majority confirms it. */
+  leads(): Promise<boolean> {
+    return this.#ask({ kind: 'leads' });
+  }
+
+  /** Cuts its links with these members, and repairs all others. */
+  async cut(from: readonly string[]): Promise<void> {
+    await this.#ask({ kind: 'cut', from });
+  }
+
+  /** Hands over leadership, answers open calls, and ends. */
+  async stop(): Promise<void> {
+    // A member that looks for its cluster may do so for ever.
+    if (this.#state === 'starting') return this.kill();
+    await this.#ask({ kind: 'stop' });
+    await this.ended;
+  }
+
+  /** Ends the member at once, as a crash does. */
+  async kill(): Promise<void> {
+    await this.#worker.terminate();
+    await this.ended;
+  }
+
+  #ask(request: Request): Promise<boolean> {
+    if (this.hasEnded) return Promise.resolve(false);
+    this.#worker.postMessage(request);
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+}
+
+function threadFault(error: NodeJS.ErrnoException): string {
+  if (!error.code?.endsWith('MODULE_NOT_FOUND')) return messageOf(error);
+  return `the code of the member is missing. A bundler must treat raftwright as external (${messageOf(error)})`;
+}

@@ -1,0 +1,32 @@
+/** What a program and the thread of its member tell each other. The thread's code is in ../thread. */
+
+/** The levels of the log, from the lowest. */
+export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
+
+export interface ThreadData {
+  /** As for `raftwright serve`. */
+  readonly flags: readonly string[];
+  /** The members from which a partition separates this one. */
+  readonly cutFrom: readonly string[];
+}
+
+/** Where and how a client on this machine reaches a member. */
+export interface Access {
+  readonly endpoints: readonly string[];
+  /** The files with which the member serves clients; null without TLS. */
+  readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | null } | null;
+}
+
+export type Request =
+  | { readonly kind: 'stop' }
+  | { readonly kind: 'cut'; readonly from: readonly string[] }
+  | { readonly kind: 'leads' };
+
+export type Report =
+  | { readonly kind: 'log'; readonly line: string; readonly level: LogLevel }
+  | { readonly kind: 'wrongFlag'; readonly message: string }
+  | { readonly kind: 'listening'; readonly access: Access }
+  | { readonly kind: 'ready' }
+  /** Requests are answered in their order. */
+  | { readonly kind: 'answer'; readonly isTrue: boolean }
+  | { readonly kind: 'failed'; readonly reason: string };

@@ -1,0 +1,231 @@
+/** The options of `startStore` and `startCluster`, and the flags of `raftwright serve` that they stand for. */
+
+import { totalmem } from 'node:os';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
+import type { Codec, Credentials } from '../client/index.ts';
+import type { LogLevel } from './messages.ts';
+
+/** A line of a member's log. docs/troubleshooting.md explains the warnings. */
+export interface LogLine {
+  readonly level: LogLevel;
+  /** The time, as in `Date.toISOString`. */
+  readonly ts: string;
+  readonly msg: string;
+  /** The name of the member that has written the line. */
+  readonly member: string;
+  /** Details, such as `cause` and `remedy`. */
+  readonly [field: string]: unknown;
+}
+
+/** The paths of PEM files. A member reads them again when they change. */
+export interface TlsFiles {
+  /** The member's certificate. It must allow both server and client authentication. */
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** The authority that has issued the certificates of all members and clients. */
+  readonly caFile: string;
+}
+
+/** The options of `startCluster`. `startStore` has them too. */
+export interface ClusterOptions<Value> {
+  /** Encrypts all connections. Members and clients must show a certificate. */
+  readonly tls?: TlsFiles | undefined;
+  /** Creates the user `root` and enables users, unless they are enabled already. `client` logs in as `root`. */
+  readonly rootPassword?: string | undefined;
+  /** The user of `client`, if that is not `root`. */
+  readonly auth?: Credentials | undefined;
+  /** How `client` turns values into bytes. Default: `text`. */
+  readonly codec?: Codec<Value> | undefined;
+  /** How long a request of `client` may take. Default: 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /** Takes each line of the log. Default: a store with a `directory` writes warnings to stderr; others are silent. */
+  readonly log?: ((line: LogLine) => void) | undefined;
+  /** More flags of `raftwright serve`, such as `['--auto-compaction-retention=1h']`. */
+  readonly flags?: readonly string[] | undefined;
+}
+
+/** The options of `startStore`. */
+export interface StoreOptions<Value> extends ClusterOptions<Value> {
+  /** This member's name among `peers`. */
+  readonly name?: string | undefined;
+  /** Where the member keeps its data. Without it, the data is deleted when the store stops. */
+  readonly directory?: string | URL | undefined;
+  /**
+   * All members, this one included, and the addresses at which they listen to each other:
+   * `{ a: '10.0.0.1:2380', b: '10.0.0.2:2380' }`, or the text `a=10.0.0.1:2380,b=10.0.0.2:2380`.
+   */
+  readonly peers?: { readonly [name: string]: string } | string | undefined;
+  /** Where other programs reach the store, such as `0.0.0.0:2379`. Default: a free port of 127.0.0.1. */
+  readonly listen?: string | undefined;
+  /** Ends a start that waits, for example for its host name. It has no effect afterwards. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export const clusterOptionKinds: OptionKinds<ClusterOptions<never>> = {
+  tls: 'object',
+  rootPassword: 'text',
+  auth: 'object',
+  codec: 'any',
+  timeoutMs: 'number',
+  log: 'function',
+  flags: 'list',
+};
+
+export const storeOptionKinds: OptionKinds<StoreOptions<never>> = {
+  name: 'text',
+  directory: 'any',
+  peers: 'any',
+  listen: 'text',
+  signal: 'object',
+  ...clusterOptionKinds,
+};
+
+/**
+ * Every unknown option is refused, because a store that has ignored `dataDir` would delete its data.
+ *
+ * @throws TypeError
+ */
+export function checkOptions<Options extends object>(
+  of: string,
+  given: Options,
+  known: OptionKinds<Options>,
+): void {
+  checkOptionsOf(of, given, known);
+  const names = Object.keys(known);
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  const meant = nearest(unknown, names);
+  const advice = meant === null ? `its options are ${names.join(', ')}` : `did you mean ${meant}?`;
+  throw new TypeError(`${of} knows no ${unknown}: ${advice}`);
+}
+
+/** The flags that an option replaces. */
+const optionsByFlag: ReadonlyMap<string, string> = new Map([
+  ['name', 'name'],
+  ['data-dir', 'directory'],
+  ['initial-cluster', 'peers'],
+  ['listen-client-urls', 'listen'],
+  ['log-format', 'log'],
+  ['log-outputs', 'log'],
+  ['config-file', 'flags'],
+]);
+
+/** Names the options in a message about the flags that they stand for. */
+export const inTermsOfOptions = (message: string): string =>
+  message.replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
+
+/**
+ * The flags that all members get.
+ *
+ * @param isTemporary whether the data is deleted at the end
+ * @throws TypeError
+ */
+export function sharedFlags(
+  { tls, rootPassword, log, flags }: ClusterOptions<unknown>,
+  isTemporary: boolean,
+): string[] {
+  if (rootPassword === '') throw new TypeError('rootPassword must not be empty');
+  for (const flag of flags ?? []) checkFlag(flag);
+  // The rest is the program's.
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || totalmem()) / 4;
+  return [
+    `--memory-bytes=${Math.max(128, Math.floor(memoryBytes / 2 ** 20))}MiB`,
+    ...(log ? [] : ['--log-level=warn']),
+    ...(isTemporary ? ['--unsafe-no-fsync'] : []),
+    ...(tls ? tlsFlags(tls) : []),
+    ...(flags ?? []),
+  ];
+}
+
+function checkFlag(flag: unknown): void {
+  if (typeof flag !== 'string') {
+    throw new TypeError(`flags has texts such as '--max-txn-ops=500', and not ${shown(flag)}`);
+  }
+  const [, name = ''] = /^--?([a-z-]+)/.exec(flag) ?? [];
+  if (name === 'local') throw new TypeError('flags cannot have --local: use startCluster');
+  const option = optionsByFlag.get(name);
+  if (option) throw new TypeError(`flags cannot have --${name}: use the option ${option}`);
+}
+
+function tlsFlags(tls: TlsFiles): string[] {
+  checkOptions('tls', tls, { certFile: 'text', keyFile: 'text', caFile: 'text' });
+  const { certFile, keyFile, caFile } = tls;
+  if (![certFile, keyFile, caFile].every((path) => path && !path.includes('-----BEGIN'))) {
+    throw new TypeError('tls needs the paths of three files: { certFile, keyFile, caFile }');
+  }
+  const files = { cert: certFile, key: keyFile, 'trusted-ca': caFile };
+  return Object.entries(files).flatMap(([name, path]) =>
+    ['--', '--peer-'].map((side) => `${side}${name}-file=${resolve(path)}`),
+  );
+}
+
+/** The absolute path, because the program may change its working directory. */
+export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
+  if (directory instanceof URL) return fileURLToPath(directory);
+  if (typeof directory === 'string' && directory.trim() !== '') return resolve(directory);
+  if (directory !== undefined && directory !== null) {
+    throw new TypeError(`directory must be a path, and not ${shown(directory)}`);
+  }
+  if (!peers) return null;
+  throw new TypeError(
+    'a member with peers needs a directory, because it must remember its votes. For tests, use startCluster',
+  );
+}
+
+/**
+ * The flags that say who and where a member is.
+ *
+ * @throws TypeError
+ */
+export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>): string[] {
+  const urlOf = (option: string, address: string): string => {
+    const url = address.trim();
+    if (tls && /^http:/i.test(url)) {
+      throw new TypeError(`${option}: with the option tls, ${url} must begin with https://`);
+    }
+    return /^(?:\w+:\/\/|unixs?:\D)/.test(url) ? url : `${tls ? 'https' : 'http'}://${url}`;
+  };
+  const clientUrls = (listen ?? '127.0.0.1:0').split(',').map((it) => urlOf('listen', it));
+  const own = [...(name ? [`--name=${name}`] : []), `--listen-client-urls=${clientUrls}`];
+  if (peers === undefined || peers === null) {
+    return [...own, `--listen-peer-urls=${urlOf('peers', '127.0.0.1:0')}`];
+  }
+  const members = membersIn(peers).map(([member, it]) => [member, urlOf('peers', it)] as const);
+  const [, url] = members.find(([member]) => member === name) ?? [];
+  if (url === undefined) {
+    const names = members.map(([member]) => member).join(', ');
+    throw new TypeError(`name must be one of the peers (${names}), and not ${shown(name)}`);
+  }
+  const cluster = members.map((member) => member.join('='));
+  return [...own, `--listen-peer-urls=${url}`, `--initial-cluster=${cluster}`];
+}
+
+function membersIn(peers: unknown): (readonly [name: string, address: string])[] {
+  const pairs: readonly (readonly unknown[])[] =
+    typeof peers === 'string'
+      ? peers.split(',').map((pair) => pair.split('=').map((part) => part.trim()))
+      : [
+          ...(peers instanceof Map
+            ? peers
+            : Object.entries(Array.isArray(peers) ? {} : (peers as object))),
+        ];
+  const isMember = (pair: readonly unknown[]): pair is readonly [string, string] =>
+    pair.length === 2 && pair.every((part) => typeof part === 'string' && /^[^,=]+$/.test(part));
+  const members = pairs.filter(isMember);
+  if (members.length > 0 && members.length === pairs.length) return members;
+  throw new TypeError(
+    `peers has each member's name and address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, and not ${shown(peers)}`,
+  );
+}
+
+/** Passes the lines of a member's log on, as the options say. */
+export function logOf(
+  { log }: ClusterOptions<unknown>,
+  member: string,
+  isTemporary: boolean,
+): (line: string) => void {
+  if (log) return (line) => log({ ...JSON.parse(line), member });
+  return isTemporary ? () => {} : (line) => console.error('%s', line);
+}

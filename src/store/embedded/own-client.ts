@@ -1,0 +1,80 @@
+/** The client that comes with a store or cluster, and the setup of its user `root`. */
+
+import { readFileSync } from 'node:fs';
+import type { ConnectionOptions } from 'node:tls';
+import { codes } from '../../rpc/grpc/status.ts';
+import {
+  authStatusResponse,
+  roleRequest,
+  userAddRequest,
+  userGrantRoleRequest,
+} from '../api/auth.ts';
+import { Channel } from '../client/channel.ts';
+import { type Endpoint, parseEndpoints } from '../client/endpoints.ts';
+import { type Codec, StoreClient, StoreError, text } from '../client/index.ts';
+import type { MemberThread } from './member-thread.ts';
+import type { Access } from './messages.ts';
+import type { ClusterOptions } from './options.ts';
+
+export function ownClient<Value>(
+  members: readonly Access[],
+  { rootPassword: password, auth, codec, timeoutMs }: ClusterOptions<Value>,
+): StoreClient<Value> {
+  const user = auth ?? (password ? { name: 'root', password } : undefined);
+  const channel = new Channel(members.map(endpointOf), timeoutMs, user);
+  return new StoreClient(channel, codec ?? (text as unknown as Codec<Value>));
+}
+
+/** Each connection reads the files again, because the member's certificate is renewed while it runs. */
+function endpointOf({ endpoints, tls }: Access): Endpoint {
+  const [endpoint] = parseEndpoints(endpoints, undefined) as [Endpoint];
+  if (tls === null) return endpoint;
+  return {
+    ...endpoint,
+    get tls(): ConnectionOptions {
+      const cert = readFileSync(tls.cert);
+      const ca = tls.ca === null ? cert : readFileSync(tls.ca);
+      // The member in this process listens here, and its certificate need not name the loopback.
+      const checkServerIdentity = (): undefined => undefined;
+      const key = readFileSync(tls.key);
+      return { cert, key, ca, allowPartialTrustChain: true, checkServerIdentity };
+    },
+  };
+}
+
+/**
+ * With `rootPassword`, creates the user `root` and enables users, unless they are enabled. Several members may do so
+ * at once. It tries until the member ends.
+ *
+ * @throws StoreError when `root` has another password
+ */
+export async function enableUsers(
+  member: MemberThread,
+  { rootPassword: password }: ClusterOptions<unknown>,
+): Promise<void> {
+  if (!password) return;
+  const endpoint = endpointOf(await member.listening);
+  const channel = new Channel([endpoint], undefined, { name: 'root', password });
+  void member.ended.then(() => channel.close());
+  const call = async (method: string, request: Uint8Array = Buffer.alloc(0)): Promise<Buffer> => {
+    try {
+      return await channel.call(`/etcdserverpb.Auth/${method}`, request, { isRepeatable: true });
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      if (/already exists/.test(error.message)) return Buffer.alloc(0);
+      const isPassing = error.code === codes.unavailable || error.code === codes.deadlineExceeded;
+      if (isPassing) return call(method, request);
+      throw new StoreError(error.code, `rootPassword cannot be used: ${error.message}`, false);
+    }
+  };
+  try {
+    while (!authStatusResponse.decode(await call('AuthStatus')).enabled) {
+      await call('UserAdd', userAddRequest.encode({ name: 'root', password }));
+      await call('RoleAdd', roleRequest.encode({ role: 'root' }));
+      await call('UserGrantRole', userGrantRoleRequest.encode({ user: 'root', role: 'root' }));
+      await call('AuthEnable');
+    }
+  } finally {
+    channel.close();
+  }
+}

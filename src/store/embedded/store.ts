@@ -1,0 +1,87 @@
+/** A member of the store inside this program. */
+
+import { onAbort } from '../../common/on-abort.ts';
+import type { StoreClient } from '../client/index.ts';
+import { createPrivate, createTemporary, removeTemporary } from './directories.ts';
+import { MemberThread } from './member-thread.ts';
+import {
+  addressFlags,
+  checkOptions,
+  directoryOf,
+  inTermsOfOptions,
+  logOf,
+  type StoreOptions,
+  sharedFlags,
+  storeOptionKinds,
+} from './options.ts';
+import { enableUsers, ownClient } from './own-client.ts';
+
+/** A member that runs in this process. `await using` stops it at the end of the block. */
+export interface Store<Value = string> extends AsyncDisposable {
+  /** A client of this member. It is closed when the member ends. */
+  readonly client: StoreClient<Value>;
+  /** The URLs at which other clients on this machine reach the member. */
+  readonly endpoints: readonly string[];
+  /**
+   * Resolves when a majority of the members runs, and this one has caught up. Rejects if it ends before, or if `root`
+   * has another password than `rootPassword`.
+   */
+  readonly ready: Promise<void>;
+  /** Resolves when the member has ended: with null after `stop` or its removal, otherwise with the reason. */
+  readonly ended: Promise<string | null>;
+  /** Closes `client`, hands over leadership, and ends the member. Data without a `directory` is deleted. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts a member of the store in a worker thread. Without options, it is a store for a test.
+ *
+ * A store without `peers` is ready when this resolves. A member with `peers` does not wait for the others: `ready` does.
+ *
+ * @throws TypeError when an option or a flag is unknown or wrong
+ * @throws Error when the directory, an address or a certificate cannot be used
+ */
+export async function startStore<Value = string>(
+  options: StoreOptions<Value> = {},
+): Promise<Store<Value>> {
+  checkOptions('startStore', options, storeOptionKinds);
+  const { name, peers, signal } = options;
+  const kept = directoryOf(options);
+  const isTemporary = kept === null;
+  const flags = [...addressFlags(options), ...sharedFlags(options, isTemporary)];
+  if (!isTemporary) await createPrivate(kept);
+  signal?.throwIfAborted();
+  const directory = kept ?? createTemporary();
+  const thread = new MemberThread({
+    flags: [`--data-dir=${directory}`, ...flags],
+    cutFrom: [],
+    onLog: logOf(options, name || 'default', isTemporary),
+  });
+  let client: StoreClient<Value> | undefined;
+  const ended = thread.ended.finally(() => {
+    client?.close();
+    if (isTemporary) removeTemporary(directory);
+  });
+  const stop = async (): Promise<void> => {
+    client?.close();
+    await thread.stop();
+    await ended;
+  };
+  const forget = signal && onAbort(signal, () => void stop());
+  try {
+    const access = await thread.listening;
+    client = ownClient([access], options);
+    const ready = thread.ready.then(() => enableUsers(thread, options));
+    // The program need not wait for it.
+    ready.catch(() => {});
+    if (!peers) await ready;
+    signal?.throwIfAborted();
+    return { client, endpoints: access.endpoints, ready, ended, stop, [Symbol.asyncDispose]: stop };
+  } catch (error) {
+    await stop();
+    signal?.throwIfAborted();
+    throw error instanceof TypeError ? new TypeError(inTermsOfOptions(error.message)) : error;
+  } finally {
+    forget?.();
+  }
+}

@@ -1,0 +1,85 @@
+/** A worker thread that runs one member. ../embedded/member-thread.ts starts it. */
+
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { messageOf } from '../../common/message-of.ts';
+import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
+import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';
+import { isSecure } from '../server/config/urls.ts';
+import { withAdvice } from '../server/log/advice.ts';
+import { surviveSystemErrors } from '../server/log/failed-tasks.ts';
+import { logAbove } from '../server/log/logger.ts';
+import { type RunningMember, serve } from '../server/serve.ts';
+import { Partitions } from './partitions.ts';
+
+/** How long a majority has to confirm a leader, in milliseconds. */
+const confirmationMs = 500;
+
+const program = parentPort as MessagePort;
+const report = (message: Report): void => program.postMessage(message);
+
+/** In a worker, `process.exit` ends only the thread. Earlier reports still arrive. */
+function end(last: Report | null): never {
+  if (last !== null) report(last);
+  process.exit();
+}
+
+function flagsOf(args: readonly string[]): MemberFlags {
+  try {
+    return parseMemberFlags(args, {});
+  } catch (error) {
+    return end({ kind: 'wrongFlag', message: messageOf(error) });
+  }
+}
+
+function accessTo({ clientUrls }: RunningMember, { clientTls }: MemberFlags): Access {
+  const endpoints = clientUrls.map((url) =>
+    url.replace(/\/\/(?:0\.0\.0\.0|\[::]):/, '//127.0.0.1:'),
+  );
+  const hasTls = isSecure(endpoints[0] ?? '');
+  return {
+    endpoints,
+    tls: hasTls && clientTls?.pair ? { ...clientTls.pair, ca: clientTls.ca } : null,
+  };
+}
+
+const data: ThreadData = workerData;
+const flags = flagsOf(data.flags);
+const log = logAbove(
+  flags.logLevel,
+  { write: (line, level) => report({ kind: 'log', line, level }) },
+  flags.logFormat,
+);
+for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
+
+const partitions = new Partitions(data.cutFrom);
+const member = await serve(flags, log, partitions.wrap).catch((error: unknown) =>
+  end({ kind: 'failed', reason: withAdvice(error, flags.dataDir) }),
+);
+surviveSystemErrors(member, (reason) => {
+  log('fatal', 'the member has stopped', { reason });
+  end({ kind: 'failed', reason });
+});
+
+async function carryOut(request: Request): Promise<boolean> {
+  switch (request.kind) {
+    case 'leads':
+      return member.leads(confirmationMs);
+    case 'cut':
+      partitions.cut(request.from);
+      return true;
+    case 'stop':
+      await member.stop();
+      return true;
+  }
+}
+
+let answered = Promise.resolve();
+program.on('message', (request: Request) => {
+  const result = carryOut(request);
+  answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
+});
+
+report({ kind: 'listening', access: accessTo(member, flags) });
+void member.ready.then(() => report({ kind: 'ready' }));
+const reason = await member.ended;
+end(reason === null ? null : { kind: 'failed', reason: withAdvice(reason, flags.dataDir) });

@@ -1,0 +1,43 @@
+/** Partitions for tests: a network that silently drops the messages to and from some members. */
+
+import type { Network, NetworkPlace } from '../../transport/index.ts';
+import { borrowing, isBorrowing } from '../../transport/network.ts';
+
+export class Partitions {
+  #cutFrom: readonly string[];
+  #place: NetworkPlace | null = null;
+
+  constructor(cutFrom: readonly string[]) {
+    this.#cutFrom = cutFrom;
+  }
+
+  /** Cuts the links with these members, and repairs all others. */
+  cut(from: readonly string[]): void {
+    const repaired = this.#cutFrom.filter((peer) => !from.includes(peer));
+    this.#cutFrom = from;
+    for (const peer of repaired) this.#place?.lost(peer);
+  }
+
+  readonly wrap = (network: Network): Network => ({
+    maxMessageBytes: network.maxMessageBytes,
+    open: async (place) => {
+      this.#place = place;
+      const receive: NetworkPlace['receive'] = (from, message) => {
+        if (!this.#cutFrom.includes(from)) place.receive(from, message);
+      };
+      const links = await network.open({
+        ...place,
+        receive: isBorrowing(place) ? borrowing(receive) : receive,
+      });
+      return {
+        get peers() {
+          return links.peers;
+        },
+        send: (to, message) => {
+          if (!this.#cutFrom.includes(to)) links.send(to, message);
+        },
+        close: () => links.close(),
+      };
+    },
+  });
+}

@@ -98,7 +98,6 @@ test('an operation of a misspelt kind is not taken for a query', async () => {
 test('what else takes options finds misspelt ones, too', async () => {
   const addresses = { a: '127.0.0.1:7001' };
   const endpoints = [addresses.a];
-  const store = connect({ endpoints });
   const made: readonly [make: () => unknown, message: RegExp][] = [
     [() => new TcpNetwork(undefined as never), /TcpNetwork needs options: \{ addresses, listen/],
     [() => new TcpNetwork({} as never), /TcpNetwork needs addresses, which say where/],
@@ -123,8 +122,6 @@ test('what else takes options finds misspelt ones, too', async () => {
   ];
   for (const [make, message] of made) assert.throws(make, { name: 'TypeError', message });
   const promised: readonly [promise: Promise<unknown>, message: RegExp][] = [
-    [store.lock('work', { ttl: 5 } as never), /a lock knows no ttl: did you mean ttlSeconds/],
-    [store.lease({ ttlSeconds: 5 } as never), /a lease needs its seconds/],
     [Replica.start({ sede: 1 } as never), /Replica.start knows no sede: did you mean seed/],
     [simulate({ seed: 1, plan: { node: 3 } } as never), /plan knows no node: did you mean nodes/],
     [simulate({ seed: 1, machin: () => new Sum() } as never), /did you mean machine/],

@@ -4,19 +4,22 @@
  */
 
 import { randomInt } from 'node:crypto';
+import { onAbort } from '../../common/on-abort.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { after } from '../../rpc/timers.ts';
 import { connectToAny } from './connecting.ts';
 import type { Endpoint } from './endpoints.ts';
-import { isNotBegun, StoreError, storeErrorOf } from './errors.ts';
+import { isNotBegun, isRefusal, StoreError, storeErrorOf } from './errors.ts';
 import { type Credentials, Login } from './login.ts';
 import { SameStore } from './same-store.ts';
 
 export interface CallOptions {
   /** Whether the request may be carried out twice. If not, it is repeated only if it never began. */
   readonly isRepeatable: boolean;
+  /** Whether the request changes the store, for `mayHaveHappened`. Default: if it is not repeatable. */
+  readonly isChange?: boolean;
   /** Default: that of the channel. */
   readonly timeoutMs?: number;
   /**
@@ -137,6 +140,9 @@ export class Channel {
     const leftMs = (): number => untilMs - performance.now();
     let waitMs = waitsMs.first;
     let earlier: GrpcError | null = null;
+    const { isChange = !isRepeatable } = options;
+    /** Whether an earlier attempt may have changed something. */
+    let isUnclear = false;
     for (let longestMs = firstAttemptMs; ; longestMs *= 2) {
       let client = this.#current;
       let metadata: Headers = [];
@@ -158,22 +164,28 @@ export class Channel {
         if (isRepeatable) store?.throwIfAborted();
         return answer;
       } catch (error) {
-        if (!(error instanceof GrpcError)) throw storeErrorOf(error, !isRepeatable && wasSent);
+        if (!(error instanceof GrpcError)) {
+          throw storeErrorOf(
+            error,
+            isUnclear || (isChange && wasSent && !(error instanceof StoreError)),
+          );
+        }
         const isLost = error.code === codes.unavailable;
         const isLate = error.code === codes.deadlineExceeded;
         // Another server may have a leader, or may just answer.
         if (isLost || (isLate && timeoutMs >= firstAttemptMs)) client?.retire();
         const isRefused = isNotBegun(error) || login?.isOutdated(metadata, error.message);
         const hasBegun = wasSent && !isRefused;
+        isUnclear ||= isChange && hasBegun && !isRefusal(error);
         const isPassing = isLost || isLate;
         const mayRepeat = hasBegun ? isRepeatable && isPassing : isRefused || isPassing;
         if (!mayRepeat || leftMs() <= waitMs) {
           // The reason why there is no connection says more than that there was no time for another one.
           const cause = isLate && !wasSent && earlier !== null ? earlier : error;
-          throw storeErrorOf(cause, !isRepeatable && hasBegun);
+          throw storeErrorOf(cause, isUnclear);
         }
         earlier = error;
-        await pause(waitMs);
+        await pause(waitMs, this.closed);
         waitMs = Math.min(2 * waitMs, waitsMs.longest);
       }
     }
@@ -183,9 +195,22 @@ export class Channel {
 export const closedError = (): StoreError =>
   new StoreError(codes.cancelled, 'the client is closed', false);
 
-/** Waits for up to so long: if many clients wait, they should not all come back together. */
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => void after(ms * (0.5 + randomInt(1000) / 2000), resolve));
+/**
+ * Waits for up to so long: if many clients wait, they should not all come back together.
+ *
+ * @param closed ends the wait
+ */
+export async function pause(ms: number, closed: AbortSignal): Promise<void> {
+  if (closed.aborted) return;
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      forget();
+      resolve();
+    };
+    const cancel = after(ms * (0.5 + randomInt(1000) / 2000), end);
+    const forget = onAbort(closed, end);
+  });
 }
 
 /** @throws GrpcError when the promise takes longer */

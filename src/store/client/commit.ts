@@ -12,10 +12,21 @@ import {
   txnRequest,
   txnResponse,
 } from '../api/kv.ts';
-import { type Codec, toByteString } from './codecs.ts';
-import { type Entry, toEntry, toStored } from './entries.ts';
+import {
+  booleanOf,
+  type Fields,
+  fieldsOf,
+  has,
+  integerOf,
+  keyOf,
+  misuse,
+  notA,
+} from './arguments.ts';
+import { type Codec, fromByteString } from './codecs.ts';
+import { type Entry, toEntry, toStored, withContext } from './entries.ts';
+import { forms } from './forms.ts';
 import { type Keys, keysOf } from './keys.ts';
-import type { Lease } from './lease.ts';
+import { type Lease, leaseIdOf } from './lease.ts';
 
 /** A number, or its bounds. */
 export type NumberTest = number | { readonly above: number } | { readonly below: number };
@@ -86,79 +97,129 @@ export type CommitResult<Value, Do, Else> =
 type AnyCommit<Value> = Commit<Value, readonly Operation<Value>[], readonly Operation<Value>[]>;
 
 /** Whether a transaction only reads. */
-export const isRead = <Value>({ do: done = [], else: other = [] }: AnyCommit<Value>): boolean =>
-  [...done, ...other].every((operation) => 'get' in operation || 'range' in operation);
+export const isRead = <Value>(commit: AnyCommit<Value>): boolean =>
+  [...(commit.do ?? []), ...(commit.else ?? [])].every(
+    (operation) => has(operation, 'get') || has(operation, 'range'),
+  );
 
-/** @throws TypeError when a condition compares nothing */
+/** @throws TypeError when a part has the wrong form */
 export function encodeCommit<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Buffer {
-  const { if: conditions = [], do: done = [], else: other = [] } = commit;
+  const fields = fieldsOf(forms.commit, 'the argument', commit);
+  const listOf = (name: string): readonly unknown[] => {
+    const list = fields[name] ?? [];
+    if (Array.isArray(list)) return list;
+    throw notA(forms.commit, name, 'an array', list);
+  };
   return txnRequest.encode({
-    compare: conditions.flatMap((condition) => comparisonsOf(codec, condition)),
-    success: done.map((operation) => toRequest(codec, operation)),
-    failure: other.map((operation) => toRequest(codec, operation)),
+    compare: listOf('if').flatMap((condition) => comparisonsOf(codec, condition)),
+    success: listOf('do').map((operation) => toRequest(codec, operation)),
+    failure: listOf('else').map((operation) => toRequest(codec, operation)),
   });
 }
 
 export function decodeCommit<Value, Do, Else>(
   codec: Codec<Value>,
-  { do: done = [], else: other = [] }: AnyCommit<Value>,
+  commit: AnyCommit<Value>,
   answer: Uint8Array,
 ): CommitResult<Value, Do, Else> {
   const { succeeded, header, responses } = txnResponse.decode(answer);
-  const operations = succeeded ? done : other;
-  const results = responses.map((response, at) => toResult(codec, operations[at], response));
-  return { succeeded, revision: header?.revision ?? 0, results } as CommitResult<Value, Do, Else>;
+  const branch = succeeded ? 'do' : 'else';
+  try {
+    const results = responses.map((response, at) =>
+      toResult(codec, commit[branch]?.[at], response),
+    );
+    return { succeeded, revision: header?.revision ?? 0, results } as CommitResult<Value, Do, Else>;
+  } catch (error) {
+    throw withContext(error, `the operations in ${branch} were carried out`);
+  }
 }
 
-const targets = { version: 0, createRevision: 1, modRevision: 2, value: 3, lease: 4 } as const;
-const results = { equal: 0, greater: 1, less: 2 } as const;
+export const targets = {
+  version: 0,
+  createRevision: 1,
+  modRevision: 2,
+  value: 3,
+  lease: 4,
+} as const;
+export const results = { equal: 0, greater: 1, less: 2 } as const;
 
-function comparisonsOf<Value>(codec: Codec<Value>, condition: Condition<Value>): Compare[] {
-  const key = toByteString(condition.key);
-  const { exists, value, lease, modRevision } = condition;
+const numbers = ['version', 'createRevision', 'modRevision'] as const;
+
+/** An entry may have more fields. Its `modRevision` has made its other numbers and its value, so it stands for them. */
+function conditionOf(condition: unknown): Fields {
+  const given = (condition ?? {}) as Fields;
+  if (!numbers.every((name) => typeof given[name] === 'number')) {
+    return fieldsOf(forms.condition, 'a condition', condition);
+  }
+  const { key, exists, modRevision, lease } = given;
+  return { key, exists, modRevision, lease };
+}
+
+function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[] {
+  const form = forms.condition;
+  const fields = conditionOf(condition);
+  const { exists, value, lease } = fields;
+  const key = keyOf(form, fields['key']);
   const all: Compare[] = [];
-  const compareNumber = (
-    name: 'version' | 'createRevision' | 'modRevision',
-    test: NumberTest | undefined,
-  ): void => {
+  const compareNumber = (name: (typeof numbers)[number], test: unknown): void => {
+    const add = (result: number, number: unknown, least: number): void => {
+      const operand = integerOf(form, name, number, least);
+      all.push(compare.create({ key, target: targets[name], result, [name]: operand }));
+    };
     if (test === undefined) return;
-    const [result, number] =
-      typeof test === 'number'
-        ? [results.equal, test]
-        : 'above' in test
-          ? [results.greater, test.above]
-          : [results.less, test.below];
-    all.push(compare.create({ key, target: targets[name], result, [name]: number }));
+    if (typeof test !== 'object') return add(results.equal, test, 0);
+    const { above, below } = fieldsOf(forms.bounds, name, test);
+    if (above === undefined && below === undefined)
+      throw notA(form, name, forms.bounds.usage, test);
+    if (above !== undefined) add(results.greater, above, -1);
+    if (below !== undefined) add(results.less, below, 0);
   };
-  if (exists !== undefined) compareNumber('version', exists ? { above: 0 } : 0);
-  compareNumber('modRevision', modRevision);
-  // That revision has made all of these, as in an entry.
-  if (typeof modRevision !== 'number') {
-    compareNumber('version', condition.version);
-    compareNumber('createRevision', condition.createRevision);
-    if (value !== undefined) {
-      const stored = toStored(codec, value);
-      all.push(compare.create({ key, target: targets.value, value: stored }));
-    }
+  if (exists !== undefined) {
+    compareNumber('version', booleanOf(form, 'exists', exists) ? { above: 0 } : 0);
+  }
+  for (const name of numbers) compareNumber(name, fields[name]);
+  if (value !== undefined) {
+    const stored = toStored(codec, key, value as Value);
+    all.push(compare.create({ key, target: targets.value, value: stored }));
   }
   if (lease !== undefined) {
-    all.push(compare.create({ key, target: targets.lease, lease: lease.id }));
+    all.push(compare.create({ key, target: targets.lease, lease: leaseIdOf(form, lease) }));
   }
-  if (all.length === 0) throw new TypeError(`if: the condition on ${condition.key} says nothing`);
-  return all;
+  if (all.length > 0) return all;
+  throw new TypeError(
+    `if: the condition on ${fromByteString(key)} says nothing: write ${form.usage}`,
+  );
 }
 
-function toRequest<Value>(codec: Codec<Value>, operation: Operation<Value>): RequestOp {
-  if ('get' in operation || 'range' in operation) {
-    const keys = 'get' in operation ? operation.get : operation.range;
-    return requestOp.create({ requestRange: rangeRequest.create(keysOf(keys)) });
+const kinds = ['get', 'range', 'put', 'delete'] as const;
+
+function toRequest<Value>(codec: Codec<Value>, operation: unknown): RequestOp {
+  const form = forms.operation;
+  const fields = fieldsOf(form, 'an operation', operation);
+  const [kind, second] = kinds.filter((name) => has(fields, name));
+  if (kind === undefined) throw notA(form, 'an operation', 'one of these, with its key', operation);
+  if (second !== undefined) throw misuse(form, `${kind} and ${second} must be two operations`);
+  const { [kind]: keys, value, lease } = fields;
+  if (kind === 'put') {
+    return putOperation(codec, keyOf(form, keys), value as Value, leaseIdOf(form, lease));
   }
-  if ('delete' in operation) {
-    const request = deleteRangeRequest.create(keysOf(operation.delete));
-    return requestOp.create({ requestDeleteRange: request });
+  if (has(fields, 'value') || has(fields, 'lease')) {
+    throw misuse(form, `${kind} takes no value and no lease. Conditions belong into if`);
   }
-  const { put, value, lease } = operation;
-  const request = { key: toByteString(put), value: toStored(codec, value), lease: lease?.id ?? 0n };
+  const span = kind === 'get' ? { key: keyOf(form, keys) } : keysOf(form, keys);
+  return kind === 'delete'
+    ? requestOp.create({ requestDeleteRange: deleteRangeRequest.create(span) })
+    : requestOp.create({ requestRange: rangeRequest.create(span) });
+}
+
+/** @param key a byte string */
+export function putOperation<Value>(
+  codec: Codec<Value>,
+  key: string,
+  value: Value,
+  lease: bigint,
+): RequestOp {
+  const request = { key, value: toStored(codec, key, value), lease };
   return requestOp.create({ requestPut: putRequest.create(request) });
 }
 
@@ -168,5 +229,7 @@ function toResult<Value>(
   { responseRange, responseDeleteRange }: ResponseOp,
 ): Entry<Value> | undefined | readonly Entry<Value>[] | number {
   const entries = responseRange?.kvs.map((kv) => toEntry(codec, kv));
-  return operation && 'get' in operation ? entries?.[0] : (entries ?? responseDeleteRange?.deleted);
+  return operation && has(operation, 'get')
+    ? entries?.[0]
+    : (entries ?? responseDeleteRange?.deleted);
 }

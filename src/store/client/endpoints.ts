@@ -2,6 +2,8 @@
 
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
+import { checkHints, isPromise, misuse, notA } from './arguments.ts';
+import { forms } from './forms.ts';
 
 export interface Endpoint extends SocketAddress {
   /** How to encrypt the connection; null: not at all. */
@@ -23,6 +25,16 @@ export function parseEndpoints(
  * not be roots.
  */
 function prepared(tls: ConnectionOptions): ConnectionOptions {
+  if (isPromise(tls)) throw notA(forms.connect, 'tls', 'an object', tls);
+  checkHints(forms.tls, tls);
+  // Node.js ignores such an authority.
+  if (
+    [tls.ca ?? []]
+      .flat()
+      .some((ca) => typeof ca === 'string' && /^.+$/.test(ca) && !ca.includes('-----'))
+  ) {
+    throw misuse(forms.tls, 'ca must be a certificate, and not its path: write readFileSync(path)');
+  }
   try {
     const allowPartialTrustChain = tls.ca !== undefined;
     return { secureContext: createSecureContext({ allowPartialTrustChain, ...tls }), ...tls };
@@ -32,12 +44,17 @@ function prepared(tls: ConnectionOptions): ConnectionOptions {
 }
 
 function parse(endpoint: string, tls: ConnectionOptions | undefined): Endpoint {
+  if (typeof endpoint !== 'string')
+    throw notA(forms.connect, 'each endpoint', 'a string', endpoint);
   // `unix:2379` is a host and its port.
   const unix = /^unixs?:\d+$/.test(endpoint) ? null : unixAddress(endpoint);
   // As in etcd's clients, the option tls also counts for unix://.
   if (unix !== null) return { ...unix, tls: tls ?? (/^unixs/i.test(endpoint) ? {} : null) };
   if (endpoint.includes('@')) {
     throw new TypeError('endpoints: names and passwords belong to the option auth');
+  }
+  if (endpoint.includes(',')) {
+    throw new TypeError(`endpoints: each address is an item of its own, and not ${endpoint}`);
   }
   const [, scheme = tls ? 'https' : 'http', rest] = /^(?:(\w+):\/\/)?(.*)$/.exec(endpoint) ?? [];
   // With the scheme of HTTP, the usual port would be left out.

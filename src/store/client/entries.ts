@@ -1,7 +1,10 @@
 /** Keys with their values, as programs see them. */
 
+import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
+import { messageOf } from '../../common/message-of.ts';
 import type { KeyValue } from '../api/kv.ts';
-import { type Codec, fromByteString } from './codecs.ts';
+import { described } from './arguments.ts';
+import { type Codec, fromByteString, text } from './codecs.ts';
 
 /** A key with its value, and the revisions that have made it. */
 export interface Entry<Value> {
@@ -21,9 +24,49 @@ export function toEntry<Value>(codec: Codec<Value>, kv: KeyValue): Entry<Value> 
   return { key: fromByteString(key), value, createRevision, modRevision, version };
 }
 
-export const fromStored = <Value>(codec: Codec<Value>, { value }: KeyValue): Value =>
-  codec.decode(Buffer.from(value, 'latin1'));
+/** @throws whatever the codec throws, with the key in its message */
+export function fromStored<Value>(codec: Codec<Value>, { key, value }: KeyValue): Value {
+  try {
+    return codec.decode(Buffer.from(value, 'latin1'));
+  } catch (error) {
+    throw withContext(error, `the value of ${quoted(key)} cannot be read`);
+  }
+}
 
-/** A value in the form that requests have. */
-export const toStored = <Value>(codec: Codec<Value>, value: Value): string =>
-  Buffer.from(codec.encode(value)).toString('latin1');
+/**
+ * A value in the form that requests have.
+ *
+ * @param key a byte string
+ * @throws whatever the codec throws, with the key in its message
+ */
+export function toStored<Value>(codec: Codec<Value>, key: string, value: Value): string {
+  try {
+    return Buffer.from(bytesOf(codec.encode(value))).toString('latin1');
+  } catch (error) {
+    throw withContext(error, `the value for ${quoted(key)} cannot be stored`);
+  }
+}
+
+/** A codec may also return other things that plainly are bytes. */
+function bytesOf(encoded: unknown): Uint8Array {
+  if (isUint8Array(encoded)) return encoded;
+  if (typeof encoded === 'string') return text.encode(encoded);
+  if (isAnyArrayBuffer(encoded)) return new Uint8Array(encoded);
+  const isByte = (item: number): boolean => item === (item & 0xff);
+  if (Array.isArray(encoded) && encoded.every(isByte)) return Uint8Array.from(encoded);
+  throw new TypeError(`the codec must give a Uint8Array, and not ${described(encoded)}`);
+}
+
+const quoted = (key: string): string => JSON.stringify(fromByteString(key));
+
+/** Puts a text before the message. It stays the same error, because programs catch those of their codecs by class. */
+export function withContext(error: unknown, context: string): unknown {
+  const reason = messageOf(error);
+  const message = `${context}: ${reason}`;
+  if (typeof error !== 'object' || error === null) return new TypeError(message, { cause: error });
+  const stack = String((error as Error).stack).replace(reason, () => message);
+  for (const [name, value] of Object.entries({ message, stack })) {
+    Reflect.defineProperty(error, name, { value, configurable: true, writable: true });
+  }
+  return error;
+}

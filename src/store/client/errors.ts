@@ -24,7 +24,7 @@ export class StoreError extends Error {
   }
 }
 
-/** With these codes, a server has refused a request before it did anything. */
+/** With these codes, a server has refused a request, and would do so again. */
 const refusals: readonly number[] = [
   codes.invalidArgument,
   codes.notFound,
@@ -52,12 +52,26 @@ export const isLasting = (error: GrpcError | StoreError): boolean =>
 export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
 
-/** The error for a caller whose request may have changed something. */
-export function storeErrorOf(error: unknown, isChange: boolean): StoreError {
-  if (error instanceof StoreError) return error;
-  if (!(error instanceof GrpcError)) return new StoreError(codes.unknown, String(error), isChange);
-  const isDefinite = refusals.includes(error.code) || isNotBegun(error);
-  return new StoreError(error.code, explained(error.message), isChange && !isDefinite);
+/**
+ * The limits that are checked before a change. Others are not: etcd applies a write that exceeds its quota before it
+ * reports "database space exceeded", and an answer is found too large when the change is made.
+ */
+const earlyLimits = /^grpc: received message |^too many leases|^the answer needs more than/;
+
+/** Whether a server has refused a request before it changed anything. */
+export const isRefusal = (error: GrpcError): boolean =>
+  isNotBegun(error) ||
+  (error.code === codes.resourceExhausted
+    ? earlyLimits.test(error.message)
+    : refusals.includes(error.code));
+
+/** The error for a caller. */
+export function storeErrorOf(error: unknown, mayHaveHappened: boolean): StoreError {
+  if (error instanceof StoreError && !mayHaveHappened) return error;
+  if (error instanceof StoreError || error instanceof GrpcError) {
+    return new StoreError(error.code, explained(error.message), mayHaveHappened);
+  }
+  return new StoreError(codes.unknown, String(error), mayHaveHappened);
 }
 
 /** Adds what a program can do about an error. */

@@ -19,9 +19,11 @@
 
 import type { ConnectionOptions } from 'node:tls';
 import { checkOptionsOf, type OptionKinds } from '../../common/options.ts';
+import { checkHints, fieldsOf, lastArgument, misuse } from './arguments.ts';
 import { Channel } from './channel.ts';
-import { type Codec, text } from './codecs.ts';
+import { type Codec, checkCodec, text } from './codecs.ts';
 import { parseEndpoints } from './endpoints.ts';
+import { forms } from './forms.ts';
 import type { Credentials } from './login.ts';
 import { StoreClient } from './store.ts';
 
@@ -40,7 +42,8 @@ export { Watch, type WatchEvent } from './events.ts';
 export type { Keys } from './keys.ts';
 export { Hold, Lease } from './lease.ts';
 export type { Credentials } from './login.ts';
-export { type HoldOptions, type ReadOptions, StoreClient } from './store.ts';
+export type { Range } from './range.ts';
+export { type HoldOptions, type RangeOptions, type ReadOptions, StoreClient } from './store.ts';
 export { Transaction } from './transaction.ts';
 
 /** The options of `connect`. */
@@ -67,7 +70,7 @@ const optionKinds: OptionKinds<ConnectOptions<never>> = {
   endpoints: 'list',
   tls: 'object',
   auth: 'object',
-  codec: 'object',
+  codec: 'any',
   timeoutMs: 'number',
 };
 
@@ -86,11 +89,28 @@ export function connect<Value>(
   options: ConnectOptions<Value> & { readonly codec: Codec<Value> },
 ): StoreClient<Value>;
 /** @throws TypeError when an option cannot be used, or is misspelt */
-export function connect<Value>(options: ConnectOptions<Value>): StoreClient<Value> {
+export function connect<Value>(
+  options: ConnectOptions<Value>,
+  ...extra: unknown[]
+): StoreClient<Value> {
   checkOptionsOf('connect', options, optionKinds);
-  const { endpoints, timeoutMs, tls, auth } = options;
+  lastArgument(forms.connect, [options, ...extra], 0);
+  const { timeoutMs, tls, auth } = options;
+  const endpoints = parseEndpoints(options.endpoints, tls ?? undefined);
+  checkHints(forms.connect, options);
   if (timeoutMs !== undefined && !(timeoutMs > 0))
     throw new TypeError(`timeoutMs must be above 0: ${timeoutMs}`);
+  if (auth) checkCredentials(auth);
   const codec = options.codec ?? (text as unknown as Codec<Value>);
-  return new StoreClient(new Channel(parseEndpoints(endpoints, tls), timeoutMs, auth), codec);
+  checkCodec(forms.connect, codec);
+  return new StoreClient(new Channel(endpoints, timeoutMs, auth ?? undefined), codec);
+}
+
+function checkCredentials(auth: Credentials): void {
+  const fields = fieldsOf(forms.auth, 'auth', auth);
+  for (const name of forms.auth.names) {
+    // The message must not show a password.
+    if (typeof (fields[name] ?? '') !== 'string')
+      throw misuse(forms.auth, `${name} must be a string`);
+  }
 }

@@ -1,7 +1,17 @@
 /** Which keys a request means. */
 
+import { isUint8Array } from 'node:util/types';
 import { afterPrefix } from '../api/prefix.ts';
-import { toByteString } from './codecs.ts';
+import {
+  boundOf,
+  type Fields,
+  type Form,
+  has,
+  isPromise,
+  keyOf,
+  misuse,
+  notA,
+} from './arguments.ts';
 
 /** One key, all keys that begin with a text, or those from one on and before another. */
 export type Keys =
@@ -9,15 +19,52 @@ export type Keys =
   | { readonly prefix: string }
   | { readonly from: string; readonly to?: string };
 
-/** The keys in a request of etcd's API. */
-export function keysOf(keys: Keys): { readonly key: string; readonly rangeEnd: string } {
-  if (typeof keys === 'string') return { key: toByteString(keys), rangeEnd: '' };
-  if ('prefix' in keys) {
-    const key = toByteString(keys.prefix);
-    return { key: key || '\0', rangeEnd: afterPrefix(key) ?? '\0' };
-  }
-  const { from, to } = keys;
-  // An empty end would mean the first key alone.
-  const rangeEnd = to === undefined ? '\0' : toByteString(to || from);
-  return { key: toByteString(from) || '\0', rangeEnd };
+/** Keys in a request of etcd's API, as byte strings. */
+export interface Span {
+  readonly key: string;
+  /** Empty for one key, and `endless` for all keys from the first one on. */
+  readonly rangeEnd: string;
 }
+
+export const endless = '\0';
+
+const wanted = 'a string, { prefix } or { from, to }';
+
+/** @throws TypeError when it is not clear which keys are meant */
+export function keysOf(form: Form, keys: unknown): Span {
+  if (typeof keys === 'string' || isUint8Array(keys)) {
+    return { key: keyOf(form, keys), rangeEnd: '' };
+  }
+  const fields = (keys ?? {}) as Fields;
+  const { prefix, from, to } = fields;
+  if (isPromise(keys) || (prefix ?? from) === undefined) throw notA(form, 'keys', wanted, keys);
+  const isPrefix = prefix !== undefined;
+  for (const name in fields) {
+    const isKnown = isPrefix ? name === 'prefix' : name === 'from' || name === 'to';
+    if (isKnown || !has(fields, name) || (isPrefix && isUnrelated(form, name))) continue;
+    throw misuse(
+      form,
+      `keys must be ${wanted}, without ${name} beside ${isPrefix ? 'prefix' : 'from'}`,
+    );
+  }
+  if (isPrefix) return spanBelow(boundOf(form, prefix, 'prefix'));
+  const key = boundOf(form, from, 'from');
+  // An empty end would mean the first key alone.
+  const rangeEnd = to === undefined ? endless : boundOf(form, to, 'to') || key;
+  return { key: key || '\0', rangeEnd };
+}
+
+/** The prefix of a read may be part of a larger object, but an option does not belong there. */
+const isUnrelated = ({ names, hints = [], shared }: Form, name: string): boolean =>
+  shared !== undefined && ![names, shared, ...hints.map(([known]) => known)].flat().includes(name);
+
+/** All keys that begin with a byte string. */
+export const spanBelow = (prefix: string): Span => ({
+  key: prefix || '\0',
+  rangeEnd: afterPrefix(prefix) ?? endless,
+});
+
+export const isWithin = (key: string, span: Span): boolean =>
+  span.rangeEnd === ''
+    ? key === span.key
+    : key >= span.key && (span.rangeEnd === endless || key < span.rangeEnd);

@@ -9,6 +9,7 @@ import {
   leaseKeepAliveResponse,
   leaseRequest,
 } from '../api/lease.ts';
+import { type Fields, type Form, fieldsOf, notA, numberOf } from './arguments.ts';
 import type { CallOptions, Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 
@@ -109,12 +110,35 @@ export class Hold extends Lease {
    * that it can be a condition of a write.
    */
   readonly key: string;
+  /**
+   * A number that is higher than that of every earlier holder of this name: the revision that has created `key`.
+   * Send it with each write to a resource outside the store. The resource must refuse a lower one than it has seen.
+   */
+  readonly fencingToken: number = 0;
 
   /** @internal */
   constructor(key: string, ...lease: ConstructorParameters<typeof Lease>) {
     super(...lease);
     this.key = key;
   }
+}
+
+/** The ID of a lease that is given as itself, as its ID, or as `{ lease }`. 0 for none. */
+export function leaseIdOf(form: Form, lease: unknown): bigint {
+  if (lease === undefined || lease === null || lease === false) return 0n;
+  const id = typeof lease === 'object' ? (lease as Fields)['id'] : lease;
+  if (typeof id === 'bigint') return id;
+  if (typeof lease !== 'object' || 'then' in lease) {
+    throw notA(form, 'the lease', 'the result of await store.lease(ttlSeconds)', lease);
+  }
+  return leaseIdOf(form, fieldsOf({ ...form, names: ['lease'] }, 'the lease', lease)['lease']);
+}
+
+/** The time to live in whole seconds. */
+export function secondsOf(form: Form, ttlSeconds: unknown): number {
+  const seconds = Math.ceil(numberOf(ttlSeconds));
+  if (Number.isSafeInteger(seconds) && numberOf(ttlSeconds) >= 0) return seconds;
+  throw notA(form, 'ttlSeconds', 'a number of seconds', ttlSeconds);
 }
 
 /** @throws StoreError */
@@ -132,11 +156,10 @@ async function grant(
   channel: Channel,
   ttlSeconds: number,
 ): Promise<ConstructorParameters<typeof Lease>> {
-  if (!(ttlSeconds >= 0)) throw new TypeError(`a lease needs its seconds, and not ${ttlSeconds}`);
-  const request = leaseGrantRequest.encode({ TTL: Math.ceil(ttlSeconds) });
+  const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
   // If it is granted twice, the other one ends by itself.
   const path = '/etcdserverpb.Lease/LeaseGrant';
-  const { answer, askedAtMs } = await ask(channel, path, request);
+  const { answer, askedAtMs } = await ask(channel, path, request, { isChange: true });
   const { ID, TTL } = leaseGrantResponse.decode(answer);
   return [channel, ID, TTL, askedAtMs];
 }
@@ -146,7 +169,7 @@ async function ask(
   channel: Channel,
   path: string,
   request: Uint8Array,
-  options: Pick<CallOptions, 'timeoutMs' | 'firstAttemptMs'> = {},
+  options: Pick<CallOptions, 'timeoutMs' | 'firstAttemptMs' | 'isChange'>,
 ): Promise<{ readonly answer: Buffer; readonly askedAtMs: number }> {
   let askedAtMs = 0;
   const onAttempt = (): void => {

@@ -1,7 +1,8 @@
 /** The client of a store. */
 
+// biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
+
 import { onAbort } from '../../common/on-abort.ts';
-import { checkOptionsOf } from '../../common/options.ts';
 import { after } from '../../rpc/timers.ts';
 import {
   deleteRangeRequest,
@@ -15,8 +16,19 @@ import {
   rangeResponse,
 } from '../api/kv.ts';
 import { eventTypes } from '../api/watch.ts';
+import {
+  booleanOf,
+  type Fields,
+  type Form,
+  integerOf,
+  keyOf,
+  lastArgument,
+  notA,
+  optionsAt,
+  signalOf,
+} from './arguments.ts';
 import type { Channel } from './channel.ts';
-import { type Codec, fromByteString, toByteString } from './codecs.ts';
+import { type Codec, checkCodec, fromByteString } from './codecs.ts';
 import {
   type Commit,
   type CommitResult,
@@ -28,8 +40,10 @@ import {
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
 import { isCompacted } from './errors.ts';
 import { Watch } from './events.ts';
-import { type Keys, keysOf } from './keys.ts';
-import { grantHold, grantLease, type Hold, type Lease } from './lease.ts';
+import { forms } from './forms.ts';
+import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
+import { grantHold, grantLease, type Hold, type Lease, leaseIdOf, secondsOf } from './lease.ts';
+import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
 import { type Transaction, transact } from './transaction.ts';
 import { waitForTurn } from './turns.ts';
 import { Watching } from './watching.ts';
@@ -40,6 +54,14 @@ export interface ReadOptions {
   readonly revision?: number;
   /** Whether an old state is good enough. It comes sooner, and also from a server without a leader. */
   readonly mayBeOld?: boolean;
+  /** Stops the wait. The call then throws its reason. */
+  readonly signal?: AbortSignal;
+}
+
+/** How to read a range. */
+export interface RangeOptions extends ReadOptions {
+  /** The most entries. Default: all. */
+  readonly limit?: number;
 }
 
 /** How to hold a lock or to lead. */
@@ -50,13 +72,10 @@ export interface HoldOptions {
   readonly signal?: AbortSignal;
 }
 
-/** How many entries a page of a range has. */
-const pageEntries = 500;
-
 /** How long to wait until a lock that is not wanted any more is given back, in milliseconds. */
 const givingBackMs = 1000;
 
-/** A client of a store, or of etcd. */
+/** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
 export class StoreClient<Value> {
   readonly #channel: Channel;
   readonly #watching: Watching;
@@ -71,47 +90,72 @@ export class StoreClient<Value> {
 
   /** The same client for keys with values of another type. Closing one of them closes both. */
   withCodec<Other>(codec: Codec<Other>): StoreClient<Other> {
+    lastArgument(forms.withCodec, arguments, 0);
+    checkCodec(forms.withCodec, codec);
     return new StoreClient(this.#channel, codec, this.#watching);
   }
 
   /** The value of a key; undefined if there is none. */
-  async get(key: string, options: ReadOptions = {}): Promise<Value | undefined> {
-    return (await this.entry(key, options))?.value;
+  get(key: string, options?: ReadOptions): Promise<Value | undefined>;
+  async get(key: string): Promise<Value | undefined> {
+    const span = { key: keyOf(forms.get, key) };
+    const [kv] = (await this.#read(span, readingOf(forms.get, arguments))).kvs;
+    return kv && fromStored(this.#codec, kv);
   }
 
   /** A key with its revisions; undefined if there is none. */
-  async entry(key: string, options: ReadOptions = {}): Promise<Entry<Value> | undefined> {
-    const { kvs } = await this.#range(Object.assign(readFields(options), keysOf(key)));
-    return kvs[0] && toEntry(this.#codec, kvs[0]);
+  entry(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined>;
+  async entry(key: string): Promise<Entry<Value> | undefined> {
+    const span = { key: keyOf(forms.entry, key) };
+    const [kv] = (await this.#read(span, readingOf(forms.entry, arguments))).kvs;
+    return kv && toEntry(this.#codec, kv);
   }
 
-  /** All entries of some keys, in the order of the keys. They are of one revision. */
-  async *range(keys: Keys, options: ReadOptions = {}): AsyncGenerator<Entry<Value>, void> {
-    const { key, rangeEnd } = keysOf(keys);
-    let from = key;
-    let revision = options.revision ?? 0;
+  /** The entries of some keys, in the order of the keys. They are of one revision, which the range tells. */
+  range(keys: Keys, options?: RangeOptions): Range<Value>;
+  range(keys: Keys): Range<Value> {
+    return this.#range(keysOf(forms.range, keys), readingOf(forms.range, arguments));
+  }
+
+  #range(span: Span, reading: Reading): Range<Value> {
+    const codec = this.#codec;
+    let revision = reading.revision;
     let store: AbortSignal | undefined;
-    for (;;) {
-      const read = { ...readFields(options), revision, limit: pageEntries };
-      const { kvs, more, header } = await this.#range({ key: from, rangeEnd, ...read }, store);
+    const pages = pagesOf(span, reading.limit, async (page) => {
+      const response = await this.#read(page, { ...reading, revision }, store);
       store ??= this.#channel.sameStore.signal;
-      revision ||= header?.revision ?? 0;
-      for (const kv of kvs) yield toEntry(this.#codec, kv);
-      const last = kvs.at(-1);
-      if (!more || last === undefined) return;
-      from = `${last.key}\0`;
+      revision ||= response.header?.revision ?? 0;
+      return response;
+    });
+    async function* entries(): AsyncGenerator<Entry<Value>, void> {
+      let left = reading.limit;
+      for await (const page of pages) {
+        for (const kv of page) {
+          reading.signal?.throwIfAborted();
+          yield toEntry(codec, kv);
+          if (--left === 0) return;
+        }
+      }
     }
+    return withRevision(entries(), () => revision);
   }
 
   /** The number of keys. */
-  async count(keys: Keys, options: ReadOptions = {}): Promise<number> {
-    const request = { countOnly: true, ...keysOf(keys), ...readFields(options) };
-    return (await this.#range(request)).count;
+  count(keys: Keys, options?: ReadOptions): Promise<number>;
+  async count(keys: Keys): Promise<number> {
+    const request = { countOnly: true, ...keysOf(forms.count, keys) };
+    return (await this.#read(request, readingOf(forms.count, arguments))).count;
   }
 
-  async #range(request: Partial<RangeRequest>, store?: AbortSignal): Promise<RangeResponse> {
-    const answer = this.#call('KV/Range', rangeRequest.encode(request), true, store);
-    return rangeResponse.decode(await answer);
+  async #read(
+    request: Partial<RangeRequest>,
+    { revision, serializable, signal }: Reading,
+    store?: AbortSignal,
+  ): Promise<RangeResponse> {
+    signal?.throwIfAborted();
+    const encoded = rangeRequest.encode({ revision, serializable, ...request });
+    const answer = this.#call('KV/Range', encoded, true, store);
+    return rangeResponse.decode(await (signal ? unlessAborted(answer, signal) : answer));
   }
 
   /**
@@ -120,15 +164,18 @@ export class StoreClient<Value> {
    * @param lease the key ends with it
    */
   async put(key: string, value: Value, lease?: Lease): Promise<number> {
-    const stored = toStored(this.#codec, value);
-    const request = { key: toByteString(key), value: stored, lease: lease?.id ?? 0n };
+    lastArgument(forms.put, arguments, 2);
+    const name = keyOf(forms.put, key);
+    const stored = toStored(this.#codec, name, value);
+    const request = { key: name, value: stored, lease: leaseIdOf(forms.put, lease) };
     const answer = await this.#call('KV/Put', putRequest.encode(request), false);
     return putResponse.decode(answer).header?.revision ?? 0;
   }
 
   /** Deletes keys. Returns how many there were. */
   async delete(keys: Keys): Promise<number> {
-    const request = deleteRangeRequest.encode(keysOf(keys));
+    lastArgument(forms.delete, arguments, 0);
+    const request = deleteRangeRequest.encode(keysOf(forms.delete, keys));
     const answer = await this.#call('KV/DeleteRange', request, false);
     return deleteRangeResponse.decode(answer).deleted;
   }
@@ -137,9 +184,12 @@ export class StoreClient<Value> {
    * Reads, decides and writes as if nobody else did anything meanwhile. If somebody has changed a key
    * that `work` has read, `work` is called again, so it should change nothing else.
    */
-  transaction<Result>(
+  async transaction<Result>(
     work: (transaction: Transaction<Value>) => Promise<Result> | Result,
   ): Promise<Result> {
+    lastArgument(forms.transaction, arguments, 0);
+    if (typeof work !== 'function')
+      throw notA(forms.transaction, 'the argument', 'a function', work);
     return transact(this.#channel, this.#codec, work);
   }
 
@@ -155,13 +205,12 @@ export class StoreClient<Value> {
    * });
    * if (!taken.succeeded) console.log('taken by', taken.results[0]?.value);
    * ```
-   *
-   * @throws TypeError when a condition names nothing but its key
    */
   async commit<
     const Do extends readonly Operation<Value>[] = readonly [],
     const Else extends readonly Operation<Value>[] = readonly [],
   >(commit: Commit<Value, Do, Else>): Promise<CommitResult<Value, Do, Else>> {
+    lastArgument(forms.commit, arguments, 0);
     const request = encodeCommit(this.#codec, commit);
     const answer = await this.#call('KV/Txn', request, isRead(commit));
     return decodeCommit(this.#codec, commit, answer);
@@ -174,14 +223,22 @@ export class StoreClient<Value> {
    */
   watch(
     keys: Keys,
-    options: { readonly from?: number; readonly signal?: AbortSignal } = {},
-  ): Watch<Value> {
+    options?: { readonly from?: number; readonly signal?: AbortSignal },
+  ): Watch<Value>;
+  watch(keys: Keys): Watch<Value> {
+    const form = forms.watch;
+    const options = optionsAt(form, arguments, 1);
+    const from = integerOf(form, 'from', options['from'] ?? 0, 0);
+    return this.#watch(keysOf(form, keys), from, signalOf(form, options));
+  }
+
+  #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
     const toValue = (kv: KeyValue | undefined): Value | undefined =>
       kv && fromStored(this.#codec, kv);
     return new Watch<Value>(
       this.#watching,
-      keysOf(keys),
-      options.from ?? 0,
+      span,
+      from,
       ({ type, kv, prevKv }) => ({
         kind: type === eventTypes.delete ? 'delete' : 'put',
         key: fromByteString(kv?.key ?? ''),
@@ -189,7 +246,7 @@ export class StoreClient<Value> {
         before: toValue(prevKv),
         revision: kv?.modRevision ?? 0,
       }),
-      options.signal,
+      signal,
     );
   }
 
@@ -205,26 +262,33 @@ export class StoreClient<Value> {
    */
   follow(
     keys: Keys,
-    options: { readonly signal?: AbortSignal } = {},
-  ): AsyncGenerator<ReadonlyMap<string, Value>, void> {
+    options?: { readonly signal?: AbortSignal },
+  ): AsyncGenerator<ReadonlyMap<string, Value>, void>;
+  follow(keys: Keys): AsyncGenerator<ReadonlyMap<string, Value>, void> {
+    const span = keysOf(forms.follow, keys);
+    const signal = signalOf(forms.follow, optionsAt(forms.follow, arguments, 1));
     return follow(
-      () => this.watch(keys, options),
-      (revision) => this.range(keys, { revision }),
-      options.signal,
+      () => this.#watch(span, 0, signal),
+      (revision) => this.#range(span, { ...newest, revision, signal }),
+      signal,
     );
   }
 
   /** Grants a lease, which renews itself until it is released. */
-  lease(ttlSeconds: number): Promise<Lease> {
-    return grantLease(this.#channel, ttlSeconds);
+  async lease(ttlSeconds: number): Promise<Lease> {
+    lastArgument(forms.lease, arguments, 0);
+    return grantLease(this.#channel, secondsOf(forms.lease, ttlSeconds));
   }
 
   /**
    * Waits until this client holds a lock. Release the lease that is returned to give it back. Its
    * `signal` is aborted if the lock is lost.
    */
-  lock(name: string, options: HoldOptions = {}): Promise<Hold> {
-    return this.#hold(name, new Uint8Array(0), options);
+  lock(name: string, options?: HoldOptions): Promise<Hold>;
+  async lock(name: string): Promise<Hold> {
+    const form = forms.lock;
+    const options = holdingOf(form, optionsAt(form, arguments, 1));
+    return this.#hold(fromByteString(nameOf(form, name)), new Uint8Array(0), options);
   }
 
   /**
@@ -233,15 +297,20 @@ export class StoreClient<Value> {
    *
    * @param value what others see of the leader
    */
-  campaign(name: string, value: Value, options: HoldOptions = {}): Promise<Hold> {
-    return this.#hold(name, this.#codec.encode(value), options);
+  campaign(name: string, value: Value, options?: HoldOptions): Promise<Hold>;
+  async campaign(name: string, value: Value): Promise<Hold> {
+    const form = forms.campaign;
+    const key = nameOf(form, name);
+    const stored = Buffer.from(toStored(this.#codec, key, value), 'latin1');
+    return this.#hold(fromByteString(key), stored, holdingOf(form, optionsAt(form, arguments, 2)));
   }
 
   /** The value of who leads; undefined if nobody does. */
+  leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
-    const range = { ...keysOf({ prefix: `${name}/` }), limit: 1 };
-    const byCreation = { sortOrder: 1, sortTarget: 2 };
-    const [kv] = (await this.#range({ ...range, ...byCreation })).kvs;
+    const span = spanBelow(`${nameOf(forms.leader, name)}/`);
+    const oldest = { limit: 1, sortOrder: 1, sortTarget: 2, ...span };
+    const [kv] = (await this.#read(oldest, readingOf(forms.leader, arguments))).kvs;
     return kv && fromStored(this.#codec, kv);
   }
 
@@ -249,8 +318,7 @@ export class StoreClient<Value> {
    * When the signal is aborted, what was asked for is given back first. But if no server answers, this
    * goes on in the background.
    */
-  async #hold(name: string, value: Uint8Array, options: HoldOptions): Promise<Hold> {
-    checkOptionsOf('a lock', options, { ttlSeconds: 'number', signal: 'object' });
+  async #hold(name: string, value: Uint8Array, options: Holding): Promise<Hold> {
     const { signal } = options;
     signal?.throwIfAborted();
     const taking = this.#take(name, value, options);
@@ -272,14 +340,10 @@ export class StoreClient<Value> {
     });
   }
 
-  async #take(
-    name: string,
-    value: Uint8Array,
-    { ttlSeconds = 15, signal }: HoldOptions,
-  ): Promise<Hold> {
+  async #take(name: string, value: Uint8Array, { ttlSeconds, signal }: Holding): Promise<Hold> {
     const hold = await grantHold(this.#channel, ttlSeconds, name);
     try {
-      await waitForTurn({
+      const fencingToken = await waitForTurn({
         channel: this.#channel,
         watching: this.#watching,
         name,
@@ -287,7 +351,7 @@ export class StoreClient<Value> {
         hold,
         signal: signal === undefined ? hold.signal : AbortSignal.any([hold.signal, signal]),
       });
-      return hold;
+      return Object.assign(hold, { fencingToken });
     } catch (error) {
       await hold.release();
       throw error;
@@ -308,12 +372,66 @@ export class StoreClient<Value> {
     this.#watching.close();
     this.#channel.close();
   }
+
+  /** Closes the client at the end of its block, with `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Closes the client at the end of its block, with `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
 }
 
-const readFields = ({ revision = 0, mayBeOld = false }: ReadOptions) => ({
-  revision,
-  serializable: mayBeOld,
+/** `RangeOptions`, checked and with their defaults. */
+interface Reading {
+  readonly revision: number;
+  readonly serializable: boolean;
+  readonly limit: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const newest: Reading = {
+  revision: 0,
+  serializable: false,
+  limit: Number.POSITIVE_INFINITY,
+  signal: undefined,
+};
+
+/** @param given the arguments of a read */
+function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
+  if (given.length === 1) return newest;
+  const options = optionsAt(form, given, 1);
+  return {
+    revision: integerOf(form, 'revision', options['revision'] ?? 0, 0),
+    serializable: booleanOf(form, 'mayBeOld', options['mayBeOld'] ?? false),
+    limit: form === forms.range ? limitOf(form, options) : newest.limit,
+    signal: signalOf(form, options),
+  };
+}
+
+/** `HoldOptions`, checked and with their defaults. */
+interface Holding {
+  readonly ttlSeconds: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const holdingOf = (form: Form, options: Fields): Holding => ({
+  ttlSeconds: secondsOf(form, options['ttlSeconds'] ?? 15),
+  signal: signalOf(form, options),
 });
+
+/** The name of a lock or an election as a byte string. It may be a number, such as that of an order. */
+const nameOf = (form: Form, name: unknown): string =>
+  keyOf(form, Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name, 'the name');
+
+function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const forget = onAbort(signal, () => reject(signal.reason));
+    void promise.then(resolve, reject).finally(forget);
+  });
+}
 
 /**
  * The current entries of some keys, again after each change.

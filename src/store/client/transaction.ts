@@ -1,36 +1,57 @@
 /** Transactions that read, decide, and write, and begin again if somebody else was quicker. */
 
+// biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
+
 import { codes } from '../../rpc/grpc/status.ts';
-import { rangeRequest, rangeResponse, txnResponse } from '../api/kv.ts';
+import { type Form, keyOf, lastArgument, misuse, optionsAt } from './arguments.ts';
+import { Attempt } from './attempt.ts';
 import { type Channel, pause } from './channel.ts';
-import { type Codec, toByteString } from './codecs.ts';
-import { encodeCommit, type Operation } from './commit.ts';
-import { fromStored } from './entries.ts';
+import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
-import type { Lease } from './lease.ts';
+import { forms } from './forms.ts';
+import { type Keys, keysOf, type Span } from './keys.ts';
+import { type Lease, leaseIdOf } from './lease.ts';
+import { limitOf } from './range.ts';
 
-/** What a transaction does with a key. */
-type Write<Value> = Extract<Operation<Value>, { put: string } | { delete: unknown }>;
-
-/** What a transaction can do. All reads are of one revision, and the writes happen together. */
+/**
+ * What a transaction can do. All reads are of one revision, and see the transaction's own writes. The writes happen
+ * together.
+ */
 export class Transaction<Value> {
-  readonly #read: (key: string) => Promise<Value | undefined>;
-  readonly #writes: Map<string, Write<Value>>;
+  readonly #attempt: Attempt<Value>;
 
   /** @internal */
-  constructor(
-    read: (key: string) => Promise<Value | undefined>,
-    writes: Map<string, Write<Value>>,
-  ) {
-    this.#read = read;
-    this.#writes = writes;
+  constructor(attempt: Attempt<Value>) {
+    this.#attempt = attempt;
   }
 
-  /** The value of a key, also of one that this transaction has written; undefined if there is none. */
+  /** The value of a key; undefined if there is none. */
   async get(key: string): Promise<Value | undefined> {
-    const write = this.#writes.get(key);
-    if (write === undefined) return this.#read(key);
-    return 'put' in write ? write.value : undefined;
+    lastArgument(forms.txGet, arguments, 0);
+    return this.#attempt.get(keyOf(forms.txGet, key));
+  }
+
+  /**
+   * Keys with their values, in the order of the keys. The transaction begins again if another client adds, changes or
+   * deletes a key in the part that the loop has read.
+   *
+   * @param options.limit the most entries
+   */
+  range(
+    keys: Keys,
+    options?: { readonly limit?: number },
+  ): AsyncGenerator<{ readonly key: string; readonly value: Value }, void>;
+  range(keys: Keys): AsyncGenerator<{ readonly key: string; readonly value: Value }, void> {
+    const form = forms.txRange;
+    return this.#range(keysOf(form, keys), limitOf(form, optionsAt(form, arguments, 1)));
+  }
+
+  async *#range(span: Span, limit: number): AsyncGenerator<{ key: string; value: Value }, void> {
+    let left = limit;
+    for await (const [key, value] of this.#attempt.range(span, limit)) {
+      yield { key: fromByteString(key), value };
+      if (--left === 0) return;
+    }
   }
 
   /**
@@ -39,12 +60,20 @@ export class Transaction<Value> {
    * @param lease the key ends with it
    */
   put(key: string, value: Value, lease?: Lease): void {
-    this.#writes.set(key, { put: key, value, ...(lease && { lease }) });
+    const form = forms.txPut;
+    lastArgument(form, arguments, 2);
+    this.#open(form).put(keyOf(form, key), value, leaseIdOf(form, lease));
   }
 
-  /** Deletes a key, if the transaction is carried out. */
-  delete(key: string): void {
-    this.#writes.set(key, { delete: key });
+  /** Deletes keys, if the transaction is carried out. */
+  delete(keys: Keys): void {
+    lastArgument(forms.txDelete, arguments, 0);
+    this.#open(forms.txDelete).delete(keysOf(forms.txDelete, keys));
+  }
+
+  #open(form: Form): Attempt<Value> {
+    if (!this.#attempt.isOver) return this.#attempt;
+    throw misuse(form, 'the function of the transaction has ended: is an await missing in it?');
   }
 }
 
@@ -59,48 +88,15 @@ export async function transact<Value, Result>(
     if (leftMs <= 0) {
       throw new StoreError(codes.aborted, 'others have changed the same keys each time', false);
     }
-    /** The revision of the first read, and of each key that was read. */
-    let revision = 0;
-    let store: AbortSignal | undefined;
-    const seen = new Map<string, number>();
-    const known = new Map<string, Value | undefined>();
-    const ask = async (key: string): Promise<Value | undefined> => {
-      const request = rangeRequest.encode({ key: toByteString(key), revision });
-      const options = { isRepeatable: true, timeoutMs: leftMs, store };
-      const answer = await channel.call('/etcdserverpb.KV/Range', request, options);
-      const { header, kvs } = rangeResponse.decode(answer);
-      if (revision === 0) revision = header?.revision ?? 0;
-      store ??= channel.sameStore.signal;
-      const [kv] = kvs;
-      seen.set(key, kv?.modRevision ?? 0);
-      known.set(key, kv && fromStored(codec, kv));
-      return known.get(key);
-    };
-    /** The read that finds out the revision. Those that begin meanwhile wait for it. */
-    let first: Promise<void> | null = null;
-    const endFirst = (): void => {
-      first = null;
-    };
-    const read = async (key: string): Promise<Value | undefined> => {
-      while (first !== null) await first;
-      if (seen.has(key)) return known.get(key);
-      const asking = ask(key);
-      if (revision === 0) first = asking.then(endFirst, endFirst);
-      return asking;
-    };
-    const writes = new Map<string, Write<Value>>();
+    const attempt = new Attempt(channel, codec, leftMs);
     try {
-      const result = await work(new Transaction(read, writes));
-      if (writes.size === 0) return result;
-      const unchanged = [...seen].map(([key, modRevision]) => ({ key, modRevision }));
-      const request = encodeCommit(codec, { if: unchanged, do: [...writes.values()] });
-      const options = { isRepeatable: false, timeoutMs: leftMs, store };
-      const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
-      if (txnResponse.decode(answer).succeeded) return result;
+      const result = await work(new Transaction(attempt));
+      attempt.isOver = true;
+      if (await attempt.commit()) return result;
     } catch (error) {
-      // The next attempt reads a newer revision, or the restored store.
-      if (revision === 0 || !isCompacted(error)) throw error;
+      // The next attempt reads a newer revision, or the restored store. See also guards.ts.
+      if (attempt.revision === 0 || !isCompacted(error)) throw error;
     }
-    await pause(waitMs);
+    await pause(waitMs, channel.closed);
   }
 }

@@ -29,11 +29,11 @@ export interface TurnOptions {
 const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
 
 /**
- * Creates a key below the name, and resolves when it is the first.
+ * Creates a key below the name, and resolves when it is the first, to the revision that has created it.
  *
  * @throws StoreError when the lease has ended, or the reason of the signal
  */
-export async function waitForTurn(options: TurnOptions): Promise<void> {
+export async function waitForTurn(options: TurnOptions): Promise<number> {
   const { name, hold, signal } = options;
   const prefix = toByteString(`${name}/`);
   const key = toByteString(hold.key);
@@ -51,7 +51,7 @@ export async function waitForTurn(options: TurnOptions): Promise<void> {
   }
   const { kvs } = await read(options, { key });
   signal.throwIfAborted();
-  if (kvs[0]?.createRevision === revision) return;
+  if (kvs[0]?.createRevision === revision) return revision;
   throw new StoreError(codes.notFound, 'the lease has ended', false);
 }
 
@@ -64,7 +64,8 @@ async function enter({ channel, hold, value }: TurnOptions): Promise<number> {
     else: [{ get: key }],
   } as const;
   const request = encodeCommit(bytes, commit);
-  const answer = await channel.call('/etcdserverpb.KV/Txn', request, { isRepeatable: true });
+  const options = { isRepeatable: true, isChange: true };
+  const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
   const done = decodeCommit<Uint8Array, typeof commit.do, typeof commit.else>(
     bytes,
     commit,

@@ -102,7 +102,8 @@ export class Watching {
     if (this.#isOpening) return;
     this.#isOpening = true;
     while (this.#subscriptions.size > 0 && this.#stream === null) {
-      if (this.#failures > 0) await pause(Math.min(10 * 2 ** this.#failures, 1000));
+      if (this.#failures > 0)
+        await pause(Math.min(10 * 2 ** this.#failures, 1000), this.#channel.closed);
       try {
         const client = await this.#channel.connected();
         const metadata = await this.#channel.metadata();

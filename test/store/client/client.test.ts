@@ -86,6 +86,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
   order.push('released');
   await lock.release();
   assert.equal(lock.signal.aborted, true);
+  assert.ok((await second).fencingToken > lock.fencingToken);
   await (await second).release();
   assert.deepEqual(order, ['first', 'released', 'second']);
 
@@ -100,6 +101,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
   {
     await using leadership = await store.campaign('chair', 'me');
     assert.equal(await store.leader('chair'), 'me');
+    assert.equal(leadership.fencingToken, (await store.entry(leadership.key))?.createRevision);
     const stillLeads = { if: [{ key: leadership.key, exists: true }] };
     assert.equal((await store.commit(stillLeads)).succeeded, true);
     await store.transaction((tx) => tx.put('by the leader', 'x', leadership));
@@ -107,7 +109,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
   assert.equal(await store.get('by the leader'), undefined);
   assert.equal(await store.leader('chair'), undefined);
 
-  const refused = await store.put('', 'no key').catch((error: unknown) => error);
+  const refused = await store.put('large', 'x'.repeat(1_600_000)).catch((error: unknown) => error);
   assert.ok(refused instanceof StoreError);
   assert.deepEqual([refused.mayHaveHappened, refused.code], [false, 3]);
   const last = await store.lock('work');

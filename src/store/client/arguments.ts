@@ -1,0 +1,158 @@
+/** Checks the arguments of calls, because plain JavaScript would ignore a wrong one. */
+
+import { isUint8Array } from 'node:util/types';
+import { nearest, shown } from '../../common/options.ts';
+
+/** What to write instead of a name. With the option `unless`, the name is meant for another call. */
+export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
+
+/** The right form of a call, or of an object in it. */
+export interface Form {
+  /** For messages: `get(key, { revision })`. */
+  readonly usage: string;
+  /** The names that its object may have. */
+  readonly names: readonly string[];
+  /** Names that people know from elsewhere. */
+  readonly hints?: readonly Hint[];
+  /**
+   * If set, the object may be shared with other calls, or be a program's whole configuration. It may then have these
+   * names, which mean nothing here. Beside a known name, it may have any name that is neither misspelt nor a hint.
+   */
+  readonly shared?: readonly string[];
+}
+
+export type Fields = { readonly [name: string]: unknown };
+
+const none: Fields = {};
+
+export const misuse = ({ usage }: Pick<Form, 'usage'>, what: string): TypeError =>
+  new TypeError(`${usage}: ${what}`);
+
+/** The error for a value of the wrong type. */
+export const notA = (form: Form, name: string, wanted: string, value: unknown): TypeError =>
+  misuse(form, `${name} must be ${wanted}, and not ${described(value)}`);
+
+export const isPromise = (value: unknown): boolean =>
+  typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
+
+/** A value as text for a message. */
+export function described(value: unknown): string {
+  if (isPromise(value)) return 'a promise: is an await missing?';
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return shown(value);
+  const name: unknown = value.constructor?.name;
+  return typeof name === 'string' && name !== 'Object' ? `an instance of ${name}` : shown(value);
+}
+
+/**
+ * The argument at a position, which must be the last one. What `map` and `forEach` add to the first argument does not
+ * count, so `keys.map(store.get, store)` works.
+ */
+export function lastArgument(form: Form, given: ArrayLike<unknown>, at: number): unknown {
+  for (let extra = at + 1; extra < given.length; extra++) {
+    if (given[extra] === undefined || given[extra] === null) continue;
+    if (isFromLoop(given)) return at === 0 ? given[0] : undefined;
+    throw misuse(form, `argument ${extra + 1} is one too many: ${described(given[extra])}`);
+  }
+  return given[at];
+}
+
+function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boolean {
+  if (length !== 3) return false;
+  if (Array.isArray(all)) return typeof at === 'number' && all[at] === item;
+  return (all instanceof Set || all instanceof Map) && all.has(at);
+}
+
+/** The options at a position, which must be the last argument. */
+export function optionsAt(form: Form, given: ArrayLike<unknown>, at: number): Fields {
+  const options = lastArgument(form, given, at) ?? false;
+  if (options === false) return none;
+  if (isSignal(options)) throw misuse(form, 'a signal belongs into the options: { signal }');
+  return fieldsOf(form, 'the options', options);
+}
+
+/** An object without names that would be ignored. Undefined and null count as missing. */
+export function fieldsOf(form: Form, what: string, value: unknown): Fields {
+  const tag = Object.prototype.toString.call(value);
+  if ((tag !== '[object Object]' && tag !== '[object Module]') || isPromise(value)) {
+    throw notA(form, what, 'an object', value);
+  }
+  const fields = value as Fields;
+  for (const name in fields) {
+    if (!form.names.includes(name) && has(fields, name)) checkUnknown(form, fields, name);
+  }
+  return fields;
+}
+
+export const has = (fields: Fields, name: string): boolean =>
+  fields[name] !== undefined && fields[name] !== null;
+
+/** Refuses only the names that have a hint. Returns those of them that are meant for another call. */
+export function checkHints(form: Form, value: object): readonly string[] {
+  const fields = value as Fields;
+  return (form.hints ?? []).flatMap(([names, advice, unless]) => {
+    const found = names.filter((name) => has(fields, name));
+    if (found.length === 0 || (unless !== undefined && has(fields, unless))) return found;
+    throw misuse(form, `there is no ${found[0]}: ${advice}`);
+  });
+}
+
+function checkUnknown(form: Form, fields: Fields, name: string): void {
+  const { names, shared } = form;
+  if (checkHints(form, fields).includes(name)) return;
+  if (shared?.includes(name)) return;
+  const open = names.filter((known) => !has(fields, known));
+  const meant = nearest(name, open);
+  if (meant !== null) throw misuse(form, `there is no ${name}: did you mean ${meant}?`);
+  if (shared && [...names, ...shared].some((known) => known in fields)) return;
+  throw misuse(form, `there is no ${name}`);
+}
+
+/** A key as a byte string. Bytes are taken as they are. */
+export function keyOf(form: Form, key: unknown, name = 'the key'): string {
+  const bytes = boundOf(form, key, name);
+  if (bytes === '') throw misuse(form, `${name} is empty`);
+  return bytes;
+}
+
+/** The same for a prefix or the end of a range, which may be empty. */
+export function boundOf(form: Form, key: unknown, name: string): string {
+  if (typeof key !== 'string') {
+    if (isUint8Array(key)) return Buffer.from(key).toString('latin1');
+    throw notA(form, name, 'a string', key);
+  }
+  if (Buffer.byteLength(key) === key.length) return key;
+  if (hasLoneSurrogate(key)) throw misuse(form, `${name} ${shown(key)} has half a character`);
+  return Buffer.from(key).toString('latin1');
+}
+
+/** UTF-8 cannot hold these. Different texts would become the same bytes. */
+export const hasLoneSurrogate = (text: string): boolean => /\p{Surrogate}/u.test(text);
+
+/** A number, also from a bigint or from digits, as an environment variable has them. Otherwise NaN. */
+export function numberOf(value: unknown): number {
+  if (typeof value === 'number') return value;
+  const isDigits = typeof value === 'string' && /^\s*\d+(\.\d+)?\s*$/.test(value);
+  return isDigits || typeof value === 'bigint' ? Number(value) : Number.NaN;
+}
+
+export function integerOf(form: Form, name: string, value: unknown, least: number): number {
+  const number = numberOf(value);
+  if (Number.isSafeInteger(number) && number >= least) return number;
+  throw notA(form, name, `an integer of at least ${least}`, value);
+}
+
+export function booleanOf(form: Form, name: string, value: unknown): boolean {
+  if (typeof value === 'boolean') return value;
+  throw notA(form, name, 'true or false', value);
+}
+
+/** Not `instanceof`, because test runners replace the class. */
+const isSignal = (value: unknown): value is AbortSignal =>
+  typeof (value as Partial<AbortSignal>).aborted === 'boolean' &&
+  typeof (value as Partial<AbortSignal>).addEventListener === 'function';
+
+export function signalOf(form: Form, { signal }: Fields): AbortSignal | undefined {
+  if (signal === undefined || signal === null) return undefined;
+  if (isSignal(signal)) return signal;
+  throw notA(form, 'signal', 'an AbortSignal, such as controller.signal', signal);
+}

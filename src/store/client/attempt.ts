@@ -1,0 +1,183 @@
+/** One attempt at a transaction: what it has read, and what it wants to write. */
+
+import {
+  compare,
+  deleteRangeRequest,
+  type KeyValue,
+  type RangeRequest,
+  type RangeResponse,
+  rangeRequest,
+  rangeResponse,
+  requestOp,
+  txnRequest,
+  txnResponse,
+} from '../api/kv.ts';
+import type { Channel } from './channel.ts';
+import type { Codec } from './codecs.ts';
+import { putOperation, results, targets } from './commit.ts';
+import { fromStored } from './entries.ts';
+import { guarded } from './guards.ts';
+import { isWithin, type Span } from './keys.ts';
+import { pagesOf } from './range.ts';
+
+/** All keys are byte strings. */
+export class Attempt<Value> {
+  readonly #channel: Channel;
+  readonly #codec: Codec<Value>;
+  readonly #timeoutMs: number;
+  /** The revision of all reads; 0 before the first answer. */
+  revision = 0;
+  /** Whether the program's function has ended. Later writes would be lost. */
+  isOver = false;
+  #store: AbortSignal | undefined;
+  /** The read that finds out the revision. Those that begin meanwhile wait for it. */
+  #first: Promise<void> | null = null;
+  /** The `modRevision` of each key that was read. */
+  readonly #seen = new Map<string, number>();
+  readonly #values = new Map<string, Value | undefined>();
+  /** The parts of ranges that were read. */
+  readonly #scanned = new Set<Span>();
+  /** They come after the deletions. */
+  readonly #puts = new Map<string, { readonly value: Value; readonly lease: bigint }>();
+  readonly #deletedKeys = new Set<string>();
+  readonly #deletedRanges: Span[] = [];
+
+  constructor(channel: Channel, codec: Codec<Value>, timeoutMs: number) {
+    this.#channel = channel;
+    this.#codec = codec;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async get(key: string): Promise<Value | undefined> {
+    const put = this.#puts.get(key);
+    if (put !== undefined || this.#isDeleted(key)) return put?.value;
+    if (this.#values.has(key)) return this.#values.get(key);
+    return this.#see(key, (await this.#read({ key })).kvs[0]);
+  }
+
+  /** Has the puts from before its start. Only the part that the caller takes must stay unchanged. */
+  async *range(
+    span: Span,
+    expected: number,
+  ): AsyncGenerator<readonly [key: string, value: Value], void> {
+    const own = [...this.#puts.keys()]
+      .filter((key) => isWithin(key, span))
+      .sort()
+      .reverse();
+    const scanned = { ...span };
+    const pages = pagesOf(span, expected, (page) => this.#read(page));
+    for await (const [key, kv] of merged(pages, own)) {
+      const put = this.#puts.get(key);
+      if (put === undefined && this.#isDeleted(key)) continue;
+      scanned.rangeEnd = `${key}\0`;
+      this.#scanned.add(scanned);
+      yield [key, put === undefined ? (this.#see(key, kv) as Value) : put.value];
+    }
+    scanned.rangeEnd = span.rangeEnd;
+    this.#scanned.add(scanned);
+  }
+
+  put(key: string, value: Value, lease: bigint): void {
+    this.#deletedKeys.delete(key);
+    this.#puts.set(key, { value, lease });
+  }
+
+  delete(span: Span): void {
+    if (span.rangeEnd === '') {
+      this.#puts.delete(span.key);
+      this.#deletedKeys.add(span.key);
+    } else {
+      for (const key of this.#puts.keys()) if (isWithin(key, span)) this.#puts.delete(key);
+      this.#deletedRanges.push(span);
+    }
+  }
+
+  /** Writes, if nothing that was read has changed. Returns whether it has. */
+  async commit(): Promise<boolean> {
+    const deletions = [
+      ...[...this.#deletedKeys].map((key) => ({ key, rangeEnd: '' })),
+      ...this.#deletedRanges.flatMap((span) => without(span, [...this.#puts.keys()])),
+    ];
+    const writes = [
+      ...deletions.map((span) =>
+        requestOp.create({ requestDeleteRange: deleteRangeRequest.create(span) }),
+      ),
+      ...[...this.#puts].map(([key, { value, lease }]) =>
+        putOperation(this.#codec, key, value, lease),
+      ),
+    ];
+    if (writes.length === 0) return true;
+    const target = targets.modRevision;
+    const unchanged = [
+      // A comparison of a range finds new and changed keys. Only one of the key itself finds its deletion.
+      ...[...this.#scanned].map((span) =>
+        compare.create({ target, result: results.less, modRevision: this.revision + 1, ...span }),
+      ),
+      ...[...this.#seen].map(([key, modRevision]) => compare.create({ key, target, modRevision })),
+    ];
+    const request = txnRequest.encode(guarded(unchanged, writes));
+    return txnResponse.decode(await this.#call('Txn', request, false)).succeeded;
+  }
+
+  #isDeleted(key: string): boolean {
+    return this.#deletedKeys.has(key) || this.#deletedRanges.some((span) => isWithin(key, span));
+  }
+
+  #see(key: string, kv: KeyValue | undefined): Value | undefined {
+    this.#seen.set(key, kv?.modRevision ?? 0);
+    if (!this.#values.has(key)) this.#values.set(key, kv && fromStored(this.#codec, kv));
+    return this.#values.get(key);
+  }
+
+  async #read(request: Partial<RangeRequest>): Promise<RangeResponse> {
+    while (this.#first !== null) await this.#first;
+    const asking = this.#ask(request);
+    const endFirst = (): void => {
+      this.#first = null;
+    };
+    if (this.revision === 0) this.#first = asking.then(endFirst, endFirst);
+    return asking;
+  }
+
+  async #ask(request: Partial<RangeRequest>): Promise<RangeResponse> {
+    const encoded = rangeRequest.encode({ revision: this.revision, ...request });
+    const response = rangeResponse.decode(await this.#call('Range', encoded, true));
+    this.revision ||= response.header?.revision ?? 0;
+    this.#store ??= this.#channel.sameStore.signal;
+    return response;
+  }
+
+  #call(method: string, request: Uint8Array, isRepeatable: boolean): Promise<Buffer> {
+    const options = { isRepeatable, timeoutMs: this.#timeoutMs, store: this.#store };
+    return this.#channel.call(`/etcdserverpb.KV/${method}`, request, options);
+  }
+}
+
+/**
+ * Stored keys and others in their order, each once.
+ *
+ * @param others in descending order. It is emptied
+ */
+async function* merged(
+  pages: AsyncIterable<readonly KeyValue[]>,
+  others: string[],
+): AsyncGenerator<readonly [key: string, stored?: KeyValue], void> {
+  for await (const page of pages) {
+    for (const kv of page) {
+      for (let key = others.at(-1); key !== undefined && key <= kv.key; key = others.at(-1)) {
+        others.pop();
+        if (key !== kv.key) yield [key];
+      }
+      yield [kv.key, kv];
+    }
+  }
+  for (const key of others.reverse()) yield [key];
+}
+
+/** The parts of a range between some keys, because one request may not both delete and put a key. */
+function without(span: Span, keys: readonly string[]): Span[] {
+  const inside = keys.filter((key) => isWithin(key, span)).sort();
+  const starts = [span.key, ...inside.map((key) => `${key}\0`)];
+  const parts = starts.map((key, at) => ({ key, rangeEnd: inside[at] ?? span.rangeEnd }));
+  return parts.filter((part) => isWithin(part.key, part));
+}

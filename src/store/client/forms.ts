@@ -1,0 +1,142 @@
+/** The right form of each call, and advice for what people bring from etcd's other clients. */
+
+import type { Form, Hint } from './arguments.ts';
+
+const call = (usage: string): Form => ({ usage, names: [] });
+
+const keys: Hint = [
+  ['prefix', 'isPrefix', 'withPrefix', 'recursive', 'to', 'end', 'rangeEnd', 'range_end'],
+  'the first argument of range, count, delete, watch and follow can be { prefix } or { from, to }',
+];
+const timeout: Hint = [
+  ['timeout', 'timeoutMs', 'deadline', 'wait', 'waitMs', 'blocking', 'retries'],
+  'write signal: AbortSignal.timeout(ms)',
+  'signal',
+];
+const codec: Hint = [['codec', 'json', 'encoding'], 'use store.withCodec(codec)'];
+const order: Hint = [
+  ['sort', 'sortOrder', 'sortTarget', 'order', 'reverse', 'descending', 'offset', 'skip'],
+  'entries come in the order of their keys, and { from, to } chooses where they begin',
+];
+const filter: Hint = [
+  ['keysOnly', 'countOnly', 'filter', 'filters', 'only', 'noPut', 'noDelete', 'minModRevision'],
+  'choose in your loop, or call count(keys)',
+];
+const expiry: Hint = [
+  ['ttlSeconds', 'ttl', 'TTL', 'ttlMs', 'expires', 'expiresIn', 'EX', 'PX'],
+  'a key ends with its lease, which you get from await store.lease(ttlSeconds)',
+  'lease',
+];
+
+const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]): Form => ({
+  usage,
+  names: ['revision', 'mayBeOld', 'signal', ...names],
+  shared: ['ttlSeconds', 'limit'],
+  hints: [
+    ...[keys, timeout, codec, order, filter, ...hints],
+    [['from', 'rev', 'at', 'version'], 'an earlier state is { revision }', 'revision'],
+    [['serializable', 'consistency', 'stale'], 'write mayBeOld: true', 'mayBeOld'],
+  ],
+});
+
+const hold = (usage: string): Form => ({
+  usage,
+  names: ['ttlSeconds', 'signal'],
+  shared: ['revision', 'mayBeOld', 'from'],
+  hints: [timeout, [['lease', 'session'], 'it has a lease of its own, of ttlSeconds']],
+});
+
+const put = (usage: string): Form => ({ usage, names: ['lease'], hints: [expiry] });
+
+const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevision', 'since'];
+
+type Name =
+  | ('connect' | 'auth' | 'tls' | 'withCodec' | 'json')
+  | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'watch' | 'follow')
+  | ('commit' | 'condition' | 'bounds' | 'operation')
+  | ('transaction' | 'txGet' | 'txRange' | 'txPut' | 'txDelete')
+  | ('lease' | 'lock' | 'campaign' | 'leader');
+
+export const forms: { readonly [name in Name]: Form } = {
+  connect: {
+    usage: 'connect({ endpoints, codec, timeoutMs, tls, auth })',
+    names: ['endpoints', 'codec', 'timeoutMs', 'tls', 'auth'],
+    hints: [
+      [['credentials', 'ca', 'cacert', 'cert', 'ssl'], 'write tls: { ca, cert, key }', 'tls'],
+      [['username', 'password'], 'write auth: { name, password }', 'auth'],
+      [['dialTimeout', 'requestTimeout', 'defaultCallOptions'], 'write timeoutMs', 'timeoutMs'],
+      [['namespace', 'keyPrefix'], 'write the prefix in front of your keys'],
+    ],
+  },
+  auth: {
+    usage: 'auth: { name, password }',
+    names: ['name', 'password'],
+    shared: [],
+    hints: [[['username', 'user'], 'write name', 'name']],
+  },
+  tls: {
+    usage: 'tls: { ca, cert, key }',
+    names: ['ca', 'cert', 'key'],
+    hints: [
+      [['rootCertificate', 'cacert', 'caCert', 'caFile'], 'write ca: readFileSync(path)', 'ca'],
+      [['certChain', 'certificate', 'certFile'], 'write cert: readFileSync(path)', 'cert'],
+      [['privateKey', 'keyFile'], 'write key: readFileSync(path)', 'key'],
+    ],
+  },
+  withCodec: call('withCodec(codec)'),
+  json: call('json()'),
+  get: read('get(key, { revision, mayBeOld, signal })', []),
+  entry: read('entry(key, { revision, mayBeOld, signal })', []),
+  range: read('range(keys, { limit, revision, mayBeOld, signal })', ['limit']),
+  count: read(
+    'count(keys, { revision, mayBeOld, signal })',
+    [],
+    [['limit'], 'it counts all keys', 'revision'],
+  ),
+  put: put('put(key, value, lease)'),
+  delete: call('delete(key), delete({ prefix }) or delete({ from, to })'),
+  watch: {
+    usage: 'for await (const change of watch(keys, { from, signal }))',
+    names: ['from', 'signal'],
+    // A watch always has the values before.
+    shared: ['ttlSeconds', 'mayBeOld', 'prevKv'],
+    hints: [
+      ...[keys, timeout, codec, filter],
+      [starts, 'from is the first revision to see, such as range.revision + 1', 'from'],
+      [['limit'], 'leave the loop', 'revision'],
+    ],
+  },
+  follow: {
+    usage: 'for await (const values of follow(keys, { signal }))',
+    names: ['signal'],
+    shared: ['ttlSeconds', 'mayBeOld'],
+    hints: [
+      ...[keys, timeout, codec, filter],
+      [['from', 'limit', ...starts], 'it begins with all current values. See watch and range'],
+    ],
+  },
+  commit: {
+    usage: 'commit({ if: [conditions], do: [operations], else: [operations] })',
+    names: ['if', 'do', 'else'],
+    hints: [[['then', 'success'], 'write do']],
+  },
+  condition: {
+    usage: 'if: [{ key, exists, value, version, createRevision, modRevision, lease }]',
+    names: ['key', 'exists', 'value', 'version', 'createRevision', 'modRevision', 'lease'],
+  },
+  bounds: { usage: 'a number, { above } or { below }', names: ['above', 'below'] },
+  operation: {
+    usage: '{ get: key }, { range: keys }, { put: key, value, lease } or { delete: keys }',
+    names: ['get', 'range', 'put', 'value', 'lease', 'delete'],
+    hints: [expiry],
+  },
+  transaction: call('transaction(async (tx) => …)'),
+  txGet: call('tx.get(key)'),
+  txRange: { usage: 'tx.range(keys, { limit })', names: ['limit'], hints: [keys, order] },
+  txPut: put('tx.put(key, value, lease)'),
+  txDelete: call('tx.delete(keys)'),
+  lease: call('lease(ttlSeconds)'),
+  lock: hold('lock(name, { ttlSeconds, signal })'),
+  campaign: hold('campaign(name, value, { ttlSeconds, signal })'),
+  leader: read('leader(name, { revision, mayBeOld, signal })', []),
+};

@@ -1,0 +1,49 @@
+/**
+ * Fits more than 128 comparisons into one transaction of etcd's API.
+ *
+ * The limit counts along each path through nested transactions, so siblings do not add up. But a sibling cannot choose
+ * the branch of the writes. So each one reads a future revision when its comparisons fail. A server checks all
+ * reads of the chosen branches before it writes, and refuses the whole request with the code of a compaction.
+ */
+
+import {
+  type Compare,
+  type RequestOp,
+  rangeRequest,
+  requestOp,
+  type TxnRequest,
+  txnRequest,
+} from '../api/kv.ts';
+
+/** The default of `--max-txn-ops`. */
+const maxOperations = 128;
+
+/** A request that writes only if all comparisons hold. Otherwise, it does not succeed, or is refused. */
+export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnRequest> {
+  const width = widthFor(compare.length, maxOperations - writes.length - 1);
+  if (compare.length <= maxOperations || width === null) return { compare, success: writes };
+  let guards = inGroups(compare, width).map((group) => {
+    const never = { key: group[0]?.key ?? '', revision: Number.MAX_SAFE_INTEGER, countOnly: true };
+    const refusal = requestOp.create({ requestRange: rangeRequest.create(never) });
+    return nested({ compare: group, failure: [refusal] });
+  });
+  while (guards.length > 1) guards = inGroups(guards, width).map((success) => nested({ success }));
+  return { success: [...guards, ...writes] };
+}
+
+/** The width of the flattest tree with `count` leaves whose levels add up to at most `room`. Null if there is none. */
+function widthFor(count: number, room: number): number | null {
+  for (let levels = 2; 2 * levels <= room; levels++) {
+    const width = Math.floor(room / levels);
+    if (width ** levels >= count) return width;
+  }
+  return null;
+}
+
+const nested = (request: Partial<TxnRequest>): RequestOp =>
+  requestOp.create({ requestTxn: txnRequest.create(request) });
+
+const inGroups = <Item>(items: readonly Item[], size: number): Item[][] =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, at) =>
+    items.slice(at * size, (at + 1) * size),
+  );

@@ -1,0 +1,209 @@
+/** Calls as plain JavaScript can make them: each does what was meant, or names the right form. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bytes, connect, json, type Transaction } from '../../../src/store/client/index.ts';
+import { Members } from '../server/members.ts';
+
+/** An object whose methods take anything. */
+type Loose<Target> = { readonly [name in keyof Target]: (...given: unknown[]) => never };
+const loose = <Target>(target: Target): Loose<Target> => target as never;
+
+const { endpoints } = await Members.start(1);
+const open = () => connect({ endpoints: [endpoints] });
+
+async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise<void> {
+  for (const [call, message] of calls) {
+    await assert.rejects(async () => call(), { name: 'TypeError', message }, `${call}`);
+  }
+}
+
+const promise = Promise.resolve('x');
+
+test('a wrong argument is a TypeError that names the right form, and nothing is written', async () => {
+  await using client = open();
+  const before = await client.put('first', '');
+  const store = loose(client);
+  const numbers = loose(client.withCodec(json()));
+  const inTransaction = (work: (tx: Loose<Transaction<string>>) => unknown) => () =>
+    client.transaction((tx) => work(loose(tx)));
+  const put = { put: 'k', value: 'v' };
+  await assertRefused([
+    [() => store.put('k', 'v', { ttlSeconds: 2 }), /^put\(key, value, lease\).*store.lease\(/],
+    [() => store.put('k', 'v', 10), /result of await store.lease\(ttlSeconds\), and not 10/],
+    [() => store.put('k', 'v', promise), /is an await missing/],
+    [() => store.put('k', 'v', { lease: promise }), /is an await missing/],
+    [() => store.put('k', 'v', { leas: 1n }), /did you mean lease/],
+    [() => store.put('k', 'v', new Date()), /not an instance of Date/],
+    [() => store.put('k', 'v', undefined, { ttl: 1 }), /argument 4 is one too many/],
+    [() => store.put('n', 5), /value for "n" cannot be stored.*not 5.*json\(\)/],
+    [() => store.put('n'), /"n".*not undefined/],
+    [() => store.put('n', [1]), /"n".*not an array/],
+    [() => store.put('n', '\ud83d'), /"n".*half a character/],
+    [() => store.put('\ud83d', 'v'), /half a character/],
+    [() => store.put('', 'v'), /the key is empty/],
+    [() => store.put(['k'], 'v'), /the key must be a string/],
+    [() => numbers.put('n', undefined), /"n".*JSON cannot hold undefined/],
+    [() => numbers.put('n', Number.NaN), /"n".*JSON cannot hold NaN/],
+    [() => numbers.put('n', { old: promise }), /"n".*is an await missing/],
+    [() => numbers.put('n', new Map([[1, 2]])), /"n".*instance of Map/],
+    [() => numbers.put('n', 1n), /"n".*BigInt/],
+    [() => loose(client.withCodec(bytes)).put('n', new Uint16Array(1)), /"n".*Uint8Array/],
+    [() => store.get({ prefix: 'k' }), /^get\(key.*must be a string/],
+    [() => store.get('k', 5), /the options must be an object/],
+    [() => store.get('k', { prefix: true }), /can be \{ prefix \}/],
+    [() => store.get('k', { revison: 5 }), /did you mean revision/],
+    [() => store.get('k', { unheardOf: 5 }), /there is no unheardOf/],
+    [() => store.get('k', { mayBeOld: 'false' }), /true or false/],
+    ...[Number.NaN, -1, 1.5, 'x', promise].map((revision): [() => unknown, RegExp] => [
+      () => store.entry('k', { revision }),
+      /revision must be an integer/,
+    ]),
+    [() => store.range(), /keys must be a string, \{ prefix \} or \{ from, to \}/],
+    [() => store.range('a', 'z'), /the options must be an object/],
+    [() => store.range({ prefix: 'k', limit: 1 }), /without limit beside prefix/],
+    [() => store.range('k', { limit: 0 }), /limit must be an integer of at least 1/],
+    [() => store.range('k', { limit: 1, reverse: true }), /order of their keys/],
+    [() => client.range('k').revision, /for await/],
+    [() => store.count('k', { limit: 1 }), /counts all keys/],
+    [() => store.delete({ from: 'a', end: 'b' }), /without end beside from/],
+    [() => store.delete({ prefix: 'f', except: 'first' }), /without except beside prefix/],
+    [() => store.delete({ prefix: undefined }), /keys must be/],
+    [() => store.delete(['a', 'b']), /not an array/],
+    [() => store.delete('f', { prefix: true }), /delete\(\{ prefix \}\).*one too many/],
+    [() => store.watch('k', { revision: 5 }), /from is the first revision/],
+    [() => store.watch('k', () => {}), /^for await/],
+    [() => store.watch(''), /the key is empty/],
+    [() => store.watch('k', { from: Number.NaN }), /from must be an integer/],
+    [() => store.watch('k', { signal: new AbortController() }), /controller.signal/],
+    [() => store.watch('k', AbortSignal.abort()), /\{ signal \}/],
+    [() => store.follow('k', { from: 5 }), /all current values/],
+    // biome-ignore lint/suspicious/noThenProperty: the habit of etcd3
+    [() => store.commit({ if: [], then: [put] }), /there is no then: write do/],
+    [() => store.commit([put]), /not an array/],
+    [() => store.commit(put), /there is no put/],
+    [() => store.commit({ do: put }), /do must be an array/],
+    [() => store.commit({ do: [promise] }), /is an await missing/],
+    [() => store.commit({ do: [{ ...put, delete: 'j' }] }), /two operations/],
+    [() => store.commit({ do: [{ ...put, ttl: 5 }] }), /store.lease/],
+    [() => store.commit({ do: [{ delete: 'first', value: 'v' }] }), /belong into if/],
+    [() => store.commit({ do: [{ get: { prefix: 'k' } }] }), /must be a string/],
+    [() => store.commit({ if: [undefined] }), /a condition must be an object/],
+    [() => store.commit({ if: [{ key: 'k', version: 1, valeu: 'v' }] }), /did you mean value/],
+    [() => store.commit({ if: [{ key: 'k', exists: 'false' }] }), /true or false/],
+    [() => store.commit({ if: [{ key: 'k', version: { gt: 1 } }] }), /\{ above \}/],
+    [() => store.commit({ if: [{ key: 'k', version: { above: undefined } }] }), /\{ above \}/],
+    [() => store.commit({ if: [{ key: 'k', version: null }] }), /not null/],
+    [() => store.transaction({ do: [put] }), /must be a function/],
+    [() => store.transaction(() => {}, { retries: 1 }), /one too many/],
+    [inTransaction((tx) => tx.put('k', 'v', { ttlSeconds: 2 })), /^tx.put.*store.lease/],
+    [inTransaction((tx) => tx.put('n', tx.get('n'))), /"n".*is an await missing/],
+    [inTransaction((tx) => tx.get('k', { revision: 1 })), /one too many/],
+    [inTransaction((tx) => tx.range('k', { revision: 1 })), /there is no revision/],
+    [async () => (await client.transaction((tx) => tx)).put('k', 'v'), /has ended: is an await/],
+    ...[undefined, { ttlSeconds: 5 }, -1, 1 / 0, true].map((ttl): [() => unknown, RegExp] => [
+      () => store.lease(ttl),
+      /^lease\(ttlSeconds\)/,
+    ]),
+    [() => store.lease(5, { autoKeepAlive: false }), /one too many/],
+    [() => store.lock(), /the name must be a string/],
+    [() => store.lock('k', async () => {}), /the options must be an object/],
+    [() => store.lock('k', { ttl: 5 }), /did you mean ttlSeconds/],
+    [() => store.lock('k', { ttlSeconds: 5, timeoutMs: 5 }), /AbortSignal.timeout/],
+    [() => store.campaign('k', { ttlSeconds: 5 }), /value for "k"/],
+    [() => store.leader({ name: 'k' }), /the name must be a string/],
+    [() => store.withCodec(json), /json\(\).*not the function json/],
+    [() => loose({ json }).json(() => {}), /takes no argument/],
+  ]);
+  assert.equal((await client.commit({})).revision, before);
+});
+
+test('so it is with the options of connect', async () => {
+  const connecting = (more: object) => () => connect({ endpoints: [endpoints], ...more });
+  await assertRefused([
+    [connecting({ codec: json }), /json\(\).*not the function json/],
+    [connecting({ endpoints: ['a,b'] }), /an item of its own/],
+    [connecting({ endpoints: [2379] }), /each endpoint must be a string/],
+    [connecting({ credentials: {} }), /write tls/],
+    [connecting({ username: 'a', password: 'b' }), /write auth/],
+    [connecting({ auth: { username: 'a', password: 'b' } }), /write name/],
+    [connecting({ auth: { name: 'a', password: 1234 } }), /password must be a string$/],
+    [connecting({ tls: { rootCertificate: 'x' } }), /write ca/],
+    [connecting({ tls: { ca: 'ca.pem' } }), /readFileSync/],
+  ]);
+});
+
+test('a lease counts in each form that plainly means it', async () => {
+  using client = open();
+  const store = loose(client);
+  const lease = await client.lease('60' as never);
+  for (const [at, form] of [lease, lease.id, { lease }, { lease: lease.id }].entries()) {
+    await store.put(`leased/put/${at}`, '', form);
+    await store.commit({ do: [{ put: `leased/commit/${at}`, value: '', lease: form }] });
+    await client.transaction((tx) => loose(tx).put(`leased/tx/${at}`, '', form));
+  }
+  for (const [at, none] of [undefined, null, false, {}, { lease: undefined }].entries()) {
+    await store.put(`leased/none/${at}`, '', none);
+  }
+  assert.equal(await client.count({ prefix: 'leased/' }), 17);
+  await lease.release();
+  assert.equal(await client.count({ prefix: 'leased/' }), 5);
+});
+
+test('harmless habits work', async () => {
+  using client = open();
+  const store = loose(client);
+  const revision = await store.put(Buffer.from('habit/ä'), Buffer.from('1'));
+  await client.put('habit/ä', '2');
+  assert.deepEqual(await Promise.all(['habit/ä'].map(store.get.bind(client))), ['2']);
+  assert.equal(await store.get('habit/ä', { revision: `${revision}`, from: revision }), '1');
+  assert.equal(await store.get('habit/ä', { revision: undefined, prefix: undefined }), '2');
+  assert.equal(await store.count({ prefix: 'habit/', title: 'habits' }), 1);
+  const shared = { ttlSeconds: 60, signal: new AbortController().signal, port: 80 };
+  assert.equal(await client.get('habit/ä', shared), '2');
+  await (await client.lock(7 as never, shared)).release();
+  await client.watch('habit/ä', shared).ready;
+  const entry = { ...(await client.entry('habit/ä')), parsed: 2 };
+  assert.equal((await client.commit({ if: [entry as never] })).succeeded, true);
+  await client.transaction((tx) => new Set(['habit/ä']).forEach(tx.delete, tx));
+  assert.equal(await client.get('habit/ä'), undefined);
+});
+
+test('all that a condition names must hold', async () => {
+  using store = open();
+  const modRevision = await store.put('all', 'a');
+  const holds = async (condition: object): Promise<boolean> =>
+    (await store.commit({ if: [{ key: 'all', ...condition }] })).succeeded;
+  assert.equal(await holds({ modRevision, value: 'a' }), true);
+  assert.equal(await holds({ modRevision, value: 'b' }), false);
+  assert.equal(await holds({ version: { above: 0, below: 2 } }), true);
+  assert.equal(await holds({ version: { above: 0, below: 1 } }), false);
+});
+
+test('a value that the codec cannot read names its key, in the error of the codec', async () => {
+  using store = open();
+  const from = await store.put('broken/ä', '{');
+  const objects = store.withCodec(json());
+  const message = /the value of "broken\/ä" cannot be read: .*JSON/;
+  for (const read of [
+    () => objects.get('broken/ä'),
+    () => objects.range({ prefix: 'broken/' }).next(),
+    () => objects.watch('broken/ä', { from }).next(),
+    () => objects.follow('broken/ä').next(),
+    () => objects.transaction((tx) => tx.get('broken/ä')),
+    () => objects.leader('broken'),
+  ]) {
+    await assert.rejects(read, { name: 'SyntaxError', message, stack: message });
+  }
+  const both = objects.commit({ do: [{ put: 'stored', value: 1 }, { get: 'broken/ä' }] });
+  await assert.rejects(both, /operations in do were carried out: the value of "broken/);
+});
+
+test('a signal stops a read', async () => {
+  using store = open();
+  const controller = new AbortController();
+  const reading = store.get('k', { signal: controller.signal });
+  controller.abort(new Error('enough'));
+  await assert.rejects(reading, /enough/);
+  await assert.rejects(store.range('k', { signal: controller.signal }).next(), /enough/);
+});

@@ -1,0 +1,104 @@
+/** What an error says about its write, and what a closed client leaves behind. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import process from 'node:process';
+import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { type Method, serveCall } from '../../../src/rpc/grpc/server.ts';
+import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
+import { Connection } from '../../../src/rpc/http2/connection.ts';
+import { apiError } from '../../../src/store/api/errors.ts';
+import { connect, StoreError } from '../../../src/store/client/index.ts';
+import { needsEtcd, startEtcd } from './stores.ts';
+
+/** A server that fails each write and each grant of a lease. Returns its address. */
+async function startFailing(t: TestContext, error: () => GrpcError): Promise<string> {
+  const method: Method = { kind: 'unary', handle: (_, call) => call.fail(error()) };
+  const paths = ['KV/Put', 'KV/Txn', 'Lease/LeaseGrant'];
+  const methods = new Map(paths.map((path) => [`/etcdserverpb.${path}`, method]));
+  const server = createServer((socket) => {
+    new Connection(socket, {
+      isServer: true,
+      onStream: (stream, headers) => serveCall(stream, headers, { methods, maxMessageBytes: 1e6 }),
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+const exhausted = (text: string): GrpcError => new GrpcError(codes.resourceExhausted, text);
+
+test('a write may have happened, unless its error comes before any change', async (t) => {
+  let errors: GrpcError[] = [];
+  const endpoints = [await startFailing(t, () => errors.shift() ?? apiError('permissionDenied'))];
+  using store = connect({ endpoints, timeoutMs: 120_000 });
+  const writes = [
+    () => store.put('k', 'v'),
+    () => store.commit({ do: [{ delete: 'k' }] }),
+    () => store.transaction((tx) => tx.put('k', 'v')),
+    () => store.lease(5),
+    () => store.lock('k'),
+  ];
+  // After an error that allows a retry, the next one is "permission denied".
+  for (const [error, mayHaveHappened] of [
+    [apiError('noSpace'), true],
+    [exhausted('grpc: trying to send message larger than max (3 vs. 2)'), true],
+    [apiError('timedOut'), true],
+    [apiError('leaderChanged'), true],
+    [apiError('stopped'), true],
+    [apiError('corrupt'), true],
+    [new GrpcError(codes.cancelled, 'etcdserver: request canceled'), true],
+    [exhausted('grpc: received message larger than max (3 vs. 2)'), false],
+    [apiError('requestTooLarge'), false],
+    [apiError('leaseNotFound'), false],
+    [apiError('invalidToken'), false],
+    [apiError('tooManyRequests'), false],
+    [apiError('noLeader'), false],
+  ] as const) {
+    for (const write of writes) {
+      errors = [error];
+      await assert.rejects(write, { mayHaveHappened }, `${error.message}: ${write}`);
+    }
+  }
+});
+
+test('a put that etcd stores although it is full may have happened', needsEtcd, async () => {
+  const endpoints = [await startEtcd({ flags: ['--quota-backend-bytes', '1000000'] })];
+  using store = connect({ endpoints, timeoutMs: 120_000 });
+  const failed = new Map<string, unknown>();
+  for (let round = 0; failed.size === 0; round++) {
+    const keys = Array.from({ length: 64 }, (_, at) => `${round}/${at}`);
+    const put = (key: string) =>
+      store.put(key, 'x'.repeat(10_000)).catch((error) => failed.set(key, error));
+    await Promise.all(keys.map(put));
+  }
+  for (const [key, error] of failed) {
+    assert.ok(error instanceof StoreError && /space exceeded/.test(error.message), `${error}`);
+    assert.ok(error.mayHaveHappened || (await store.count(key)) === 0, key);
+  }
+});
+
+test('a closed client leaves no timer, also while it waits to try again', async (t) => {
+  let attempts = 0;
+  const refuse = (): GrpcError => {
+    attempts++;
+    return apiError('noLeader');
+  };
+  const endpoints = [await startFailing(t, refuse)];
+  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const before = timers();
+  const store = connect({ endpoints, timeoutMs: 120_000 });
+  const calls = [store.put('k', 'v'), store.lock('k')];
+  while (attempts < 10) await setImmediate();
+  store.close();
+  const ended = Promise.allSettled(calls);
+  for (let turn = 0; turn < 3; turn++) await setImmediate();
+  assert.equal(timers(), before);
+  assert.deepEqual(
+    (await ended).map(({ status }) => status),
+    ['rejected', 'rejected'],
+  );
+});

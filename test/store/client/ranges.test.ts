@@ -1,0 +1,105 @@
+/** Ranges: their revision, their limit, and transactions that depend on them. */
+
+import assert from 'node:assert/strict';
+import { connect, type StoreClient, type Transaction } from '../../../src/store/client/index.ts';
+import { testWithEach } from './stores.ts';
+
+async function keysIn(entries: AsyncIterable<{ readonly key: string }>): Promise<string[]> {
+  const keys = [];
+  for await (const { key } of entries) keys.push(key);
+  return keys;
+}
+
+async function fill(store: StoreClient<string>, prefix: string, count: number): Promise<void> {
+  const puts = Array.from({ length: count }, (_, at) => ({
+    put: prefix + (10_000 + at),
+    value: '',
+  }));
+  for (let at = 0; at < count; at += 128) await store.commit({ do: puts.slice(at, at + 128) });
+}
+
+async function listThenWatch(store: StoreClient<string>): Promise<void> {
+  const revision = await store.put('other', '');
+  const empty = store.range({ prefix: 'list/' });
+  assert.deepEqual([await keysIn(empty), empty.revision], [[], revision]);
+
+  await fill(store, 'list/', 600);
+  const range = store.range({ prefix: 'list/' });
+  await range.next();
+  await store.put('list/late', '');
+  assert.equal((await keysIn(range)).length, 599);
+  const watch = store.watch({ prefix: 'list/' }, { from: range.revision + 1 });
+  assert.equal((await watch.next()).value?.key, 'list/late');
+
+  for (const [limit, count] of [
+    [1, 1],
+    [501, 501],
+    [700, 601],
+  ] as const) {
+    assert.equal((await keysIn(store.range({ prefix: 'list/' }, { limit }))).length, count);
+  }
+}
+
+/** How often a transaction runs if another client does something between its first read and its write. */
+async function attemptsOf(
+  store: StoreClient<string>,
+  read: (tx: Transaction<string>) => Promise<unknown>,
+  meanwhile: () => Promise<unknown>,
+): Promise<number> {
+  let attempts = 0;
+  await store.transaction(async (tx) => {
+    await read(tx);
+    if (++attempts === 1) await meanwhile();
+    tx.put(`attempt/${attempts}`, '');
+  });
+  assert.equal(await store.delete({ prefix: 'attempt/' }), 1, 'only the last attempt writes');
+  return attempts;
+}
+
+async function conflicts(store: StoreClient<string>, count: number): Promise<void> {
+  const prefix = `of${count}/`;
+  await fill(store, prefix, count);
+  const last = prefix + (10_000 + count - 1);
+  const all = (tx: Transaction<string>) => keysIn(tx.range({ prefix }));
+  const first = (tx: Transaction<string>) => keysIn(tx.range({ prefix }, { limit: 1 }));
+  for (const [read, meanwhile, attempts] of [
+    [all, () => store.put('other', ''), 1],
+    [all, () => store.put(last, 'changed'), 2],
+    [all, () => store.put(`${prefix}new`, ''), 2],
+    [all, () => store.delete(last), 2],
+    [first, () => store.put(last, ''), 1],
+    [first, () => store.put(`${prefix}0`, ''), 2],
+    [first, () => store.delete(`${prefix}0`), 2],
+  ] as const) {
+    assert.equal(await attemptsOf(store, read, meanwhile), attempts, `${count}: ${meanwhile}`);
+  }
+}
+
+async function ownWrites(store: StoreClient<string>): Promise<void> {
+  await store.commit({ do: ['b', 'd', 'f'].map((key) => ({ put: `own/${key}`, value: 'old' })) });
+  const own = { prefix: 'own/' };
+  await store.transaction(async (tx) => {
+    for (const key of ['g', 'a', 'd', 'c']) tx.put(`own/${key}`, 'new');
+    tx.delete('own/b');
+    const seen = [];
+    for await (const { key, value } of tx.range(own)) seen.push(`${key.slice(4)} ${value}`);
+    assert.deepEqual(seen, ['a new', 'c new', 'd new', 'f old', 'g new']);
+    tx.delete(own);
+    tx.put('own/d', 'last');
+    assert.deepEqual([await tx.get('own/f'), await keysIn(tx.range(own))], [undefined, ['own/d']]);
+  });
+  assert.deepEqual(await keysIn(store.range(own)), ['own/d']);
+}
+
+testWithEach(
+  'a range tells its revision, and a transaction notices each change of one',
+  async (start) => {
+    using store = connect({ endpoints: [await start()], timeoutMs: 120_000 });
+    await listThenWatch(store);
+    await ownWrites(store);
+    // These need no nesting, two levels, and three.
+    for (const count of [3, 200, 4100]) await conflicts(store, count);
+    const nothing = (tx: Transaction<string>) => keysIn(tx.range({ from: 'z' }));
+    assert.equal(await attemptsOf(store, nothing, () => store.put('zz', '')), 2);
+  },
+);

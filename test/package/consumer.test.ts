@@ -135,6 +135,16 @@ test('each entry is found, and exports what it says', () => {
   }
 });
 
+test('each entry can be required, and has types for compilers that ignore `exports`', () => {
+  const script = `for (const entry of ${JSON.stringify(entries)}) require(entry)`;
+  runNode('--input-type=commonjs', '-e', script);
+  const manifest = JSON.parse(readFileSync(repositoryFile('package.json'), 'utf8'));
+  for (const entry of entries.filter((name) => name.includes('/'))) {
+    const name = entry.replace('raftwright/', '');
+    assert.deepEqual(manifest.typesVersions['*'][name], [manifest.exports[`./${name}`].types]);
+  }
+});
+
 test('there is no way past the entries', () => {
   for (const path of [
     'dist/src/raft/raft.js',

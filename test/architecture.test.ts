@@ -121,7 +121,7 @@ const product: { readonly [folder: string]: Rule } = {
 
 /** What these folders of the laboratory may import. All others may import all but commands. */
 const laboratory: { readonly [folder: string]: Rule } = {
-  'lab/checker': { values: [] },
+  'lab/checker': { values: ['common'] },
   'lab/specification': { values: [] },
   'lab/pages': {
     values: ['observe/pages', 'lab/checker', 'node:'],

@@ -36,7 +36,7 @@ export function checkOptionsOf<Options extends object>(
   given: Options,
   known: OptionKinds<Options>,
 ): void {
-  if (kindOf(given) !== 'object') {
+  if (kindOf(given) !== 'object' || isPromise(given)) {
     const names = Object.keys(known).slice(0, 5).join(', ');
     throw new TypeError(`${of} needs options: { ${names} }, and not ${shown(given)}`);
   }
@@ -58,6 +58,25 @@ export function checkOptionsOf<Options extends object>(
     throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, and not ${shown(value)}`);
   }
 }
+
+/**
+ * The same for options that may all be missing. An object with none of them, but with other names, was meant to have
+ * an effect, so it is refused.
+ */
+export function checkOptionalsOf<Options extends object>(
+  of: string,
+  given: Options,
+  known: OptionKinds<Options>,
+): void {
+  checkOptionsOf(of, given, known);
+  const [first] = Object.entries(given).find(([, value]) => (value ?? null) !== null) ?? [];
+  const names = Object.keys(known);
+  if (first === undefined || names.some((name) => name in given)) return;
+  throw new TypeError(`${of} knows no ${first}: its options are { ${names.join(', ')} }`);
+}
+
+export const isPromise = (value: unknown): boolean =>
+  typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
 
 /** The members of an object and of its class, because hooks may be methods. */
 export function memberNames(value: object): readonly string[] {
@@ -90,6 +109,7 @@ export function shown(value: unknown): string {
   if (typeof value === 'function')
     return value.name === '' ? 'a function' : `the function ${value.name}`;
   if (typeof value !== 'object' || value === null) return String(value);
+  if (isPromise(value)) return 'a promise: is an await missing?';
   return Array.isArray(value)
     ? 'an array'
     : `an object with ${Object.keys(value).slice(0, 5).join(', ') || 'nothing in it'}`;

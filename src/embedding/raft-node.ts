@@ -1,7 +1,7 @@
 /** The interface of a running node. */
 
 import { messageOf } from '../common/message-of.ts';
-import { checkOptionsOf, nearest, shown } from '../common/options.ts';
+import { checkOptionalsOf, checkOptionsOf, nearest, shown } from '../common/options.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome, Replica } from '../replica/index.ts';
 import type { Backups } from './backups.ts';
@@ -145,7 +145,7 @@ export class RaftNode<Command, Query, Result> {
 
   #timeoutOf(options: OperationOptions): number {
     if (typeof options !== 'object') throw new TypeError('options are an object: { timeoutMs }');
-    checkOptionsOf('an operation', options, { timeoutMs: 'number' });
+    checkOptionalsOf('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
     checkTimeout(timeoutMs);
     return timeoutMs;

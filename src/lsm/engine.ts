@@ -17,6 +17,7 @@
 
 import { messageOf } from '../common/message-of.ts';
 import type { Disk } from '../storage/disk.ts';
+import { checkChange, checkPosition, checkRead } from './arguments.ts';
 import { hashKey } from './bloom.ts';
 import { Compactor } from './compactor.ts';
 import { Contents } from './contents.ts';
@@ -29,7 +30,7 @@ import { bytesOf } from './levels.ts';
 import { decodeManifest, type Manifest, type Position } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
-import { checkSize, type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
+import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
 import { SnapshotReceiver } from './receiving.ts';
 import { Room } from './room.ts';
 import { StoredSnapshot } from './snapshot.ts';
@@ -145,12 +146,15 @@ export class Engine {
    */
   write(changes: readonly Change[], position: Position | null = this.#position): void {
     this.#checkWritable();
+    if (position !== null) checkPosition(position);
     if (position !== null && !(position.index >= this.#position.index)) {
       const last = this.#position.index;
       throw new RangeError(`position ${position.index} comes before the last one, ${last}`);
     }
-    for (const [key, value] of changes) checkSize(key.length + (value?.length ?? 0));
-    for (const [key, value] of changes) {
+    // An iterator can be read only once.
+    const all: readonly Change[] = Array.isArray(changes) ? changes : [...changes];
+    for (const change of all) checkChange(change);
+    for (const [key, value] of all) {
       this.#memtable.set(key, hashKey(key, 0, key.length), value);
       this.#compactor.noteWrite(key.length + (value?.length ?? 0));
     }
@@ -218,6 +222,7 @@ export class Engine {
 
   /** Some entries of a range: see `View.read`. */
   read(range: KeyRange, limit: number, isReverse = false): Entries | Promise<Entries> {
+    checkRead(range, limit, isReverse);
     return this.#contents.read(range, limit, isReverse);
   }
 

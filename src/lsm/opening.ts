@@ -2,6 +2,7 @@
 
 import type { Disk } from '../storage/disk.ts';
 import { failStopDisk } from '../storage/fail-stop-disk.ts';
+import { checkDisk } from './arguments.ts';
 import { BlockCache } from './cache.ts';
 import { DurableLevels } from './durable-levels.ts';
 import type { Manifest } from './manifest.ts';
@@ -21,6 +22,7 @@ export async function openFiles(
   cacheBytes: number,
   kept?: Manifest | null,
 ): Promise<OpenedFiles> {
+  checkDisk(disk);
   await disk.acquire();
   try {
     const safe = failStopDisk(disk);

@@ -1,5 +1,6 @@
 /** The options of an engine, and its limits. */
 
+import { checkOptionalsOf, shown } from '../common/options.ts';
 import type { Shape } from './picking.ts';
 
 /** All are optional. */
@@ -28,13 +29,27 @@ export function checkSize(bytes: number): void {
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-export function withDefaults({
-  memtableBytes = 16 * mebibyte,
-  cacheBytes = 64 * mebibyte,
-  tableBytes = 8 * mebibyte,
-  pause = nextTurn,
-}: EngineOptions): Required<EngineOptions> {
-  return { memtableBytes, cacheBytes, tableBytes, pause };
+/** @throws TypeError when an option is misspelt, or cannot be used */
+export function withDefaults(options: EngineOptions): Required<EngineOptions> {
+  const kinds = {
+    memtableBytes: 'number',
+    cacheBytes: 'number',
+    tableBytes: 'number',
+    pause: 'function',
+  } as const;
+  checkOptionalsOf('an engine', options, kinds);
+  const {
+    memtableBytes = 16 * mebibyte,
+    cacheBytes = 64 * mebibyte,
+    tableBytes = 8 * mebibyte,
+    pause = nextTurn,
+  } = options;
+  const sizes = { memtableBytes, cacheBytes, tableBytes };
+  for (const [name, bytes] of Object.entries(sizes)) {
+    if (!(bytes >= 0))
+      throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
+  }
+  return { pause, ...sizes };
 }
 
 export function shapeFor({ memtableBytes }: Required<EngineOptions>): Shape {

@@ -1,9 +1,9 @@
 /** A cursor over changes that come sorted from outside: see `Engine.writeSorted`. */
 
+import { checkChange } from './arguments.ts';
 import { compareBytes, copyBytes, withRoom } from './bytes.ts';
 import { Cursor } from './cursor.ts';
 import type { Change } from './handles.ts';
-import { checkSize } from './options.ts';
 
 const nothing = new Uint8Array(0);
 
@@ -28,9 +28,9 @@ export class SortedChanges extends Cursor {
     const step = this.#changes.next();
     this.isAtEnd = step.done === true;
     if (step.done) return null;
+    checkChange(step.value);
     const [key, value] = step.value;
     this.#check(key);
-    checkSize(key.length + (value?.length ?? 0));
     this.key = key;
     this.keyEnd = key.length;
     this.isDeletion = value === undefined;

@@ -3,6 +3,7 @@
  * create one copies nothing: memtables know what they had at a moment, and levels never change.
  */
 
+import { checkBytes, checkRange, checkRead } from './arguments.ts';
 import type { Block } from './block.ts';
 import { hashKey } from './bloom.ts';
 import { copyBytes } from './bytes.ts';
@@ -49,6 +50,7 @@ export class StoredView implements View {
   }
 
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    checkBytes('a key', key);
     const hash = hashKey(key, 0, key.length);
     for (const { memtable, moment } of this.#memtables) {
       const node = memtable.find(key, hash, moment);
@@ -63,6 +65,7 @@ export class StoredView implements View {
     isReverse = false,
     isEnough?: (bytes: number) => boolean,
   ): Entries | Promise<Entries> {
+    checkRead(range, limit, isReverse);
     const entries: [Uint8Array, Uint8Array][] = [];
     // One array has the keys of many entries: to create one for each takes longer than reading them.
     let keys = new Uint8Array(0);
@@ -83,6 +86,7 @@ export class StoredView implements View {
   }
 
   count(range: KeyRange): number | Promise<number> {
+    checkRange(range);
     let count = 0;
     const ended = this.#visit(range, false, () => ++count > 0);
     return ended === null ? count : ended.then(() => count);

@@ -20,6 +20,7 @@
  * like the machine itself.
  */
 
+import { checkOptionalsOf, checkOptionsOf, kindsLike } from '../common/options.ts';
 import { TransientMap } from '../common/transient-map.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import type { Assembler, MachineFiles, SteppingMachine } from './machine.ts';
@@ -98,7 +99,7 @@ export class SessionMachine<Command, Query, Result>
   ) {
     this.#machine = machine;
     this.#options = options;
-    this.#limits = { ...defaultSessionLimits, ...options.limits };
+    this.#limits = limitsOf(options);
     const prepare = machine.prepare?.bind(machine);
     const prepareQuery = machine.prepareQuery?.bind(machine);
     const carryOut = machine.applyInSteps?.bind(machine);
@@ -277,4 +278,17 @@ function leastRecentlyUsed<Result>(sessions: readonly Session<Result>[]): Sessio
     if (found === null || session.usedAt < found.usedAt) found = session;
   }
   return found;
+}
+
+/** @throws TypeError when an option or a limit is misspelt */
+function limitsOf<Result>(options: SessionOptions<Result>): SessionLimits {
+  checkOptionsOf('a SessionMachine', options, {
+    sizeOf: 'function',
+    results: 'any',
+    limits: 'object',
+  });
+  const limits = options.limits ?? {};
+  checkOptionalsOf('limits', limits, kindsLike(defaultSessionLimits));
+  const given = Object.entries(limits).filter(([, limit]) => limit !== undefined);
+  return { ...defaultSessionLimits, ...Object.fromEntries(given) };
 }

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import type { Readable, Writable } from 'node:stream';
 import { escapeControls } from '../common/escape-controls.ts';
 import { onAbort } from '../common/on-abort.ts';
-import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { beginning, FaultLog } from './fault-log.ts';
@@ -90,6 +90,8 @@ export interface RpcOptions {
   /** Stops the wait. The call rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
+
+export const rpcOptionKinds: OptionKinds<RpcOptions> = { timeoutMs: 'number', signal: 'object' };
 
 interface PendingRpc {
   readonly dest: string;
@@ -193,6 +195,7 @@ export class MaelstromNode {
    * still take effect.
    */
   rpc(dest: string, body: Reply, options: RpcOptions = {}): Promise<Body> {
+    checkOptionalsOf('rpc', options, rpcOptionKinds);
     const { timeoutMs = 1000, signal } = options;
     const msgId = this.#nextMsgId++;
     return new Promise((resolve, reject) => {

@@ -3,9 +3,10 @@
  * "Services").
  */
 
+import { checkOptionalsOf } from '../common/options.ts';
 import type { Json } from '../machine/json.ts';
 import { errorCodes, RpcError } from './errors.ts';
-import type { MaelstromNode, RpcOptions } from './node.ts';
+import { type MaelstromNode, type RpcOptions, rpcOptionKinds } from './node.ts';
 
 /**
  * A key-value service. `lin-kv` is linearizable. `seq-kv` is sequentially consistent: an answer may
@@ -39,6 +40,7 @@ export class KeyValueService {
     to: Json,
     options: RpcOptions & { readonly createIfNotExists?: boolean } = {},
   ): Promise<void> {
+    checkOptionalsOf('cas', options, { createIfNotExists: 'boolean', ...rpcOptionKinds });
     const { createIfNotExists = false, ...rpcOptions } = options;
     const body = { type: 'cas', key, from, to, create_if_not_exists: createIfNotExists };
     await this.#node.rpc(this.#name, body, rpcOptions);

@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { finished } from '../common/finished.ts';
+import { checkOptionsOf } from '../common/options.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
@@ -47,6 +48,11 @@ export function nodeDisk(
   options: NodeDiskOptions = {},
 ): Disk {
   if (path === '') throw new TypeError('the path of a directory is empty');
+  checkOptionsOf('the observer of nodeDisk', observer, { onPersisted: 'function' });
+  checkOptionsOf('nodeDisk', options, { neverWaits: 'boolean' });
+  if ('neverWaits' in observer && observer !== options) {
+    throw new TypeError('neverWaits belongs into the options: nodeDisk(path, observer, options)');
+  }
   let lock: DirectoryLock | null = null;
   const directory = resolve(path);
   const at = (name: string): string => join(directory, name);

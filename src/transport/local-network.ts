@@ -3,7 +3,7 @@
  * sent as bytes here too, so that nodes share no data.
  */
 
-import { checkOptionsOf } from '../common/options.ts';
+import { checkOptionalsOf } from '../common/options.ts';
 import type { Links, Network, NetworkPlace } from './network.ts';
 
 /** The options of a network within one process. */
@@ -22,7 +22,7 @@ export class LocalNetwork implements Network {
   readonly #isolated = new Set<string>();
 
   constructor(options: LocalNetworkOptions = {}) {
-    checkOptionsOf('LocalNetwork', options, { delayMs: 'number' });
+    checkOptionalsOf('LocalNetwork', options, { delayMs: 'number' });
     this.#delayMs = options.delayMs ?? 0;
   }
 

@@ -1,5 +1,6 @@
 /** Decides whether a history is linearizable. */
 
+import { checkOptionalsOf, type OptionKinds, shown } from '../../common/options.ts';
 import type { Contents, History, KeyHistory, Operation, Outcome } from './history.ts';
 import { orderingOf } from './ordering.ts';
 import {
@@ -33,6 +34,13 @@ export interface CheckOptions extends RegisterRules {
  * unanswered operations are still too few to explain a history.
  */
 const defaultMaxConfigurations = 4_000_000;
+
+const optionKinds: OptionKinds<CheckOptions> = {
+  strict: 'boolean',
+  initialValue: 'any',
+  ignoreNullReads: 'boolean',
+  maxConfigurations: 'number',
+};
 
 /** The verdict on a history: `invalid` if any key is, otherwise `unknown` if any key is. */
 export interface CheckResult {
@@ -97,6 +105,12 @@ export interface Placement {
 
 /** Decides whether a history is linearizable, key by key. Deterministic. */
 export function checkHistory(history: History, options: CheckOptions = {}): CheckResult {
+  if (typeof history?.keys?.map !== 'function') {
+    throw new TypeError(
+      `checkHistory needs { keys }, as readHistory gives it, and not ${shown(history)}`,
+    );
+  }
+  checkOptionalsOf('checkHistory', options, optionKinds);
   const { strict = false, maxConfigurations = defaultMaxConfigurations } = options;
   const keys = history.keys.map((it) => checkKey(it, options, maxConfigurations));
   const operations = { ok: 0, fail: 0, info: 0, open: 0 };

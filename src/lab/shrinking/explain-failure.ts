@@ -1,5 +1,6 @@
 /** Shrinks a failing run until it can be read, and describes it. */
 
+import { checkOptionalsOf } from '../../common/options.ts';
 import { playScenario } from '../scenario/run.ts';
 import { parseScript } from '../scenario/script.ts';
 import type { Plan } from '../simulation/plan.ts';
@@ -52,6 +53,8 @@ export async function explainFailure(
   run: RunPlan,
   options: ExplainOptions = {},
 ): Promise<FailureReport> {
+  const kinds = { maxRuns: 'number', seedsPerPlan: 'number', maxScriptLines: 'number' } as const;
+  checkOptionalsOf('explainFailure', options, kinds);
   const failure = await run(plan);
   if (failure.violation === null) throw new RangeError('this plan does not fail');
   const shrunk = await shrinkPlan(failure, run, options);

@@ -1,6 +1,7 @@
 /** The parameters of a simulated run, as plain data. */
 
 import { interned } from '../../common/interned.ts';
+import { checkOptionalsOf, kindsLike } from '../../common/options.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../machine/sessions.ts';
 import {
   createRandom,
@@ -96,6 +97,8 @@ export interface PlanChanges extends Partial<Omit<Plan, 'seed' | 'settings' | 'f
  * times, fewer requests and a limited capacity.
  */
 export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
+  if (typeof seed !== 'number') throw new TypeError('drawPlan(seed, changes) needs a number first');
+  if (Object.keys(changes).length > 0) checkChanges(changes, drawPlan(seed));
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const fewNodes = chance(0.35) ? 5 : chance(0.75) ? 3 : nextInteger(random, 1, 8);
@@ -237,4 +240,12 @@ function drawSettings(random: Random, isCoarse: boolean): Settings {
       : defaultSettings.maxSnapshotChunkBytes,
     maxCatchUpRounds: chance(0.3) ? 1 : defaultSettings.maxCatchUpRounds,
   };
+}
+
+/** @throws TypeError when a change is misspelt, or has the wrong type */
+function checkChanges(changes: PlanChanges, like: Plan): void {
+  const { settings, faults } = changes;
+  checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(like));
+  if (settings) checkOptionalsOf('settings', settings, kindsLike(defaultSettings));
+  if (faults) checkOptionalsOf('faults', faults, kindsLike(like.faults));
 }

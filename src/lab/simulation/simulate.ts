@@ -1,9 +1,13 @@
 /** Runs a cluster on virtual time with faults, and checks it. */
 
-import { checkOptionsOf, kindsLike, type OptionKinds } from '../../common/options.ts';
+import {
+  checkOptionalsOf,
+  checkOptionsOf,
+  kindsLike,
+  type OptionKinds,
+} from '../../common/options.ts';
 import type { SnapshotFormat } from '../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../machine/machine.ts';
-import { defaultSettings } from '../../raft/index.ts';
 import type { Operation } from '../../replica/index.ts';
 import { type Faults, noFaults } from './faults.ts';
 import { linKvSystem } from './lin-kv-system.ts';
@@ -37,6 +41,12 @@ export interface SimulateOptions<Command, Query, Result, Snapshot> extends Simul
   readonly plan?: Omit<PlanChanges, 'faults'>;
 }
 
+const runKinds: OptionKinds<SimulationOptions> = {
+  onEvent: 'function',
+  hasSpecification: 'boolean',
+  nets: 'list',
+};
+
 const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
   seed: 'any',
   machine: 'function',
@@ -44,9 +54,7 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
   snapshotFormat: 'object',
   faults: 'any',
   plan: 'object',
-  onEvent: 'function',
-  hasSpecification: 'boolean',
-  nets: 'list',
+  ...runKinds,
 };
 
 /**
@@ -65,6 +73,8 @@ export async function simulate<Command, Query, Result, Snapshot>(
   );
   const { machine, workload, snapshotFormat } = options;
   const plan = planOf(options);
+  if (machine === undefined && workload !== undefined)
+    throw new TypeError('a workload needs a machine');
   if (machine === undefined) return await runPlan(plan, options);
   if (workload === undefined) throw new TypeError('a machine needs a workload: what clients ask');
   const system = machineSystem({
@@ -83,6 +93,7 @@ export async function runPlan(
   plan: Plan,
   options: SimulationOptions = {},
 ): Promise<SimulationResult> {
+  checkOptionsOf('runPlan', options, runKinds);
   return await new Simulation(plan, linKvSystem, options).run();
 }
 
@@ -94,8 +105,7 @@ function planOf({
   if (!Number.isInteger(seed) || seed < 0 || seed > maxSeed) {
     throw new TypeError(`seed must be a whole number from 0 to ${maxSeed}: ${seed}`);
   }
-  checkOptionsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
-  if (plan.settings) checkOptionsOf('settings', plan.settings, kindsLike(defaultSettings));
+  checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
   if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));
   const given = faults === 'none' ? noFaults : faults;
   // The faults of a whole plan are complete, also if it was saved before newer ones existed.

@@ -1,3 +1,5 @@
+import { amountOf } from './amount.ts';
+
 /** A total that only grows, from 0 when the process starts: requests, bytes, seconds spent. */
 export class Counter {
   readonly #family: string;
@@ -15,7 +17,7 @@ export class Counter {
         `${this.#family}: a counter grows by a finite number >= 0, not ${amount}`,
       );
     }
-    this.#value += amount;
+    this.#value += amountOf(this.#family, amount);
   }
 
   /** The total so far. */

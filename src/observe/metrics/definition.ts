@@ -1,3 +1,4 @@
+import { checkOptionsOf } from '../../common/options.ts';
 import type { Family, FamilyType } from './family.ts';
 
 /** At least one label name; written as a literal, it lets the compiler count the label values. */
@@ -65,6 +66,7 @@ export function defineFamily(
   type: FamilyType,
   definition: (Definition | LabelledDefinition<LabelNames>) & Partial<Buckets>,
 ): Family {
+  checkNames(type, definition);
   const { name, help, unit, exemplarLabel } = definition;
   const problem =
     problemOfName(type, name) ??
@@ -74,6 +76,34 @@ export function defineFamily(
     (exemplarLabel === undefined ? undefined : problemOfLabels([exemplarLabel]));
   if (problem !== undefined) throw new Error(`${type} "${name}": ${problem}`);
   return { name, type, help, labels: [...(definition.labels ?? [])], unit, exemplarLabel };
+}
+
+const kinds = {
+  name: 'text',
+  help: 'text',
+  unit: 'text',
+  labels: 'list',
+  upperBounds: 'list',
+  exemplarLabel: 'text',
+} as const;
+
+/** The names of npm's prom-client, and what stands for them here. */
+const habits = {
+  labelNames: 'labels',
+  buckets: 'upperBounds',
+  collect: 'collectGauge or collectCounter',
+};
+
+/** @throws TypeError when a part of the definition is missing, or would be ignored */
+function checkNames(type: FamilyType, definition: object): void {
+  checkOptionsOf(`a ${type}`, definition, kinds);
+  for (const [habit, own] of Object.entries(habits)) {
+    if (habit in definition && !(own in definition))
+      throw new TypeError(`a ${type} knows no ${habit}: use ${own}`);
+  }
+  const needed = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
+  if (needed.every((name) => name in definition)) return;
+  throw new TypeError(`a ${type} needs { ${needed.join(', ')} }`);
 }
 
 function problemOfName(type: FamilyType, name: string): string | undefined {

@@ -1,3 +1,5 @@
+import { amountOf } from './amount.ts';
+
 /**
  * A value that goes up and down, 0 at first: a queue's length, a term, a fact that holds (1) or not
  * (0).
@@ -17,12 +19,12 @@ export class Gauge {
    */
   set(value: number): void {
     if (Number.isNaN(value)) throw new RangeError(`${this.#family}: a gauge cannot be NaN`);
-    this.#value = value;
+    this.#value = amountOf(this.#family, value);
   }
 
   /** @throws RangeError when the result is NaN. */
   inc(amount = 1): void {
-    this.set(this.#value + amount);
+    this.set(this.#value + amountOf(this.#family, amount));
   }
 
   /** @throws RangeError when the result is NaN. */

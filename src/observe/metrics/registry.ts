@@ -147,6 +147,7 @@ export class Registry {
   ): void;
   collectCounter(definition: AnyDefinition, read: ReadValue | ReadSamples<LabelNames>): void {
     const family = defineFamily('counter', definition);
+    checkRead(family, read);
     this.#register(family, () => {
       const table = this.#table(family, () => new Counter(family.name));
       const samples = this.#read(family, table, read, (counter, total) => counter.inc(total));
@@ -162,6 +163,7 @@ export class Registry {
   ): void;
   collectGauge(definition: AnyDefinition, read: ReadValue | ReadSamples<LabelNames>): void {
     const family = defineFamily('gauge', definition);
+    checkRead(family, read);
     this.#register(family, () => {
       const table = this.#table(family, () => new Gauge(family.name));
       const samples = this.#read(family, table, read, (gauge, value) => gauge.set(value));
@@ -292,4 +294,10 @@ export class Registry {
 
 function valuesOf(table: Table<Counter | Gauge>): readonly Sample[] {
   return table.sorted().map(({ labels, instrument }) => ({ labels, value: instrument.value }));
+}
+
+/** Otherwise, each scrape would fail to read the family, and by default say nothing. */
+function checkRead({ name }: Family, read: unknown): void {
+  if (typeof read === 'function' && read.constructor.name !== 'AsyncFunction') return;
+  throw new TypeError(`${name} needs a function that returns its value at once, and is not async`);
 }

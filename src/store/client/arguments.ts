@@ -1,7 +1,7 @@
 /** Checks the arguments of calls, because plain JavaScript would ignore a wrong one. */
 
 import { isUint8Array } from 'node:util/types';
-import { nearest, shown } from '../../common/options.ts';
+import { isPromise, nearest, shown } from '../../common/options.ts';
 
 /** What to write instead of a name. With the option `unless`, the name is meant for another call. */
 export type Hint = readonly [names: readonly string[], advice: string, unless?: string];
@@ -32,13 +32,10 @@ export const misuse = ({ usage }: Pick<Form, 'usage'>, what: string): TypeError 
 export const notA = (form: Form, name: string, wanted: string, value: unknown): TypeError =>
   misuse(form, `${name} must be ${wanted}, and not ${described(value)}`);
 
-export const isPromise = (value: unknown): boolean =>
-  typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
-
 /** A value as text for a message. */
 export function described(value: unknown): string {
-  if (isPromise(value)) return 'a promise: is an await missing?';
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return shown(value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value) || isPromise(value))
+    return shown(value);
   const name: unknown = value.constructor?.name;
   return typeof name === 'string' && name !== 'Object' ? `an instance of ${name}` : shown(value);
 }

@@ -1,7 +1,8 @@
 /** How values become bytes. Keys are always texts. */
 
 import { isMap, isSet, isUint8Array } from 'node:util/types';
-import { described, type Form, hasLoneSurrogate, isPromise, misuse, notA } from './arguments.ts';
+import { isPromise } from '../../common/options.ts';
+import { described, type Form, hasLoneSurrogate, misuse, notA } from './arguments.ts';
 import { forms } from './forms.ts';
 
 /** Converts values to bytes and back. */

@@ -1,8 +1,9 @@
 /** The addresses of servers. */
 
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import { isPromise } from '../../common/options.ts';
 import { type SocketAddress, unixAddress } from '../../common/socket-address.ts';
-import { checkHints, isPromise, misuse, notA } from './arguments.ts';
+import { checkHints, misuse, notA } from './arguments.ts';
 import { forms } from './forms.ts';
 
 export interface Endpoint extends SocketAddress {

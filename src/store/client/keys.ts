@@ -1,17 +1,9 @@
 /** Which keys a request means. */
 
 import { isUint8Array } from 'node:util/types';
+import { isPromise } from '../../common/options.ts';
 import { afterPrefix } from '../api/prefix.ts';
-import {
-  boundOf,
-  type Fields,
-  type Form,
-  has,
-  isPromise,
-  keyOf,
-  misuse,
-  notA,
-} from './arguments.ts';
+import { boundOf, type Fields, type Form, has, keyOf, misuse, notA } from './arguments.ts';
 
 /** One key, all keys that begin with a text, or those from one on and before another. */
 export type Keys =

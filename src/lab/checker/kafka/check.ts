@@ -4,6 +4,7 @@
  * (github.com/jepsen-io/jepsen, tests/kafka.clj). Without further rules, what they accept is valid.
  */
 
+import { checkOptionalsOf } from '../../../common/options.ts';
 import {
   type KafkaAnomaly,
   type KafkaAnomalyName,
@@ -46,8 +47,10 @@ export interface KafkaResult {
 /** @throws MalformedHistory when a message is sent to a key twice */
 export function checkKafka(
   operations: readonly KafkaOperation[],
-  { linearizable = false, contiguous = false }: KafkaRules = {},
+  rules: KafkaRules = {},
 ): KafkaResult {
+  checkOptionalsOf('checkKafka', rules, { linearizable: 'boolean', contiguous: 'boolean' });
+  const { linearizable = false, contiguous = false } = rules;
   const findings = new KafkaFindings();
   const logs = logsOf(operations);
   const finalPolls = [...operations.keys()].filter((it) => {

@@ -6,7 +6,13 @@ import { type CycleRule, cycleRuleOf, cyclesWith, type TransactionOrder } from '
 import { cycleInEveryOrder, findCycles } from './cycles.ts';
 import { type Graph, GraphBuilder, label } from './graph.ts';
 import { ListHistory } from './list-append.ts';
-import { type AnomalyName, anomalyNames, type ModelName, ruledOutBy } from './models.ts';
+import {
+  type AnomalyName,
+  anomalyNames,
+  type ModelName,
+  modelNames,
+  ruledOutBy,
+} from './models.ts';
 import { linkProcesses, linkRealTime } from './real-time.ts';
 import type { Reason } from './reason.ts';
 import { RegisterHistory } from './rw-register.ts';
@@ -95,6 +101,13 @@ function judge(
   findings: Findings,
   models: readonly ModelName[],
 ): TransactionsResult {
+  if (
+    !Array.isArray(models) ||
+    models.length === 0 ||
+    !models.every((it) => modelNames.includes(it))
+  ) {
+    throw new TypeError(`the models are an array of some of these: ${modelNames.join(', ')}`);
+  }
   const ruledOut = new Set(models.flatMap((it) => [...ruledOutBy(it)]));
   const rules = models.map((it) => cycleRuleOf(ruledOutBy(it)));
   const graphs = ordersOf(rules).map((order) => {

@@ -19,12 +19,13 @@
 
 import type { ConnectionOptions } from 'node:tls';
 import { checkOptionsOf, type OptionKinds } from '../../common/options.ts';
-import { checkHints, fieldsOf, lastArgument, misuse } from './arguments.ts';
+import { checkHints, lastArgument } from './arguments.ts';
 import { Channel } from './channel.ts';
-import { type Codec, checkCodec, text } from './codecs.ts';
+import type { Codec } from './codecs.ts';
 import { parseEndpoints } from './endpoints.ts';
 import { forms } from './forms.ts';
 import type { Credentials } from './login.ts';
+import { settingsOf } from './settings.ts';
 import { StoreClient } from './store.ts';
 
 export { bytes, type Codec, json, text } from './codecs.ts';
@@ -95,22 +96,8 @@ export function connect<Value>(
 ): StoreClient<Value> {
   checkOptionsOf('connect', options, optionKinds);
   lastArgument(forms.connect, [options, ...extra], 0);
-  const { timeoutMs, tls, auth } = options;
-  const endpoints = parseEndpoints(options.endpoints, tls ?? undefined);
+  const endpoints = parseEndpoints(options.endpoints, options.tls ?? undefined);
   checkHints(forms.connect, options);
-  if (timeoutMs !== undefined && !(timeoutMs > 0))
-    throw new TypeError(`timeoutMs must be above 0: ${timeoutMs}`);
-  if (auth) checkCredentials(auth);
-  const codec = options.codec ?? (text as unknown as Codec<Value>);
-  checkCodec(forms.connect, codec);
-  return new StoreClient(new Channel(endpoints, timeoutMs, auth ?? undefined), codec);
-}
-
-function checkCredentials(auth: Credentials): void {
-  const fields = fieldsOf(forms.auth, 'auth', auth);
-  for (const name of forms.auth.names) {
-    // The message must not show a password.
-    if (typeof (fields[name] ?? '') !== 'string')
-      throw misuse(forms.auth, `${name} must be a string`);
-  }
+  const { auth, codec, timeoutMs } = settingsOf(forms.connect, options);
+  return new StoreClient(new Channel(endpoints, timeoutMs, auth), codec);
 }

@@ -81,6 +81,7 @@ async function startAt<Value>(
   size: number,
   options: ClusterOptions<Value>,
 ): Promise<Cluster<Value>> {
+  const clientOf = ownClient('startCluster', options);
   // With its own token, it never joins the cluster of another test.
   const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
   const directory = createTemporary();
@@ -101,7 +102,7 @@ async function startAt<Value>(
   };
   try {
     const { threads } = members;
-    client = ownClient(await Promise.all(threads.map(({ listening }) => listening)), options);
+    client = clientOf(await Promise.all(threads.map(({ listening }) => listening)));
     await Promise.all(threads.map(({ ready }) => ready));
     await enableUsers(threads[0] as MemberThread, options);
   } catch (error) {

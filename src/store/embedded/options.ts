@@ -114,7 +114,9 @@ const optionsByFlag: ReadonlyMap<string, string> = new Map([
 
 /** Names the options in a message about the flags that they stand for. */
 export const inTermsOfOptions = (message: string): string =>
-  message.replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
+  message
+    .replace('--listen-peer-urls has', 'peers has')
+    .replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
 
 /**
  * The flags that all members get.
@@ -197,6 +199,11 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
   if (url === undefined) {
     const names = members.map(([member]) => member).join(', ');
     throw new TypeError(`name must be one of the peers (${names}), and not ${shown(name)}`);
+  }
+  for (const [member, address] of members) {
+    const [first] = members.find(([, it]) => it === address) ?? [];
+    if (first !== member)
+      throw new TypeError(`peers: ${first} and ${member} have the same address`);
   }
   const cluster = members.map((member) => member.join('='));
   return [...own, `--listen-peer-urls=${url}`, `--initial-cluster=${cluster}`];

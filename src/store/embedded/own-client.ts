@@ -11,18 +11,25 @@ import {
 } from '../api/auth.ts';
 import { Channel } from '../client/channel.ts';
 import { type Endpoint, parseEndpoints } from '../client/endpoints.ts';
-import { type Codec, StoreClient, StoreError, text } from '../client/index.ts';
+import { StoreClient, StoreError } from '../client/index.ts';
+import { settingsOf } from '../client/settings.ts';
 import type { MemberThread } from './member-thread.ts';
 import type { Access } from './messages.ts';
 import type { ClusterOptions } from './options.ts';
 
+/**
+ * Checks the client's options before a member starts, and returns how to make the client.
+ *
+ * @throws TypeError
+ */
 export function ownClient<Value>(
-  members: readonly Access[],
-  { rootPassword: password, auth, codec, timeoutMs }: ClusterOptions<Value>,
-): StoreClient<Value> {
+  usage: string,
+  options: ClusterOptions<Value>,
+): (members: readonly Access[]) => StoreClient<Value> {
+  const { auth, codec, timeoutMs } = settingsOf({ usage, names: [] }, options);
+  const { rootPassword: password } = options;
   const user = auth ?? (password ? { name: 'root', password } : undefined);
-  const channel = new Channel(members.map(endpointOf), timeoutMs, user);
-  return new StoreClient(channel, codec ?? (text as unknown as Codec<Value>));
+  return (members) => new StoreClient(new Channel(members.map(endpointOf), timeoutMs, user), codec);
 }
 
 /** Each connection reads the files again, because the member's certificate is renewed while it runs. */

@@ -45,6 +45,7 @@ export async function startStore<Value = string>(
   options: StoreOptions<Value> = {},
 ): Promise<Store<Value>> {
   checkOptions('startStore', options, storeOptionKinds);
+  const clientOf = ownClient('startStore', options);
   const { name, peers, signal } = options;
   const kept = directoryOf(options);
   const isTemporary = kept === null;
@@ -70,7 +71,7 @@ export async function startStore<Value = string>(
   const forget = signal && onAbort(signal, () => void stop());
   try {
     const access = await thread.listening;
-    client = ownClient([access], options);
+    client = clientOf([access]);
     const ready = thread.ready.then(() => enableUsers(thread, options));
     // The program need not wait for it.
     ready.catch(() => {});

@@ -58,7 +58,7 @@ export const identity: readonly Exhibit[] = [
     title: 'a wiped founder founds a new cluster before its peers can call it',
     note: 'It is healthy, empty and writable. This project had it.',
     file: 'identity/guard.ts',
-    find: 'const hasWaited = isTick && this.#ticks >= listeningTicks;',
+    find: 'const hasWaited = this.#hasListened(isTick);',
     replace: 'const hasWaited = true;',
     caughtBy: {
       [stories]: `${founding}: a founder that was alone does not found a second cluster while the others call it`,

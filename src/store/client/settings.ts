@@ -1,0 +1,35 @@
+/** What a client needs besides its servers. */
+
+import { type Form, fieldsOf, misuse } from './arguments.ts';
+import { type Codec, checkCodec, text } from './codecs.ts';
+import { forms } from './forms.ts';
+import type { Credentials } from './login.ts';
+
+export interface Settings<Value> {
+  readonly auth: Credentials | undefined;
+  readonly codec: Codec<Value>;
+  readonly timeoutMs: number | undefined;
+}
+
+/** @throws TypeError */
+export function settingsOf<Value>(
+  form: Form,
+  options: { readonly [Name in keyof Settings<Value>]?: Settings<Value>[Name] | undefined },
+): Settings<Value> {
+  const { timeoutMs, auth } = options;
+  if (timeoutMs !== undefined && !(timeoutMs > 0))
+    throw new TypeError(`timeoutMs must be above 0: ${timeoutMs}`);
+  if (auth) checkCredentials(auth);
+  const codec = options.codec ?? (text as unknown as Codec<Value>);
+  checkCodec(form, codec);
+  return { auth: auth ?? undefined, codec, timeoutMs };
+}
+
+function checkCredentials(auth: Credentials): void {
+  const fields = fieldsOf(forms.auth, 'auth', auth);
+  for (const name of forms.auth.names) {
+    // The message must not show a password.
+    if (typeof (fields[name] ?? '') !== 'string')
+      throw misuse(forms.auth, `${name} must be a string`);
+  }
+}

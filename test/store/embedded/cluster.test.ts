@@ -1,0 +1,75 @@
+/** `startCluster`: members that a test stops, restarts and separates. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect } from '../../../src/store/client/index.ts';
+import { type ClusterMember, startCluster } from '../../../src/store/embedded/index.ts';
+import { hangMs } from '../../process.ts';
+
+const patient = { timeoutMs: hangMs };
+
+/** The value in a member's own copy. */
+async function valueAt(
+  { endpoint }: ClusterMember,
+  key: string,
+  timeoutMs = hangMs,
+): Promise<string | undefined> {
+  const client = connect({ endpoints: [endpoint], timeoutMs });
+  return client.get(key, { mayBeOld: true }).finally(() => client.close());
+}
+
+test('the others go on without a killed leader, which catches up when it restarts', async () => {
+  await using cluster = await startCluster(3, { ...patient, rootPassword: 'secret' });
+  await cluster.client.put('key', 'before');
+  const leader = await cluster.leader();
+  await leader.kill();
+  assert.equal(leader.isRunning, false);
+  assert.notEqual(await cluster.leader(), leader);
+  assert.equal(await cluster.client.get('key'), 'before');
+  await Promise.all([leader.restart(), leader.restart()]);
+  await assert.rejects(valueAt(leader, 'key'), /user name is empty/);
+});
+
+test('data survives the crash of all members, which restart one after the other', async () => {
+  await using cluster = await startCluster(3, patient);
+  await cluster.client.put('key', 'kept');
+  await Promise.all(cluster.members.map((member) => member.kill()));
+  await assert.rejects(cluster.leader(), /no majority/);
+  for (const member of cluster.members) await member.restart();
+  assert.equal(await cluster.client.get('key'), 'kept');
+  await cluster.stop();
+  await assert.rejects((cluster.members[0] as ClusterMember).restart(), /cluster has stopped/);
+});
+
+test('a member that is cut off learns nothing, also after a restart, until the cluster heals', async () => {
+  await using cluster = await startCluster(3, patient);
+  const former = await cluster.leader();
+  await cluster.partition(former);
+  const leader = await cluster.leader();
+  assert.notEqual(leader, former);
+  const client = connect({ endpoints: [leader.endpoint], ...patient });
+  await client.put('key', 'new').finally(() => client.close());
+  assert.equal(await valueAt(former, 'key'), undefined);
+  await former.restart();
+  // A member that has started answers only when it has caught up.
+  await assert.rejects(valueAt(former, 'key', 500), /in time/);
+  await cluster.heal();
+  await leader.stop();
+  // The majority needs it now.
+  assert.equal(await cluster.client.get('key'), 'new');
+});
+
+test('wrong arguments throw a TypeError that names the right form', async () => {
+  const start = startCluster as (...args: unknown[]) => Promise<unknown>;
+  for (const size of [0, 10, 2.5, '3', { size: 3 }]) {
+    await assert.rejects(start(size), { name: 'TypeError', message: /a size from 1 to 9/ });
+  }
+  await assert.rejects(start(3, { directory: 'data' }), /startCluster knows no directory/);
+  await assert.rejects(start(3, { flags: ['--nonsense'] }), /--nonsense is unknown/);
+  await using cluster = await startCluster(2);
+  const [a, b] = cluster.members;
+  const partition = cluster.partition as (...args: unknown[]) => Promise<void>;
+  for (const args of [[], ['n1'], [0], [[]], [[a, b]], [[a], [b]], [Promise.resolve(a)]]) {
+    await assert.rejects(partition(...args), { name: 'TypeError', message: /members of one side/ });
+  }
+});

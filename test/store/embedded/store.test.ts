@@ -1,0 +1,195 @@
+/** `startStore`: a store for a test, and a full member. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
+import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { connect, json } from '../../../src/store/client/index.ts';
+import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
+import { hangMs, repositoryFile, run } from '../../process.ts';
+import { foreign, own } from '../../transport/certificates.ts';
+
+function scratch(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+async function peersOf(names: readonly string[]): Promise<{ readonly [name: string]: string }> {
+  const ports = await freePorts(names.length);
+  return Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
+}
+
+const patient = { timeoutMs: hangMs, log() {} };
+
+test('stores of one process are separate, and other clients reach each at its endpoints', async () => {
+  await using first = await startStore({ ...patient, codec: json<number>() });
+  await using second = await startStore(patient);
+  await first.client.put('n', 5);
+  const other = connect({ endpoints: first.endpoints, timeoutMs: hangMs });
+  assert.deepEqual([await other.get('n'), await second.client.get('n')], ['5', undefined]);
+  other.close();
+  const list = await fetch(`${first.endpoints[0]}/v3/cluster/member/list`, { method: 'POST' });
+  const { members } = (await list.json()) as { members: { clientURLs: string[] }[] };
+  assert.deepEqual(members[0]?.clientURLs, first.endpoints, 'it advertises the port that it got');
+});
+
+/** Runs a program whose temporary files go to a directory of their own. */
+async function runProgram(t: TestContext, body: string): Promise<string> {
+  const TMPDIR = scratch(t);
+  const entry = repositoryFile('dist/src/store/embedded/index.js');
+  const program = `import { startCluster, startStore } from ${JSON.stringify(entry)};\n${body}`;
+  const args = ['--input-type=module', '-e', program];
+  const { status, stdout, stderr } = await run(process.execPath, args, { TMPDIR });
+  assert.deepEqual([status, stderr, readdirSync(TMPDIR)], [0, '', []]);
+  return stdout;
+}
+
+test('a store for a test is silent, and leaves nothing in the process or on disk', async (t) => {
+  const stdout = await runProgram(
+    t,
+    `import { cachedDataVersionTag } from 'node:v8';
+    // The tag changes with each flag of V8.
+    const traces = () => JSON.stringify([cachedDataVersionTag(), process.umask(),
+      process.eventNames().filter((name) => /^SIG|^un/.test(String(name)))]);
+    const [before, exits] = [traces(), process.listenerCount('exit')];
+    const [store, cluster] = await Promise.all([startStore(), startCluster(2)]);
+    const during = traces();
+    await Promise.all([store.stop(), store.stop(), cluster.stop()]);
+    // The pipes are stdout and stderr.
+    const handles = process.getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap');
+    console.log(during === before, process.listenerCount('exit') === exits, handles, await store.ended);`,
+  );
+  assert.equal(stdout, 'true true [] null\n');
+});
+
+test('a program that exits without stopping its store leaves no files', async (t) => {
+  await runProgram(t, 'await startStore(); process.exit();');
+});
+
+test("a member answers while its program's event loop is blocked", async (t) => {
+  const stdout = await runProgram(
+    t,
+    `import { execFileSync } from 'node:child_process';
+    const store = await startStore();
+    const put = ['ctl', '--endpoints', store.endpoints[0], '--command-timeout', '600s', 'put', 'k', 'v'];
+    execFileSync(${JSON.stringify(repositoryFile('bin/raftwright'))}, put);
+    console.log(await store.client.get('k'));
+    await store.stop();`,
+  );
+  assert.equal(stdout, 'v\n');
+});
+
+test('a directory keeps the data, is private, and takes one store at a time', async (t) => {
+  const options = { ...patient, directory: join(scratch(t), 'new', 'data') };
+  const first = await startStore(options);
+  await first.client.put('kept', 'yes');
+  await assert.rejects(startStore(options), /in use by process \d+ \(this one\)/);
+  await first.stop();
+  await assert.rejects(first.client.get('kept'), /the client is closed/);
+  await using second = await startStore(options);
+  assert.equal(await second.client.get('kept'), 'yes');
+  assert.equal(statSync(options.directory).mode & 0o777, 0o700);
+});
+
+test('three members with TLS and users start one after the other, and form a cluster', async (t) => {
+  const directory = scratch(t);
+  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+  writeFileSync(certFile, own.cert);
+  writeFileSync(keyFile, own.key);
+  const peers = await peersOf(['a', 'b', 'c']);
+  const tls = { certFile, keyFile, caFile: certFile };
+  const start = (name: string, rootPassword = 'secret') =>
+    startStore({ ...patient, name, directory: join(directory, name), peers, tls, rootPassword });
+  await using a = await start('a');
+  await using b = await start('b');
+  await using c = await start('c');
+  await Promise.all([a.ready, b.ready, c.ready]);
+  await a.client.put('shared', 'yes');
+  assert.equal(await c.client.get('shared'), 'yes');
+
+  const trust = { ca: own.cert, checkServerIdentity: () => undefined };
+  const get = async (pair: typeof own): Promise<unknown> => {
+    const client = connect({ endpoints: b.endpoints, tls: { ...trust, ...pair } });
+    return client.get('shared').finally(() => client.close());
+  };
+  await assert.rejects(get(own), /user name is empty/);
+  const stranger = connectTls({
+    port: Number(new URL(b.endpoints[0] ?? '').port),
+    ...trust,
+    ...foreign,
+  });
+  stranger.on('error', () => {}).resume();
+  await new Promise((resolve) => stranger.on('close', resolve));
+  assert.equal(stranger.bytesRead, 0, 'a certificate of another authority gets no answer');
+
+  await c.stop();
+  await using wrong = await start('c', 'guessed');
+  await assert.rejects(wrong.ready, /rootPassword cannot be used: .*authentication failed/);
+});
+
+test('a member without its peers runs, logs under its name, and is never ready', async (t) => {
+  const lines: LogLine[] = [];
+  const peers = await peersOf(['a', 'b', 'c']);
+  const log = (line: LogLine): void => void lines.push(line);
+  const store = await startStore({ name: 'b', directory: scratch(t), peers, log });
+  await store.stop();
+  await assert.rejects(store.ready, /the member has stopped/);
+  assert.ok(lines.some(({ member, msg }) => member === 'b' && /serving client/.test(msg)));
+});
+
+test('a signal ends a start that waits for its cluster', async (t) => {
+  const controller = new AbortController();
+  const starting = startStore({
+    ...{ name: 'a', directory: scratch(t), peers: await peersOf(['a', 'b']) },
+    flags: ['--initial-cluster-state', 'existing'],
+    signal: controller.signal,
+    log: ({ msg }) => /waiting to join/.test(msg) && controller.abort(new Error('enough')),
+  });
+  await assert.rejects(starting, /enough/);
+});
+
+test('a port that is in use is named', async () => {
+  const [port] = await freePorts(1);
+  const server = createServer().listen(port, '127.0.0.1');
+  await once(server, 'listening');
+  await assert.rejects(startStore({ listen: `127.0.0.1:${port}` }), RegExp(`EADDRINUSE.*${port}`));
+  server.close();
+});
+
+test('a wrong option throws a TypeError that names the right form', async (t) => {
+  const member = { name: 'a', directory: scratch(t) };
+  const files = { certFile: 'c', keyFile: 'k', caFile: 'a' };
+  for (const [options, message] of [
+    ['/var/lib/data', /needs options/],
+    [{ dataDir: 'data' }, /knows no dataDir: its options are name, directory, peers/],
+    [{ Directory: 'data' }, /did you mean directory/],
+    [{ directory: '' }, /directory must be a path/],
+    [{ listen: 2379 }, /listen must be a text/],
+    [{ listen: 'localhost' }, /^listen has addresses such as/],
+    [{ name: 'a', peers: { a: '127.0.0.1:1' } }, /needs a directory/],
+    [{ ...member, peers: ['127.0.0.1:1'] }, /each member's name and address/],
+    [{ ...member, peers: '' }, /each member's name and address/],
+    [{ ...member, peers: { a: undefined } }, /each member's name and address/],
+    [{ ...member, peers: 'b=h:1, c=h:2' }, /name must be one of the peers \(b, c\), and not "a"/],
+    [{ ...member, peers: 'a=h' }, /^peers has addresses such as/],
+    [{ ...member, peers: 'a=h:1,b=h:1' }, /a and b have the same address/],
+    [{ ...member, peers: 'a=http://h:1', tls: files }, /must begin with https/],
+    [{ tls: { cert: own.cert } }, /its options are certFile, keyFile, caFile/],
+    [{ tls: { ...files, keyFile: own.key } }, /needs the paths of three files/],
+    [{ rootPassword: '' }, /must not be empty/],
+    [{ flags: ['--data-dir=x'] }, /use the option directory/],
+    [{ flags: ['--max-txn-ops', 5] }, /flags has texts/],
+    [{ flags: ['--max-txn-op=5'] }, /did you mean --max-txn-ops/],
+    [{ timeoutMs: -1 }, /timeoutMs must be above 0/],
+    [{ codec: 'json' }, /startStore: the codec must be text, json\(\)/],
+  ] as const) {
+    const starting = startStore(options as StoreOptions<string>);
+    await assert.rejects(starting, { name: 'TypeError', message });
+  }
+});

@@ -1,0 +1,26 @@
+/** The learner's program, as the grader sees it. docs/course/wire.md describes the messages. */
+
+/** A message in Maelstrom's envelope. */
+export interface Message {
+  readonly src: string;
+  readonly dest: string;
+  readonly body: { readonly type: string; readonly [field: string]: unknown };
+}
+
+/** One process of the program. */
+export interface NodeProcess {
+  /**
+   * Hands messages to the node, and waits until it has finished with each.
+   *
+   * @returns for each message, what the node has sent and saved because of it, in order
+   * @throws Mistake when the process crashes, hangs, floods, or writes something else than a message
+   */
+  deliver(messages: readonly Message[]): Promise<Message[][]>;
+  /** Kills the process. */
+  stop(): Promise<void>;
+}
+
+export interface Program {
+  /** Starts a new process, which waits for `init`. */
+  start(): NodeProcess;
+}

@@ -43,6 +43,7 @@ await build({
     'raft-node': 'dist/src/cli/raft-node.js',
     'maelstrom-presets': 'dist/src/lab/cli/maelstrom-presets/main.js',
     'member-thread': 'dist/src/store/thread/main.js',
+    'short-raft': 'dist/course/raft.js',
     'soak-worker': 'dist/src/lab/simulation/soak-worker.js',
     'jumping-clock': 'dist/src/lab/store/jumping-clock.js',
     'failing-disk': 'dist/src/lab/store/failing-disk.js',

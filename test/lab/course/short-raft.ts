@@ -1,0 +1,55 @@
+/** The short Raft, as it is or with a mistake in it, as a program that runs in the test's process. */
+
+import { readFileSync } from 'node:fs';
+import { transformSync } from 'esbuild';
+import { connect } from '../../../course/skeletons/typescript/wire.ts';
+import type { Message, Program } from '../../../src/lab/course/program.ts';
+import { repositoryFile } from '../../process.ts';
+
+/** A text that stands exactly once in the source, and what takes its place. */
+export type Replacement = readonly [find: string, replace: string];
+
+type Create = Parameters<typeof connect>[0];
+
+/**
+ * The text of course/raft.ts after these replacements.
+ *
+ * @throws Error when a text to replace is not there exactly once
+ */
+export function shortRaftSource(replacements: readonly Replacement[] = []): string {
+  let source = readFileSync(repositoryFile('course/raft.ts'), 'utf8');
+  for (const [find, replace] of replacements) {
+    const count = source.split(find).length - 1;
+    if (count !== 1) throw new Error(`course/raft.ts has this ${count} times, not once:\n${find}`);
+    source = source.replace(find, () => replace);
+  }
+  return source;
+}
+
+/** The short Raft after these replacements. Their types are not checked. */
+export function shortRaft(replacements: readonly Replacement[] = []): Program {
+  return programOf(shortRaftSource(replacements));
+}
+
+/** A program from TypeScript that imports nothing but the skeleton's `run`. */
+export function programOf(source: string): Program {
+  const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' });
+  const creates: Create[] = [];
+  new Function('require', 'module', code)(() => ({ run: (it: Create) => creates.push(it) }), {});
+  const [create] = creates;
+  if (create === undefined) throw new Error('the program does not call `run`');
+  return {
+    start() {
+      const lines: string[] = [];
+      const receive = connect(create, (line) => lines.push(line));
+      return {
+        deliver: async (messages) =>
+          messages.map((message) => {
+            receive(JSON.stringify(message));
+            return lines.splice(0).map((line): Message => JSON.parse(line));
+          }),
+        stop: async () => {},
+      };
+    },
+  };
+}

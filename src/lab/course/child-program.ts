@@ -1,0 +1,46 @@
+/** The learner's program as processes of the operating system. */
+
+import { ChildProcess, type ProcessOptions } from './child-process.ts';
+import type { Message, NodeProcess, Program } from './program.ts';
+
+/** The input of a process is kept up to this many messages. */
+const maxKeptMessages = 10_000;
+
+export class ChildProgram implements Program {
+  readonly #options: ProcessOptions;
+  readonly #running = new Set<ChildProcess>();
+  #lastInput: readonly Message[] = [];
+
+  constructor(options: ProcessOptions) {
+    this.#options = options;
+  }
+
+  /** All input of the process that got the last message; empty if that was too much. */
+  get lastInput(): readonly Message[] {
+    return this.#lastInput.length <= maxKeptMessages ? this.#lastInput : [];
+  }
+
+  start(): NodeProcess {
+    const child = new ChildProcess(this.#options);
+    const input: Message[] = [];
+    this.#running.add(child);
+    return {
+      deliver: (messages) => {
+        for (const message of messages) if (input.length <= maxKeptMessages) input.push(message);
+        this.#lastInput = input;
+        return child.deliver(messages);
+      },
+      stop: () => {
+        this.#running.delete(child);
+        return child.stop();
+      },
+    };
+  }
+
+  /** Kills all processes at once, and resolves when they have exited. */
+  async stop(): Promise<void> {
+    const stopped = [...this.#running].map((child) => child.stop());
+    this.#running.clear();
+    await Promise.all(stopped);
+  }
+}

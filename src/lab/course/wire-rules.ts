@@ -1,0 +1,102 @@
+/** The rules of input and output, which hold in every stage. */
+
+import type { Rule } from './stage.ts';
+
+function rule(name: string, section: string, rest: Pick<Rule, 'text' | 'harm' | 'hints'>): Rule {
+  return { name, paper: null, guide: `course/wire.md#${section}`, ...rest };
+}
+
+export const keepRunning: Rule = rule('keep-running', 'the-process', {
+  text: 'A node runs until its input ends.',
+  harm: 'The same message ends every node that gets it, and then no client gets an answer.',
+  hints: [
+    'Read the end of its stderr: most languages name the line that has failed. --stderr shows all of it.',
+    'Read lines in a loop. Ignore types and fields that you do not know.',
+    'Look for an index outside the log, and for a field that this message does not have.',
+  ],
+});
+
+export const answerSync: Rule = rule('answer-sync', 'sync', {
+  text: 'A node handles each line at once, and answers the `sync` after it with one `sync_ok`.',
+  harm: 'A node that is stuck answers no client.',
+  hints: [
+    'Print to stderr before and after you handle a message, and run the check with --stderr.',
+    'A handler must not wait for an answer or for time. Note what is pending, return, and go on when the answer or a tick comes.',
+    'If the program is only slow, for example under a debugger, raise --hang-timeout.',
+  ],
+});
+
+export const flushOutput: Rule = rule('flush-output', 'lines', {
+  text: 'A node ends each message with a newline, and flushes stdout.',
+  harm: 'The answer stays in the buffer of the node, while the client waits for it.',
+  hints: [
+    'Most languages buffer stdout when it is a pipe, so the program works in a terminal and not here.',
+    'Python: print(line, flush=True). C: fflush(stdout). Java, Go, Rust, C#: flush the buffered writer.',
+  ],
+});
+
+export const noFlood: Rule = rule('no-flood', 'limits', {
+  text: 'A node writes a bounded amount for each message that it gets.',
+  harm: 'The flood fills the network or the disk, and the requests of clients time out.',
+  hints: [
+    'Look for a loop that writes, and whose condition never changes.',
+    'Send once and return. The answer comes as a later message, so a loop cannot wait for it.',
+  ],
+});
+
+export const ticksOnly: Rule = rule('time-is-a-message', 'time', {
+  text: 'A node acts only while it handles a message, and takes its time from ticks.',
+  harm: 'None by itself. But the grader cannot control real time or threads, so it cannot judge such a node.',
+  hints: [
+    'Remove timers, sleeps, threads and calls of the system clock from your Raft.',
+    'Keep the `now` of the last tick. A timer is a deadline in a variable, which each tick compares with `now`.',
+  ],
+});
+
+export const jsonLines: Rule = rule('one-message-a-line', 'lines', {
+  text: 'Each line on stdout is one message in JSON. All other text goes to stderr.',
+  harm: 'Nobody can read the message, so it is lost. Maelstrom ends the test.',
+  hints: [
+    'Let one function do all writing to stdout, with the JSON library of your language.',
+    'For debugging, use print(…, file=sys.stderr), console.error, log.Println or eprintln!. --stderr shows that output.',
+  ],
+});
+
+export const messageForm: Rule = rule('form-of-a-message', 'messages', {
+  text: 'A message has the fields of its type, with exactly their names and JSON types.',
+  harm: 'The receiver cannot understand the message, so the request of a client makes no progress.',
+  hints: [
+    'Compare the line with the table of its type, letter by letter.',
+    'JSON libraries may rename fields, or leave out false, 0 and null. Print what yours writes.',
+  ],
+});
+
+export const addresses: Rule = rule('src-and-dest', 'the-envelope', {
+  text: 'A node sends under its own name, to a node of its cluster or to a client.',
+  harm: 'The message or its answer goes to the wrong place, and the client waits in vain.',
+  hints: [
+    'The names come with `init`, and differ from run to run.',
+    'An answer swaps `src` and `dest` of the request.',
+  ],
+});
+
+export const inReplyTo: Rule = rule('in-reply-to', 'the-envelope', {
+  text: 'An answer goes to the sender of the request, and has its `msg_id` as `in_reply_to`.',
+  harm: 'The client cannot tell which request is answered, and times out.',
+  hints: [
+    'Keep `src` and `msg_id` of a request until you answer it.',
+    'Let one function build every answer from its request.',
+  ],
+});
+
+export const indexFromOne: Rule = {
+  ...rule('indexes-begin-at-1', 'indexes', {
+    text: 'The first entry of a log has index 1. Index 0 and term 0 stand for "no entry".',
+    harm: 'Nodes that count differently put the same command at different places, and clients read different values.',
+    hints: [
+      'The last index of a log is the number of its entries. A nextIndex is never below 1.',
+      'Subtract 1 only where you look into your array, or keep a dummy entry of term 0 at position 0.',
+    ],
+  }),
+  paper: 'Figure 2',
+};

@@ -3,7 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import { connect } from '../../../course/skeletons/typescript/wire.ts';
-import type { Message, Program } from '../../../src/lab/course/program.ts';
+import type { Message, NodeProcess, Program } from '../../../src/lab/course/program.ts';
+import { Mistake } from '../../../src/lab/course/stage.ts';
+import { WireCheck } from '../../../src/lab/course/wire.ts';
+import { keepRunning } from '../../../src/lab/course/wire-rules.ts';
 import { repositoryFile } from '../../process.ts';
 
 /** A text that stands exactly once in the source, and what takes its place. */
@@ -38,18 +41,21 @@ export function programOf(source: string): Program {
   new Function('require', 'module', code)(() => ({ run: (it: Create) => creates.push(it) }), {});
   const [create] = creates;
   if (create === undefined) throw new Error('the program does not call `run`');
-  return {
-    start() {
-      const lines: string[] = [];
-      const receive = connect(create, (line) => lines.push(line));
-      return {
-        deliver: async (messages) =>
-          messages.map((message) => {
-            receive(JSON.stringify(message));
-            return lines.splice(0).map((line): Message => JSON.parse(line));
-          }),
-        stop: async () => {},
-      };
-    },
+  return { start: () => start(create) };
+}
+
+function start(create: Create): NodeProcess {
+  const check = new WireCheck();
+  const lines: string[] = [];
+  const receive = connect(create, (line) => lines.push(line));
+  const handle = (message: Message): Message[] => {
+    check.told(message);
+    try {
+      receive(JSON.stringify(message));
+    } catch (error) {
+      throw new Mistake(keepRunning, 'the node goes on reading its input', `it threw ${error}`);
+    }
+    return lines.splice(0).map((line) => check.read(line));
   };
+  return { deliver: async (messages) => messages.map(handle), stop: async () => {} };
 }

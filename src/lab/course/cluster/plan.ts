@@ -1,0 +1,198 @@
+/**
+ * The plan of a run: faults, requests and waits, one after the other. Steps name nodes by their role
+ * and wait for elections. So a plan fits fast and slow programs, and keeps its sense without some steps.
+ */
+
+import { createRandom, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import { type AnyPartitionShape, allPartitionShapes } from '../../testbed/partitions.ts';
+
+/** The latest leader, the one before it, or a position among the other nodes. */
+export type Target = 'leader' | 'former' | number;
+
+export type Command =
+  | { readonly type: 'read'; readonly key: number }
+  | { readonly type: 'write'; readonly key: number; readonly value: number }
+  | { readonly type: 'cas'; readonly key: number; readonly from: number; readonly to: number };
+
+export type Weather = 'calm' | 'lossy' | 'slow' | 'late';
+
+export type Step =
+  | { readonly kind: 'request'; readonly target: Target; readonly command: Command }
+  | { readonly kind: 'wait'; readonly ms: number }
+  /** Waits for the next leader, but only for a few election timeouts. */
+  | { readonly kind: 'election' }
+  | { readonly kind: 'isolate'; readonly targets: readonly Target[] }
+  | { readonly kind: 'partition'; readonly shape: AnyPartitionShape; readonly seed: number }
+  | { readonly kind: 'heal' }
+  | { readonly kind: 'weather'; readonly weather: Weather; readonly seed: number }
+  | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
+  | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
+  /** The next node that writes a line of this type crashes right after it. */
+  | { readonly kind: 'trap'; readonly line: string; readonly downMs: number };
+
+export interface Plan {
+  readonly seed: number;
+  readonly nodeCount: number;
+  readonly steps: readonly Step[];
+}
+
+export const keys: readonly number[] = [1, 2, 3];
+
+const episodesPerPlan = 10;
+
+/** Every third seed has five nodes. */
+export function drawPlan(seed: number): Plan {
+  const nodeCount = seed % 3 === 0 ? 5 : 3;
+  const draw = new Draw(createRandom(seed), nodeCount);
+  const steps: Step[] = [election];
+  for (let count = 0; count < episodesPerPlan; count++) steps.push(...draw.oneOf(episodes)(draw));
+  return { seed, nodeCount, steps };
+}
+
+const election: Step = { kind: 'election' };
+const heal: Step = { kind: 'heal' };
+
+/** Faults that matter only together. They also outlast their episode, and so meet the next ones. */
+const episodes: readonly ((draw: Draw) => Step[])[] = [
+  // A leader that is cut off still has clients, while the others go on.
+  (draw) => [
+    draw.isolateLeader(),
+    ...draw.requests('leader'),
+    election,
+    ...draw.requests('leader'),
+    draw.wait(100),
+    ...draw.requests('former'),
+    ...draw.maybe(heal, draw.wait(200)),
+  ],
+  // Leaders change before their entries have spread, as in Figures 7 and 8.
+  (draw) =>
+    [1, 2, 3].flatMap(() => [
+      ...draw.maybe(draw.wait(80)),
+      draw.isolateLeader(),
+      ...draw.maybe(...draw.requests('leader')),
+      election,
+    ]),
+  // A follower falls behind, and then the leader goes.
+  (draw) => [
+    { kind: 'isolate', targets: draw.minority(draw.follower()) },
+    ...draw.requests('leader'),
+    draw.wait(400),
+    draw.isolateLeader(),
+    election,
+    ...draw.requests('leader'),
+  ],
+  // Candidates compete, and a voter crashes.
+  (draw) => [
+    heal,
+    draw.weather('slow'),
+    { kind: 'crash', targets: draw.all(), downMs: 0 },
+    { kind: 'trap', line: 'RequestVoteResult', downMs: 0 },
+    election,
+    draw.weather('calm'),
+    ...draw.requests(),
+  ],
+  (draw) => [
+    { kind: 'trap', line: draw.oneOf(lines), downMs: draw.oneOf([0, 0, 100, 600]) },
+    ...draw.requests(),
+    draw.wait(100),
+    ...draw.maybe({ kind: 'crash', targets: ['leader'], downMs: draw.below(800) }, election),
+  ],
+  (draw) => [
+    { kind: 'partition', shape: draw.oneOf(allPartitionShapes), seed: draw.seed() },
+    ...draw.requests(),
+    election,
+    ...draw.requests(),
+  ],
+  (draw) => [
+    ...draw.requests('leader'),
+    { kind: 'pause', target: draw.oneOf(['leader', draw.follower()]), ms: draw.below(1200) },
+    election,
+    ...draw.requests(),
+    ...draw.requests('former'),
+  ],
+  (draw) => [
+    heal,
+    draw.weather(draw.oneOf(['lossy', 'late'])),
+    ...draw.requests(),
+    ...draw.requests(),
+    draw.wait(300),
+  ],
+  (draw) => [heal, draw.weather('calm'), draw.wait(200), ...draw.requests(), draw.wait(100)],
+];
+
+const lines = ['save', 'AppendEntries', 'AppendEntriesResult', 'RequestVote', 'write_ok'];
+
+class Draw {
+  readonly #random: Random;
+  readonly #nodeCount: number;
+  /** The value of each key if all requests succeed. No value is written twice. */
+  readonly #values = new Map<number, number>();
+  #lastValue = 0;
+
+  constructor(random: Random, nodeCount: number) {
+    this.#random = random;
+    this.#nodeCount = nodeCount;
+  }
+
+  below(limit: number): number {
+    return nextInteger(this.#random, 0, limit);
+  }
+
+  seed(): number {
+    return this.below(2 ** 31);
+  }
+
+  oneOf<const Item>(items: readonly Item[]): Item {
+    return items[this.below(items.length)] as Item;
+  }
+
+  maybe(...steps: Step[]): Step[] {
+    return nextFraction(this.#random) < 0.5 ? steps : [];
+  }
+
+  wait(maxMs: number): Step {
+    return { kind: 'wait', ms: this.below(maxMs) };
+  }
+
+  weather(weather: Weather): Step {
+    return { kind: 'weather', weather, seed: this.seed() };
+  }
+
+  follower(): number {
+    return this.below(this.#nodeCount - 1);
+  }
+
+  all(): Target[] {
+    return ['leader', ...Array(this.#nodeCount - 1).keys()];
+  }
+
+  minority(first: Target): Target[] {
+    return this.#nodeCount > 3 ? [first, this.follower()] : [first];
+  }
+
+  isolateLeader(): Step {
+    return { kind: 'isolate', targets: this.minority('leader') };
+  }
+
+  /** One to three requests in quick succession; without a target, each to any node. */
+  requests(target?: Target): Step[] {
+    return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
+      {
+        kind: 'request',
+        target: target ?? this.oneOf(['leader', this.follower()]),
+        command: this.#command(),
+      },
+      this.wait(40),
+    ]);
+  }
+
+  #command(): Command {
+    const key = this.oneOf(keys);
+    const type = this.oneOf(['read', 'read', 'write', 'write', 'cas']);
+    if (type === 'read') return { type, key };
+    const from = this.#values.get(key) ?? 0;
+    const value = ++this.#lastValue;
+    this.#values.set(key, value);
+    return type === 'write' ? { type, key, value } : { type, key, from, to: value };
+  }
+}

@@ -1,0 +1,142 @@
+/** Runs a plan, then ends all faults and demands that the cluster serves its clients. */
+
+import { createRandom } from '../../../raft/index.ts';
+import { isAnswerOfRegister } from '../../checker/observation.ts';
+import { drawPartition } from '../../testbed/partitions.ts';
+import type { Program } from '../program.ts';
+import { type Happening, Mistake } from '../stage.ts';
+import type { Call } from './clients.ts';
+import { Cluster } from './cluster.ts';
+import { Breach } from './journal.ts';
+import { type Command, keys, type Plan, type Step, type Target } from './plan.ts';
+import { rules } from './rules.ts';
+
+export interface FailedRun {
+  /** Without the steps that the run did not reach. */
+  readonly plan: Plan;
+  readonly mistake: Mistake;
+  readonly story: readonly Happening[];
+}
+
+export interface Outcome {
+  readonly failure: FailedRun | null;
+  /** The cost of the run, in lines that nodes have read. */
+  readonly work: number;
+}
+
+/** The longest election timeout that the course allows, and the time to act on it. */
+const maxTimeoutMs = 2100;
+
+export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
+  const cluster = new Cluster(program, plan.nodeCount, plan.seed);
+  const steps: Step[] = [];
+  try {
+    await cluster.pass(maxTimeoutMs, () => cluster.firstMessageMs !== null);
+    for (const step of plan.steps) {
+      steps.push(step);
+      await perform(cluster, step);
+      if (step.kind === 'election') cluster.clients.judge();
+    }
+    cluster.clients.judge();
+    await recover(cluster);
+    return { failure: null, work: cluster.work };
+  } catch (error) {
+    if (!(error instanceof Breach)) throw error;
+    const failure = {
+      plan: { ...plan, steps },
+      mistake: error.mistake,
+      story: cluster.story(error),
+    };
+    return { failure, work: cluster.work };
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function perform(cluster: Cluster, step: Step): Promise<void> {
+  const { names, leaders } = cluster;
+  switch (step.kind) {
+    case 'request':
+      return void cluster.ask(nodeOf(cluster, step.target), step.command);
+    case 'wait':
+      return cluster.pass(step.ms);
+    case 'election': {
+      const before = leaders.length;
+      const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
+      return cluster.pass(3 * timeoutMs, () => leaders.length > before);
+    }
+    case 'isolate': {
+      const here = new Set(step.targets.map((target) => nodeOf(cluster, target)));
+      const there = new Set(names.filter((name) => !here.has(name)));
+      return cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
+    }
+    case 'partition':
+      return cluster.partition(drawPartition(step.shape, names, createRandom(step.seed)));
+    case 'heal':
+      return cluster.heal();
+    case 'weather':
+      return cluster.setWeather(step.weather, step.seed);
+    case 'pause':
+      return cluster.pause(nodeOf(cluster, step.target), step.ms);
+    case 'crash':
+      for (const target of step.targets) await cluster.crash(nodeOf(cluster, target), step.downMs);
+      return;
+    case 'trap':
+      return cluster.setTrap(step.line, step.downMs);
+  }
+}
+
+function nodeOf({ names, leaders }: Cluster, target: Target): string {
+  const leader = leaders.at(-1)?.node ?? 'n1';
+  if (target === 'leader') return leader;
+  if (target === 'former') return leaders.at(-2)?.node ?? leader;
+  const others = names.filter((name) => name !== leader);
+  return others[target % others.length] ?? leader;
+}
+
+/**
+ * Each node must serve a request. Then the leader goes for good, which shows whether the followers
+ * have caught up, and what they have applied.
+ */
+async function recover(cluster: Cluster): Promise<void> {
+  cluster.endFaults();
+  cluster.remark('from now on all nodes run, and the network is reliable');
+  let value = 1000;
+  const read = (key: number) => (): Command => ({ type: 'read', key });
+  const write = (): Command => ({ type: 'write', key: 0, value: ++value });
+  for (const [position, node] of cluster.names.entries()) {
+    const key = keys[position];
+    await serve(cluster, node, key === undefined ? write : read(key));
+  }
+  const heir = nodeOf(cluster, 0);
+  await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
+  for (const draw of [write, ...keys.map(read)]) await serve(cluster, heir, draw);
+}
+
+/** Asks a node until it gives a result. */
+async function serve(cluster: Cluster, node: string, draw: () => Command): Promise<void> {
+  // Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat.
+  const limitMs = 10 * 2000 + 500 * cluster.clients.count;
+  const endMs = cluster.nowMs + limitMs;
+  const calls: Call[] = [];
+  const isServed = (): boolean => calls.some(hasResult);
+  // Each request may lengthen the log, so they come ever more slowly.
+  for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
+    calls.push(cluster.ask(node, draw()));
+    await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
+  }
+  cluster.clients.judge();
+  if (isServed()) return;
+  const refused = calls.filter(({ answer }) => answer !== null).length;
+  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network is reliable`;
+  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer`;
+  const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
+  const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
+  throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
+}
+
+function hasResult({ answer }: Call): boolean {
+  if (answer === null) return false;
+  const { body } = answer.message;
+  return body.type !== 'error' || isAnswerOfRegister(body['code']);
+}

@@ -1,0 +1,64 @@
+/** Stage 12: a whole cluster of the learner's nodes, on virtual time, under faults from seeds. */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Program } from '../program.ts';
+import type { Failure, Stage } from '../stage.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { type FailedRun, type Outcome, runPlan } from './run.ts';
+import { shrink } from './shrink.ts';
+
+export interface Seeds {
+  readonly from: number;
+  readonly to: number;
+}
+
+export const defaultSeeds: Seeds = { from: 1, to: 12 };
+
+/** Some ten seconds for a Python program. Work is counted, not timed, so that the result repeats. */
+const maxShrinkingWork = 120_000;
+
+export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
+  return {
+    number: 12,
+    title: 'A whole cluster',
+    page: '12-a-whole-cluster.md',
+    isExtra: false,
+    async check(program) {
+      for (let seed = seeds.from; seed <= seeds.to; seed++) {
+        const { failure, work } = await runPlan(program, drawPlan(seed));
+        if (failure === null) continue;
+        if (Number.isFinite(work)) return explain(program, failure);
+        const situation = `${failure.plan.nodeCount} of your nodes form a cluster, under the faults of seed ${seed}.`;
+        return { situation, mistake: failure.mistake, story: failure.story };
+      }
+      return null;
+    },
+  };
+}
+
+async function explain(program: Program, found: FailedRun): Promise<Failure> {
+  const run = (plan: Plan): Promise<Outcome> => runPlan(program, plan);
+  const { plan, mistake, story } = await shrink(found, run, maxShrinkingWork);
+  const again = await run(plan);
+  const planned = drawPlan(plan.seed);
+  const situation = [
+    `${plan.nodeCount} of your nodes form a cluster.`,
+    `Seed ${plan.seed} has ${sizeOf(planned)}; the smallest failing run that was found has ${sizeOf(plan)}.`,
+    isDeepStrictEqual(again.failure?.story, story)
+      ? `--seed ${plan.seed} repeats it.`
+      : 'This run has happened, but it does not repeat: your program depends on something besides its input, such as chance that ignores `seed`.',
+  ];
+  return { situation: situation.join(' '), mistake, story };
+}
+
+function sizeOf({ steps }: Plan): string {
+  const requests = steps.filter(({ kind }) => kind === 'request').length;
+  const faults = steps.filter(
+    (step) =>
+      !['request', 'wait', 'election', 'heal'].includes(step.kind) &&
+      !(step.kind === 'weather' && step.weather === 'calm'),
+  ).length;
+  const count = (number: number, noun: string): string =>
+    `${number} ${noun}${number === 1 ? '' : 's'}`;
+  return `${count(faults, 'fault')} and ${count(requests, 'request')}`;
+}

@@ -8,6 +8,7 @@ import { version } from './common/version.ts';
 
 const help = `Usage: raftwright COMMAND [flags]
 
+  course     write Raft yourself, in any language, with a grader that explains
   test       run a cluster of node programs under faults, and judge what its clients saw
   simulate   run a cluster on virtual time under faults, and check every step
   explore    visit every state of small worlds, and check the rules of Raft in each
@@ -28,6 +29,7 @@ type Run = (args: readonly string[]) => Promise<number> | number;
 
 /** Only the code of the command that runs is loaded. */
 const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => Promise<Run>>([
+  ['course', async () => (await import('./lab/cli/course-command.ts')).courseCommand],
   ['test', async () => (await import('./lab/cli/test-command.ts')).testCommand],
   ['check', async () => (await import('./lab/cli/check-command.ts')).checkCommand],
   ['report', async () => (await import('./lab/cli/report-command.ts')).reportCommand],

@@ -117,7 +117,7 @@ test('nothing else is packed', () => {
   const rules = [
     /^(README\.md|LICENSE|CHANGELOG\.md|CONTRIBUTING\.md|package\.json)$/,
     /^bin\/[\w-]+$/,
-    /^(deploy|docs|examples|maelstrom|monitoring|src)\//,
+    /^(course|deploy|docs|examples|maelstrom|monitoring|src)\//,
     /^test\/(guide\/failing-run|museum\/exhibits|scenarios|lab\/nodes)\//,
     /^test\/(guide|museum)\/README\.md$/,
     /^dist\/src\/(?!lab\/theatre\/)[\w/-]+\.(js|d\.ts)$/,

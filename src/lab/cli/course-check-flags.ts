@@ -1,0 +1,77 @@
+/** The command line of `raftwright course check`. */
+
+import { UsageError } from '../../cli/exit-status.ts';
+import { integerFlag, parseFlags } from '../../cli/flags.ts';
+import { shellWord } from '../../common/shell-word.ts';
+import { ownCommand } from '../course/files.ts';
+import type { Stage } from '../course/stage.ts';
+import { stages } from '../course/stages.ts';
+
+export interface CheckFlags {
+  /** The program and its arguments. */
+  readonly words: readonly string[];
+  readonly stages: readonly Stage[];
+  readonly hints: number;
+  readonly showsStderr: boolean;
+  readonly hangSeconds: number;
+  readonly diagram: string | null;
+  /** The command that checks the same program in the same way, with these flags. */
+  again(flags: string): string;
+}
+
+const options = {
+  stage: { type: 'string' },
+  'up-to': { type: 'string' },
+  extras: { type: 'boolean', default: false },
+  hint: { type: 'string' },
+  stderr: { type: 'boolean', default: false },
+  seed: { type: 'string' },
+  seeds: { type: 'string' },
+  diagram: { type: 'string' },
+  'hang-timeout': { type: 'string' },
+} as const;
+
+export function readCheckFlags(args: readonly string[]): CheckFlags {
+  const { values, positionals: words } = parse(args);
+  const last = stages.length - 1;
+  const only = values.stage === undefined ? null : integerFlag('stage', values.stage, 0, last);
+  const upTo = values['up-to'] === undefined ? null : integerFlag('up-to', values['up-to'], 0, last);
+  if ([only !== null, upTo !== null, values.extras].filter(Boolean).length > 1) {
+    throw new UsageError('give only one of --stage, --up-to and --extras');
+  }
+  const isChosen = ({ number, isExtra }: Stage): boolean =>
+    only !== null ? number === only : upTo !== null ? number <= upTo : values.extras || !isExtra;
+  const kept = (['seed', 'seeds', 'hang-timeout', 'diagram'] as const).flatMap((name) => {
+    const value = values[name];
+    return value === undefined ? [] : [`--${name} ${shellWord(value)}`];
+  });
+  const program = words.map(shellWord);
+  return {
+    words,
+    stages: stages.filter(isChosen),
+    hints: integerFlag('hint', values.hint ?? '0', 0, 100),
+    showsStderr: values.stderr,
+    hangSeconds: integerFlag('hang-timeout', values['hang-timeout'] ?? '30', 1, 86_400),
+    diagram: values.diagram ?? null,
+    again(flags) {
+      const isCommand = words.length > 1 || words[0]?.startsWith('-') === true;
+      const rest = isCommand ? [...kept, flags, '--', ...program] : [...program, ...kept, flags];
+      return [ownCommand(), 'course check', ...rest].join(' ');
+    },
+  };
+}
+
+function parse(args: readonly string[]) {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  // parseArgs has no flag with an optional value.
+  const complete = args.map((arg, at) =>
+    at < end && arg === '--hint' && !/^\d+$/.test(args[at + 1] ?? '') ? '--hint=1' : arg,
+  );
+  try {
+    return parseFlags({ args: complete, allowPositionals: true, options });
+  } catch (error) {
+    if (!(error instanceof UsageError) || !error.message.startsWith('Unknown')) throw error;
+    const advice = 'A command with flags of its own comes last, after "--": check -- java -cp out Node';
+    throw new UsageError(`${error.message}. See course --help. ${advice}`);
+  }
+}

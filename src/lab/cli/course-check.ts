@@ -1,0 +1,173 @@
+/** `raftwright course check`: runs the stages up to the first that fails. */
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { print } from '../../cli/print.ts';
+import { ProgressLine } from '../../cli/progress.ts';
+import { escapeControls } from '../../common/escape-controls.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { realClock } from '../../replica/clock.ts';
+import { ChildProgram } from '../course/child-program.ts';
+import { failureDiagram } from '../course/failure-diagram.ts';
+import { failureText, wrap } from '../course/failure-text.ts';
+import { ownCommand, pagePath } from '../course/files.ts';
+import { type Launch, LaunchFault, launchOf } from '../course/launch.ts';
+import { realTimeMistake } from '../course/real-time.ts';
+import type { Failure, Stage } from '../course/stage.ts';
+import { stages } from '../course/stages.ts';
+import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
+
+/** The stages that introduce timers. */
+const stagesWithTimers = [3, 4];
+
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+
+const columns = (): number => Math.max(60, Math.min(process.stdout.columns || 100, 120));
+
+export async function checkCourse(args: readonly string[]): Promise<number> {
+  const flags = readCheckFlags(args);
+  const scratch = mkdtempSync(join(tmpdir(), 'raftwright-course-'));
+  let check: Check | null = null;
+  // The nodes are in process groups of their own, so Ctrl-C does not reach them.
+  const cleanUp = (): void => {
+    check?.stop();
+    rmSync(scratch, { recursive: true, force: true });
+    process.off('exit', cleanUp);
+    for (const signal of signals) process.off(signal, onSignal);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    cleanUp();
+    process.stderr.write('\ninterrupted: your program was stopped, and there is no verdict\n');
+    process.kill(process.pid, signal);
+  };
+  process.on('exit', cleanUp);
+  for (const signal of signals) process.on(signal, onSignal);
+  try {
+    check = new Check(flags, launchOf(flags.words, scratch));
+    return (await check.run()) ? exitStatus.valid : exitStatus.invalid;
+  } catch (error) {
+    throw error instanceof LaunchFault ? new UsageError(error.message) : error;
+  } finally {
+    cleanUp();
+  }
+}
+
+class Check {
+  readonly #flags: CheckFlags;
+  readonly #launch: Launch;
+  readonly #program: ChildProgram;
+  readonly #progress = new ProgressLine(process.stdout);
+  #hasToldOfWait = false;
+  #leftOutLines = 0;
+
+  constructor(flags: CheckFlags, launch: Launch) {
+    this.#flags = flags;
+    this.#launch = launch;
+    this.#program = new ChildProgram({
+      command: launch,
+      clock: realClock,
+      hangSeconds: flags.hangSeconds,
+      onSlow: (node) => this.#tellOfWait(node),
+      onStderr: flags.showsStderr ? (node, line) => this.#showStderr(node, line) : null,
+    });
+    process.stderr.on('error', () => {}); // its reader may have left
+  }
+
+  stop(): void {
+    void this.#program.stop();
+  }
+
+  /** Returns whether all stages pass. */
+  async run(): Promise<boolean> {
+    for (const [passed, stage] of this.#flags.stages.entries()) {
+      const name = `Stage ${String(stage.number).padStart(2)}  ${stage.title}`.padEnd(44);
+      this.#progress.show(`${name} …`, 0, 0);
+      const startMs = realClock.now();
+      const failure = await this.#check(stage);
+      const seconds = ((realClock.now() - startMs) / 1000).toFixed(1);
+      this.#progress.clear();
+      print(failure === null ? `${name} passed ${seconds.padStart(5)} s` : `${name} FAILED`);
+      if (failure === null) continue;
+      this.#explain(stage, failure, passed);
+      return false;
+    }
+    print(`\n${this.#outlook()}`);
+    return true;
+  }
+
+  async #check(stage: Stage): Promise<Failure | null> {
+    const failure = await stage.check(this.#program);
+    await this.#program.stop();
+    const isOfWire = failure?.mistake.rule.guide.startsWith('course/wire.md');
+    if (failure === null || isOfWire || !stagesWithTimers.includes(stage.number)) return failure;
+    const mistake = await realTimeMistake(this.#program, this.#program.lastInput, realClock);
+    return mistake === null ? failure : { ...failure, mistake };
+  }
+
+  #explain(stage: Stage, failure: Failure, passed: number): void {
+    const { hints, again, stages: chosen } = this.#flags;
+    const text = failureText(stage, failure, {
+      columns: columns(),
+      hints,
+      again: again(`--stage ${stage.number} --hint ${hints + 1}`),
+      diagram: this.#draw(stage, failure),
+    });
+    print(`\n${text}`);
+    if (chosen.length > 1) print(`Stages passed: ${passed} of ${chosen.length}.`);
+  }
+
+  #draw(stage: Stage, failure: Failure): string | null {
+    if (!failure.story.some(({ kind }) => kind === 'message')) return null;
+    const name = `stage-${String(stage.number).padStart(2, '0')}.html`;
+    const path = this.#flags.diagram ?? join('store', 'course', name);
+    const page = failureDiagram(stage, failure);
+    try {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, page);
+      return path;
+    } catch (error) {
+      return `not written (${messageOf(error)}); name another file with --diagram`;
+    }
+  }
+
+  /** What has passed, and what comes next. */
+  #outlook(): string {
+    const numbers = this.#flags.stages.map(({ number }) => number);
+    const last = numbers.at(-1) ?? 0;
+    const verdict = numbers.length === 1 ? `Stage ${last} passes.` : `Stages 0 to ${last} pass.`;
+    const next = stages[last + 1];
+    if (next !== undefined && (!next.isExtra || stages[last]?.isExtra === true)) {
+      return `${verdict} Next: ${pagePath(`course/${next.page}`)}`;
+    }
+    if (numbers.length === 1) return verdict;
+    const { bin, beforeBench } = this.#launch;
+    const test = `test -w lin-kv --bin ${bin} --node-count 3 --time-limit 60 --rate 30 --concurrency 2n --nemesis partition`;
+    return [
+      `${verdict} You have written Raft.\n`,
+      wrap(`Now run it on real time, under the bench and under Maelstrom. ${beforeBench ?? ''}`.trim(), columns()),
+      `  ${ownCommand()} ${test}`,
+      `  maelstrom ${test}\n`,
+      `Next: ${pagePath('course/the-real-thing.md')}`,
+    ].join('\n');
+  }
+
+  #tellOfWait(node: string): void {
+    if (this.#hasToldOfWait) return;
+    this.#hasToldOfWait = true;
+    this.#progress.clear();
+    const text = `Waiting for ${node}, which has not answered sync for some seconds. Does it flush stdout? Is it in a loop? After ${this.#flags.hangSeconds} s the grader says more (--hang-timeout).`;
+    process.stderr.write(`${wrap(text, columns())}\n`);
+  }
+
+  #showStderr(node: string, line: string): void {
+    // Lines for a slow reader would pile up in memory.
+    if (process.stderr.writableLength > 1024 * 1024) {
+      if (this.#leftOutLines++ === 0) process.stderr.write('(too much; some lines are left out)\n');
+      return;
+    }
+    this.#progress.clear();
+    process.stderr.write(`${node}| ${escapeControls(line)}\n`);
+  }
+}

@@ -1,0 +1,71 @@
+/** `raftwright course start`: writes a skeleton, and prints the first task. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { parseFlags } from '../../cli/flags.ts';
+import { print } from '../../cli/print.ts';
+import { messageOf } from '../../common/message-of.ts';
+import { shellWord } from '../../common/shell-word.ts';
+import { ownCommand, pagePath } from '../course/files.ts';
+import { preparationOf } from '../course/launch.ts';
+import { copySkeleton, type Skeleton, skeletons } from '../course/skeletons.ts';
+
+export function startCourse(args: readonly string[]): number {
+  const { values, positionals } = parseFlags({
+    args: [...args],
+    allowPositionals: true,
+    options: { language: { type: 'string', short: 'l' } },
+  });
+  const [directory = '', ...more] = positionals;
+  if (directory === '' || more.length > 0) {
+    throw new UsageError('start takes one directory: course start my-raft --language python');
+  }
+  const skeleton = skeletonOf(values.language);
+  copy(skeleton, directory);
+  const own = join(directory, skeleton.own);
+  const task = pagePath('course/01-a-single-node.md');
+  const preparation = preparationOf(own);
+  const paragraphs = [
+    `Write your Raft in ${own}. ${skeleton.wire} beside it has the input and output, and passes stage 0.`,
+    taskOf(task),
+    `This task:     ${task}\nThe messages:  ${pagePath('course/wire.md')}\nThe course:    ${pagePath('course/README.md')}`,
+    ...(preparation === null ? [] : [preparation]),
+    `Check your program with: ${ownCommand()} course check ${shellWord(own)}`,
+  ];
+  print(paragraphs.join('\n\n'));
+  return exitStatus.valid;
+}
+
+function skeletonOf(name: string | undefined): Skeleton {
+  const wanted = name?.toLowerCase() ?? '';
+  const found = skeletons.find((it) => it.language === wanted || it.aliases.includes(wanted));
+  if (found !== undefined) return found;
+  const languages = skeletons.map(({ language }) => language).join(', ');
+  const fault = name === undefined ? '--language is missing' : `there is no skeleton for ${name}`;
+  throw new UsageError(
+    `${fault}. There are skeletons for ${languages}.\nAny other language works, too: ${pagePath('course/other-languages.md')} says what it needs.`,
+  );
+}
+
+function copy(skeleton: Skeleton, directory: string): void {
+  let existing: readonly string[];
+  try {
+    existing = copySkeleton(skeleton, directory);
+  } catch (error) {
+    throw new UsageError(`the skeleton cannot be written to ${directory}: ${messageOf(error)}`);
+  }
+  if (existing.length === 0) return;
+  throw new UsageError(
+    `nothing was written, because it would overwrite ${existing.join(', ')}. Choose another directory.`,
+  );
+}
+
+/** A page up to its list of things to read, without the marks of headings and links. */
+function taskOf(page: string): string {
+  const [task = ''] = readFileSync(page, 'utf8').split('\n## Read');
+  return task
+    .replaceAll(/^#+ /gm, '')
+    .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+    .trimEnd();
+}

@@ -1,0 +1,30 @@
+/** The files of the course in a clone or in the installed package. */
+
+import { basename, delimiter, dirname, relative } from 'node:path';
+import { shellWord } from '../../common/shell-word.ts';
+import { fileURLToPath } from 'node:url';
+
+const root = new URL('../../../../', import.meta.url);
+
+export const packageFile = (path: string): string => fileURLToPath(new URL(path, root));
+
+function shortest(path: string): string {
+  const near = relative('.', path);
+  if (near.startsWith('..')) return path;
+  return near.includes('/') ? near : `./${near}`;
+}
+
+/** The path of a page below docs, as it can be opened from the working directory. */
+export function pagePath(page: string): string {
+  const [file, ...section] = page.split('#');
+  return [shortest(packageFile(`docs/${file}`)), ...section].join('#');
+}
+
+/** How to run this program again: by its name if PATH has it, or else by its path. */
+export function ownCommand(): string {
+  const path = process.argv[1] ?? 'raftwright';
+  const isInPath = (process.env['PATH'] ?? '').split(delimiter).includes(dirname(path));
+  // npm puts this directory into PATH only for its own commands.
+  if (dirname(path).endsWith('node_modules/.bin')) return 'npx raftwright';
+  return isInPath ? basename(path) : shellWord(shortest(path));
+}

@@ -1,0 +1,176 @@
+/** Turns what the learner names into a command, and compiles it if it needs that. */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, delimiter, dirname, extname, join, resolve } from 'node:path';
+import { shellWord } from '../../common/shell-word.ts';
+import { startFaultOf } from '../testbed/start-fault.ts';
+import type { Command } from './child-process.ts';
+import { packageFile, pagePath } from './files.ts';
+
+/** The program cannot be started. The message says why, and what to do. */
+export class LaunchFault extends Error {
+  override readonly name: string = 'LaunchFault';
+}
+
+export interface Launch extends Command {
+  /** The executable for the bench and Maelstrom, as a word of a command. */
+  readonly bin: string;
+  /** What to do before they can run it, if anything. */
+  readonly beforeBench: string | null;
+}
+
+/** In a directory, the first of these is the program. `node.mjs` may be compiled from `node.ts`. */
+const mainFiles = ['node', 'main', 'raft'].flatMap((name) =>
+  ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ''].map((end) => name + end),
+);
+
+/** Sources that the learner must compile. */
+const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
+
+const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.md')}`;
+
+const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
+  bin: './run',
+  beforeBench: `They take one executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
+});
+
+/**
+ * @param words a file, a directory or a command, and then arguments
+ * @param scratch a directory for what is compiled
+ * @throws LaunchFault
+ */
+export function launchOf(words: readonly string[], scratch: string): Launch {
+  const [first = '.', ...args] = words;
+  const inPath = findInPath(first);
+  // `node` may be a command, and a file or directory here, too.
+  if (existsSync(first) && (inPath === null || args.length === 0)) {
+    const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
+    if (args.length === 0) return launch;
+    return { file: launch.file, args: [...launch.args, ...args], ...byScript() };
+  }
+  if (inPath !== null) return { file: inPath, args, ...byScript() };
+  const [head = ''] = first.split(/\s/);
+  const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
+  if (isCommandLine) return { file: '/bin/sh', args: ['-c', first], ...byScript() };
+  const what = first.includes('/') ? 'does not exist' : 'is no file here, and no command in PATH';
+  throw new LaunchFault(`${shellWord(first)} ${what}`);
+}
+
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
+function findInPath(name: string): string | null {
+  if (name.includes('/')) return null;
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return directories.map((directory) => resolve(directory, name)).find(isFile) ?? null;
+}
+
+function toolFor(path: string, name: string): string {
+  const tool = findInPath(name);
+  if (tool !== null) return tool;
+  throw new LaunchFault(`${path} needs ${name}, which is not in PATH. Install it`);
+}
+
+function mainFileOf(directory: string): string {
+  const main = mainFiles.map((name) => join(directory, name)).find(isFile);
+  if (main !== undefined) return main;
+  throw new LaunchFault(
+    `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Name your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
+  );
+}
+
+function launchFile(path: string, scratch: string): Launch {
+  const file = resolve(path);
+  const extension = extname(path).toLowerCase();
+  if (extension === '.go') return compileGo(path, scratch);
+  if (extension === '.ts' || extension === '.mts') return compileTypeScript(path, scratch);
+  if (extension === '.jar') {
+    return { file: toolFor(path, 'java'), args: ['-jar', file], ...byScript() };
+  }
+  const fault = startFaultOf(path);
+  const own = { bin: shellWord(path), beforeBench: fault && `They cannot start it yet: ${fault}` };
+  if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...own };
+  // Another first line may name the Python of a virtual environment.
+  if (extension === '.py' && (fault !== null || hasPlainPython(path))) {
+    return { file: pythonFor(path), args: [file], ...own };
+  }
+  if (fault === null) return { file, args: [], ...own };
+  if (!otherSources.test(extension)) throw new LaunchFault(fault);
+  throw new LaunchFault(
+    `${path} is not a program yet. Compile it, and name the executable or the command that runs it. ${seeOtherLanguages()}`,
+  );
+}
+
+const hasPlainPython = (path: string): boolean =>
+  readFileSync(path, 'latin1').startsWith('#!/usr/bin/env python3\n');
+
+/** Looks behind the script of a version manager, which would delay each of many starts. */
+function pythonFor(path: string): string {
+  const python = toolFor(path, 'python3');
+  const real = runTool(python, ['-c', 'import sys; print(sys.executable)'], '.', 'python3 fails');
+  return isFile(real) ? real : python;
+}
+
+function compileGo(path: string, scratch: string): Launch {
+  const directory = dirname(path);
+  const sources = existsSync(join(directory, 'go.mod'))
+    ? ['.']
+    : readdirSync(directory).filter((name) => /(?<!_test)\.go$/.test(name));
+  const file = join(scratch, 'node');
+  const args = ['build', '-buildvcs=false', '-o', file, ...sources];
+  runTool(toolFor(path, 'go'), args, directory, `${path} does not compile`);
+  const build = `go build -C ${shellWord(directory)} -o node ${sources.map(shellWord).join(' ')}`;
+  const bin = shellWord(`${directory}/node`);
+  return { file, args: [], bin, beforeBench: `First compile it: ${build}` };
+}
+
+function compileTypeScript(path: string, scratch: string): Launch {
+  const directory = shellWord(dirname(path));
+  const own = {
+    bin: shellWord(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
+    beforeBench: `First compile it; for the skeleton: (cd ${directory} && npm install && npm run build)`,
+  };
+  const esbuild = esbuildFor(path);
+  if (esbuild === null) {
+    if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...own };
+    throw new LaunchFault(compilerAdvice(path));
+  }
+  const output = join(scratch, 'node.mjs');
+  const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
+  runTool(esbuild, [resolve(path), ...flags, `--outfile=${output}`], '.', `${path} does not compile`);
+  return { file: process.execPath, args: ['--enable-source-maps', output], ...own };
+}
+
+const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
+
+/** The learner's own esbuild, or that of a clone. */
+function esbuildFor(path: string): string | null {
+  for (const from of [resolve(path), packageFile('package.json')]) {
+    try {
+      return createRequire(from).resolve('esbuild/bin/esbuild');
+    } catch {
+      // It is not installed there.
+    }
+  }
+  return null;
+}
+
+function compilerAdvice(path: string): string {
+  const install = `(cd ${shellWord(dirname(path))} && npm install --save-dev esbuild)`;
+  return `Node.js ${process.versions.node} cannot run TypeScript. Install a compiler first: ${install}`;
+}
+
+/** What the learner must do before a file of a skeleton can be checked, if anything. */
+export function preparationOf(path: string): string | null {
+  const isStuck = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
+  return isStuck ? compilerAdvice(path) : null;
+}
+
+/** Returns what the tool has printed. */
+function runTool(tool: string, args: readonly string[], cwd: string, failure: string): string {
+  const { status, stdout, stderr, error } = spawnSync(tool, args, { cwd, encoding: 'utf8' });
+  if (status === 0) return stdout.trim();
+  const lines = (error?.message ?? stderr).trimEnd().split('\n');
+  throw new LaunchFault(`${failure}:\n${lines.slice(0, 40).join('\n')}`);
+}

@@ -35,7 +35,8 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   const { values, positionals: words } = parse(args);
   const last = stages.length - 1;
   const only = values.stage === undefined ? null : integerFlag('stage', values.stage, 0, last);
-  const upTo = values['up-to'] === undefined ? null : integerFlag('up-to', values['up-to'], 0, last);
+  const upTo =
+    values['up-to'] === undefined ? null : integerFlag('up-to', values['up-to'], 0, last);
   if ([only !== null, upTo !== null, values.extras].filter(Boolean).length > 1) {
     throw new UsageError('give only one of --stage, --up-to and --extras');
   }
@@ -71,7 +72,8 @@ function parse(args: readonly string[]) {
     return parseFlags({ args: complete, allowPositionals: true, options });
   } catch (error) {
     if (!(error instanceof UsageError) || !error.message.startsWith('Unknown')) throw error;
-    const advice = 'A command with flags of its own comes last, after "--": check -- java -cp out Node';
+    const advice =
+      'A command with flags of its own comes last, after "--": check -- java -cp out Node';
     throw new UsageError(`${error.message}. See course --help. ${advice}`);
   }
 }

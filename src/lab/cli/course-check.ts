@@ -146,7 +146,10 @@ class Check {
     const test = `test -w lin-kv --bin ${bin} --node-count 3 --time-limit 60 --rate 30 --concurrency 2n --nemesis partition`;
     return [
       `${verdict} You have written Raft.\n`,
-      wrap(`Now run it on real time, under the bench and under Maelstrom. ${beforeBench ?? ''}`.trim(), columns()),
+      wrap(
+        `Now run it on real time, under the bench and under Maelstrom. ${beforeBench ?? ''}`.trim(),
+        columns(),
+      ),
       `  ${ownCommand()} ${test}`,
       `  maelstrom ${test}\n`,
       `Next: ${pagePath('course/the-real-thing.md')}`,

@@ -5,7 +5,8 @@ import { pagePath } from '../course/files.ts';
 import { checkCourse } from './course-check.ts';
 import { startCourse } from './course-start.ts';
 
-const help = (): string => `Usage: raftwright course start DIR --language python|javascript|typescript|go
+const help =
+  (): string => `Usage: raftwright course start DIR --language python|javascript|typescript|go
        raftwright course check [PROGRAM] [flags]
        raftwright course check [flags] -- COMMAND ARGUMENT...
 

@@ -10,7 +10,9 @@ export function failureDiagram(stage: Stage, { story, mistake, situation }: Fail
   const events = story.flatMap(eventsOf).sort((a, b) => a.timeMs - b.timeMs);
   const timeMs = events.at(-1)?.timeMs ?? 0;
   events.push({ timeMs, kind: 'broken', rule: rule.name, node: null, detail: came });
-  const names = story.flatMap((it) => (it.kind === 'message' ? [it.message.src, it.message.dest] : []));
+  const names = story.flatMap((it) =>
+    it.kind === 'message' ? [it.message.src, it.message.dest] : [],
+  );
   return renderDiagram({
     title: `Stage ${stage.number}: ${rule.text}`,
     header: {

@@ -1,8 +1,8 @@
 /** The files of the course in a clone or in the installed package. */
 
 import { basename, delimiter, dirname, relative } from 'node:path';
-import { shellWord } from '../../common/shell-word.ts';
 import { fileURLToPath } from 'node:url';
+import { shellWord } from '../../common/shell-word.ts';
 
 const root = new URL('../../../../', import.meta.url);
 

@@ -138,7 +138,12 @@ function compileTypeScript(path: string, scratch: string): Launch {
   }
   const output = join(scratch, 'node.mjs');
   const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
-  runTool(esbuild, [resolve(path), ...flags, `--outfile=${output}`], '.', `${path} does not compile`);
+  runTool(
+    esbuild,
+    [resolve(path), ...flags, `--outfile=${output}`],
+    '.',
+    `${path} does not compile`,
+  );
   return { file: process.execPath, args: ['--enable-source-maps', output], ...own };
 }
 

@@ -1,6 +1,6 @@
 /** The skeletons from which a learner begins. */
 
-import { constants, copyFileSync, chmodSync, lstatSync, mkdirSync } from 'node:fs';
+import { chmodSync, constants, copyFileSync, lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageFile } from './files.ts';
 
@@ -17,7 +17,13 @@ export interface Skeleton {
 
 export const skeletons: readonly Skeleton[] = [
   { language: 'python', aliases: ['py', 'python3'], own: 'node.py', wire: 'wire.py', others: [] },
-  { language: 'javascript', aliases: ['js', 'node'], own: 'node.mjs', wire: 'wire.mjs', others: [] },
+  {
+    language: 'javascript',
+    aliases: ['js', 'node'],
+    own: 'node.mjs',
+    wire: 'wire.mjs',
+    others: [],
+  },
   {
     language: 'typescript',
     aliases: ['ts'],
@@ -43,7 +49,11 @@ export function copySkeleton(skeleton: Skeleton, directory: string): readonly st
   mkdirSync(directory, { recursive: true });
   for (const name of names) {
     const path = join(directory, name);
-    copyFileSync(packageFile(`course/skeletons/${language}/${name}`), path, constants.COPYFILE_EXCL);
+    copyFileSync(
+      packageFile(`course/skeletons/${language}/${name}`),
+      path,
+      constants.COPYFILE_EXCL,
+    );
     // The installed files may be read-only, and may have lost their modes.
     chmodSync(path, /^node\.(py|mjs)$/.test(name) ? 0o755 : 0o644);
   }

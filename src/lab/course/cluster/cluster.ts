@@ -54,8 +54,6 @@ export class Cluster {
   readonly names: readonly string[];
   readonly journal: Journal = new Journal();
   readonly clients: Clients = new Clients(this.journal);
-  /** The leaders so far, in the order of their terms. */
-  readonly leaders: { readonly node: string; readonly term: number }[] = [];
   /** When a node first wrote to another: about the program's election timeout. */
   firstMessageMs: number | null = null;
   /** The cost of the run so far, in lines that nodes have read. */
@@ -77,10 +75,7 @@ export class Cluster {
     this.#members = this.names.map(
       (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
     );
-    this.#watch = new Watch(nodeCount, (node, term) => {
-      if (term > (this.leaders.at(-1)?.term ?? 0)) this.leaders.push({ node, term });
-      this.remark(`${node} leads term ${term}`);
-    });
+    this.#watch = new Watch(nodeCount, this.journal);
     this.#network = new MaelstromNetwork<Parcel>({
       clock: this.#clock,
       random: this.#random,
@@ -95,6 +90,11 @@ export class Cluster {
     for (const member of this.#members) {
       this.#network.add(member.name, 'server', ({ message }) => this.#arrive(message.body.line));
     }
+  }
+
+  /** The leaders so far, in the order of their terms. */
+  get leaders(): readonly string[] {
+    return this.#watch.leaders;
   }
 
   get nowMs(): number {

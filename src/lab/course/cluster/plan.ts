@@ -72,11 +72,16 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
       ...draw.maybe(...draw.requests('leader')),
       election,
     ]),
-  // A follower falls behind, and then the leader goes.
+  // A follower falls behind, another node may crash, and then the leader goes.
   (draw) => [
+    ...draw.maybe(heal, draw.weather('calm'), draw.wait(200)),
     { kind: 'isolate', targets: draw.minority(draw.follower()) },
     ...draw.requests('leader'),
-    draw.wait(400),
+    ...draw.maybe(
+      { kind: 'trap', line: draw.oneOf(['AppendEntriesResult', 'write_ok']), downMs: 0 },
+      ...draw.requests('leader'),
+    ),
+    draw.wait(100),
     draw.isolateLeader(),
     election,
     ...draw.requests('leader'),
@@ -84,7 +89,7 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
   // Candidates compete, and a voter crashes.
   (draw) => [
     heal,
-    draw.weather('slow'),
+    draw.weather(draw.oneOf(['slow', 'slow', 'late'])),
     { kind: 'crash', targets: draw.all(), downMs: 0 },
     { kind: 'trap', line: 'RequestVoteResult', downMs: 0 },
     election,

@@ -40,12 +40,12 @@ export const rules: Readonly<Record<Name, Rule>> = {
   },
   leader: {
     name: 'election-safety',
-    text: 'A term has at most one leader.',
-    harm: 'Each of the two leaders overwrites writes that the other has confirmed.',
+    text: 'Only a majority of the votes of a term makes its leader, so a term has at most one.',
+    harm: 'Two nodes lead the same term, and each overwrites writes that the other has confirmed.',
     paper: '§5.2',
     guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
     hints: [
-      'Count the votes of this term in the story. Which of the two leaders had no majority?',
+      'Which results has the leader counted?',
       'A result may arrive twice, or in a later election. Count voters, and only those of the current term.',
       'A node that has stepped down or restarted sends no AppendEntries until it wins again.',
     ],

@@ -54,16 +54,16 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
 }
 
 async function perform(cluster: Cluster, step: Step): Promise<void> {
-  const { names, leaders } = cluster;
+  const { names } = cluster;
   switch (step.kind) {
     case 'request':
       return void cluster.ask(nodeOf(cluster, step.target), step.command);
     case 'wait':
       return cluster.pass(step.ms);
     case 'election': {
-      const before = leaders.length;
+      const before = cluster.leaders.length;
       const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
-      return cluster.pass(3 * timeoutMs, () => leaders.length > before);
+      return cluster.pass(3 * timeoutMs, () => cluster.leaders.length > before);
     }
     case 'isolate': {
       const here = new Set(step.targets.map((target) => nodeOf(cluster, target)));
@@ -87,9 +87,9 @@ async function perform(cluster: Cluster, step: Step): Promise<void> {
 }
 
 function nodeOf({ names, leaders }: Cluster, target: Target): string {
-  const leader = leaders.at(-1)?.node ?? 'n1';
+  const leader = leaders.at(-1) ?? 'n1';
   if (target === 'leader') return leader;
-  if (target === 'former') return leaders.at(-2)?.node ?? leader;
+  if (target === 'former') return leaders.at(-2) ?? leader;
   const others = names.filter((name) => name !== leader);
   return others[target % others.length] ?? leader;
 }

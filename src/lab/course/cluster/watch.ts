@@ -4,7 +4,7 @@
  */
 
 import { Mistake, type Rule } from '../stage.ts';
-import { Breach, type Line } from './journal.ts';
+import { Breach, type Journal, type Line } from './journal.ts';
 import { rules } from './rules.ts';
 
 /** The fields of a body whose form is checked already. */
@@ -45,10 +45,12 @@ interface Commitment {
 
 export class Watch {
   readonly #nodeCount: number;
-  readonly #onLeader: (node: string, term: number) => void;
+  readonly #journal: Journal;
   readonly #leaderships = new Map<number, Leadership>();
   /** By node and term: its granted vote, or its own request for votes. */
   readonly #votes = new Map<string, Line>();
+  /** By candidate and term: the nodes whose votes have reached it. */
+  readonly #voters = new Map<string, Set<string>>();
   /** By node: its granted vote or accepted request with the highest term. */
   readonly #promises = new Map<string, Line>();
   /** The same, as it was at the node's last crash. */
@@ -57,9 +59,14 @@ export class Watch {
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
 
-  constructor(nodeCount: number, onLeader: (node: string, term: number) => void) {
+  constructor(nodeCount: number, journal: Journal) {
     this.#nodeCount = nodeCount;
-    this.#onLeader = onLeader;
+    this.#journal = journal;
+  }
+
+  /** The leaders so far, in the order of their terms. */
+  get leaders(): readonly string[] {
+    return [...this.#leaderships.values()].sort((a, b) => a.term - b.term).map(({ node }) => node);
   }
 
   /** @throws Breach */
@@ -73,10 +80,14 @@ export class Watch {
   }
 
   arrived(line: Line): void {
-    if (line.message.body.type !== 'AppendEntries') return;
+    const { src, dest, body } = line.message;
+    if (body.type === 'RequestVoteResult' && body['voteGranted']) {
+      remember(this.#voters, `${dest} ${termOf(line)}`, new Set<string>()).add(src);
+    }
+    if (body.type !== 'AppendEntries') return;
     const { prevLogIndex, entries } = requestOf(line);
     for (const [offset, { term }] of entries.entries()) {
-      this.#entries.get(`${prevLogIndex + 1 + offset} ${term}`)?.holders.add(line.message.dest);
+      this.#entries.get(`${prevLogIndex + 1 + offset} ${term}`)?.holders.add(dest);
     }
   }
 
@@ -135,7 +146,21 @@ export class Watch {
     const [node, term] = [line.message.src, termOf(line)];
     const leader = { node, term, first: line, log: new Map() };
     this.#leaderships.set(term, leader);
-    this.#onLeader(node, term);
+    this.#journal.event({
+      kind: 'remark',
+      atMs: line.atMs,
+      text: `${node} now leads term ${term}`,
+    });
+    const voters = new Set([node, ...(this.#voters.get(`${node} ${term}`) ?? [])]);
+    if (2 * voters.size <= this.#nodeCount) {
+      const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
+      const came = `it sent AppendEntries with only the votes of ${[...voters].join(' and ')}`;
+      const results = this.#journal.lines(
+        ({ message, arrivesMs }) =>
+          message.dest === node && message.body.type === 'RequestVoteResult' && arrivesMs !== null,
+      );
+      throw breach(rules.leader, expected, came, [...results.slice(-4), line]);
+    }
     const candidacy = this.#votes.get(`${node} ${term}`);
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
     for (const [index, commitment] of this.#committed) {

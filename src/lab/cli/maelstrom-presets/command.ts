@@ -41,7 +41,8 @@ export function commandOf(
   const flags = flagsOf(preset, selection);
   const machine = workload === 'lin-kv' ? [] : ['--machine', workload];
   const nodeArguments = [...machine, ...selection.nodeArguments];
-  const bin = join(repository, 'bin', workload === 'lin-kv' ? 'lin-kv' : 'raft-node');
+  const program = preset.program ?? (workload === 'lin-kv' ? 'lin-kv' : 'raft-node');
+  const bin = join(repository, 'bin', program);
   if (!existsSync(bin)) throw new UsageError(`the node program is missing: ${bin}`);
   const test = ['test', '-w', workload, '--bin', bin, ...flags];
   if (nodeArguments.length > 0) test.push('--', ...nodeArguments);

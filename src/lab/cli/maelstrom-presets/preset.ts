@@ -7,6 +7,8 @@ export interface Preset {
   readonly workload: string;
   /** Flags of `maelstrom test` but for the workload and the node program; words without spaces. */
   readonly flags: readonly string[];
+  /** The node program in `bin`, if it is not the one for the workload. */
+  readonly program?: string;
   readonly goals?: Goals;
   /** It demands total availability during partitions. */
   readonly isBeyondRaft?: boolean;

@@ -110,6 +110,14 @@ const highlights: readonly Preset[] = [
     '--node-count 3 --time-limit 60 --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 10 --test-count 10',
     'as that chapter ends: ten runs of a minute, one after the other',
   ),
+  {
+    ...linKv(
+      'short-raft',
+      '--node-count 5 --time-limit 60 --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 5',
+      'the short Raft of the course, with partitions',
+    ),
+    program: 'short-raft',
+  },
 ];
 
 const steady: readonly Preset[] = [

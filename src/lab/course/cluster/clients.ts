@@ -2,7 +2,7 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { isDefiniteCode } from '../../../maelstrom/errors.ts';
-import { checkHistory, minimize, showOperation, whyNot } from '../../checker/index.ts';
+import { checkHistory, minimize, whyNot } from '../../checker/index.ts';
 import { asCheckerHistory } from '../../testbed/checker-history.ts';
 import type { ClientOperation, Completion } from '../../testbed/client-operation.ts';
 import { History } from '../../testbed/history.ts';
@@ -72,12 +72,11 @@ export class Clients {
     const { keys } = checkHistory(asCheckerHistory(this.#history.events), strictly);
     const key = keys.find((it) => it.verdict === 'invalid');
     if (key === undefined) return;
-    const { history, counterexample } = minimize(key.history, key.counterexample, strictly);
-    const { operation } = counterexample;
+    const { operation, possible, refused } = key.counterexample;
+    const { history } = minimize(key.history, key.counterexample, strictly);
     const expected = `answers for key ${history.key} that one copy of the store could have given`;
-    const why = whyNot(key.counterexample.operation, key.counterexample.possible);
-    const came = `c${key.counterexample.operation.process}'s ${showOperation(key.counterexample.operation)} fits no order of the requests. ${why.slice(0, -1)}`;
-    const involved = [...key.counterexample.refused, ...history.operations, operation];
+    const came = `the answer to the ${operation.f} of c${operation.process} fits no order of the requests. ${whyNot(operation, possible)}`;
+    const involved = [...refused, ...history.operations, operation];
     const evidence = involved.flatMap(({ process }) => {
       const call = this.#calls.get(`c${process}`);
       return call === undefined ? [] : this.#wayOf(call);

@@ -156,8 +156,12 @@ export class Cluster {
   }
 
   endFaults(): void {
-    this.heal();
+    const isCalm = this.#weather === 'calm' && !this.#network.isPartitioned;
+    const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
+    if (!isCalm || !isAwake) this.remark('all faults end');
+    this.#weather = 'calm';
     this.setWeather('calm', 0);
+    this.#network.heal();
     this.#trap = null;
     for (const member of this.#members) member.asleepUntilMs = 0;
   }
@@ -168,7 +172,9 @@ export class Cluster {
 
   story({ evidence }: Breach): Happening[] {
     // These were on their way when the run ended. They must not look lost.
-    for (const line of this.#inFlight) line.arrivesMs ??= this.nowMs + tickMs;
+    for (const line of this.#inFlight) {
+      if (this.#member(line.message.dest)?.isUp) line.arrivesMs ??= this.nowMs + tickMs;
+    }
     return this.journal.story(evidence);
   }
 
@@ -202,7 +208,7 @@ export class Cluster {
       if (this.nowMs > tickMs)
         this.journal.event({ kind: 'restart', atMs: this.nowMs, node: name });
     }
-    for (const line of member.inbox) line.arrivesMs ??= this.nowMs;
+    for (const line of member.inbox) this.journal.arrive(line, this.nowMs);
     try {
       const { output, read } = await member.turn(this.nowMs);
       this.work += read;
@@ -213,11 +219,7 @@ export class Cluster {
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
       this.remark(`${name} fails`);
-      const got = this.journal.lines((it) => it.message.dest === name && it.arrivesMs !== null);
-      throw new Breach(
-        error,
-        got.sort((a, b) => Number(a.arrivesMs) - Number(b.arrivesMs)).slice(-5),
-      );
+      throw new Breach(error, this.journal.arrivals(name).slice(-5));
     }
   }
 

@@ -38,6 +38,23 @@ export class Journal {
     return line;
   }
 
+  /** A second arrival becomes a line of its own, so that a story can show the duplicate. */
+  arrive(line: Line, atMs: number): void {
+    if (line.arrivesMs === null) line.arrivesMs = atMs;
+    else
+      this.#happenings.splice(this.#happenings.lastIndexOf(line) + 1, 0, {
+        ...line,
+        arrivesMs: atMs,
+      });
+  }
+
+  /** The lines that have reached a node and match, in the order of their arrival. */
+  arrivals(node: string, matches: (line: Line) => boolean = () => true): Line[] {
+    return this.lines(
+      (it) => it.message.dest === node && it.arrivesMs !== null && matches(it),
+    ).sort((a, b) => Number(a.arrivesMs) - Number(b.arrivesMs));
+  }
+
   event(happening: Happening): void {
     this.#happenings.push(happening);
     this.#background.push(happening);

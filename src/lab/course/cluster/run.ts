@@ -100,7 +100,6 @@ function nodeOf({ names, leaders }: Cluster, target: Target): string {
  */
 async function recover(cluster: Cluster): Promise<void> {
   cluster.endFaults();
-  cluster.remark('from now on all nodes run, and the network is reliable');
   let value = 1000;
   const read = (key: number) => (): Command => ({ type: 'read', key });
   const write = (): Command => ({ type: 'write', key: 0, value: ++value });
@@ -109,6 +108,7 @@ async function recover(cluster: Cluster): Promise<void> {
     await serve(cluster, node, key === undefined ? write : read(key));
   }
   const heir = nodeOf(cluster, 0);
+  cluster.remark('as in every run, the last leader is stopped, and the others must go on');
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
   for (const draw of [write, ...keys.map(read)]) await serve(cluster, heir, draw);
 }

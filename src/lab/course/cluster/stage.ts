@@ -12,11 +12,13 @@ export interface Seeds {
   readonly to: number;
 }
 
-export const defaultSeeds: Seeds = { from: 1, to: 12 };
+/** Some fifteen seconds for a Python program. */
+const defaultSeeds: Seeds = { from: 1, to: 12 };
 
-/** Some ten seconds for a Python program. Work is counted, not timed, so that the result repeats. */
-const maxShrinkingWork = 120_000;
+/** Little more than a passing check costs. Work is counted, not timed, so that the result repeats. */
+const maxShrinkingWork = 100_000;
 
+/** Stage 12, with one run for each of these seeds. */
 export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
   return {
     number: 12,

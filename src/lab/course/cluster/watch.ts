@@ -155,11 +155,8 @@ export class Watch {
     if (2 * voters.size <= this.#nodeCount) {
       const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
       const came = `it sent AppendEntries with only the votes of ${[...voters].join(' and ')}`;
-      const results = this.#journal.lines(
-        ({ message, arrivesMs }) =>
-          message.dest === node && message.body.type === 'RequestVoteResult' && arrivesMs !== null,
-      );
-      throw breach(rules.leader, expected, came, [...results.slice(-4), line]);
+      const results = this.#journal.arrivals(node, (it) => isOfType(it, 'RequestVoteResult'));
+      throw breach(rules.leader, expected, came, [...results.slice(1 - this.#nodeCount), line]);
     }
     const candidacy = this.#votes.get(`${node} ${term}`);
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
@@ -206,14 +203,32 @@ export class Watch {
     if (2 * holders.size > this.#nodeCount) return;
     const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
     const came = `it sent leaderCommit ${requestOf(line).leaderCommit} when the entry had reached only ${[...holders].join(' and ')}`;
-    throw breach(rules.majority, expected, came, [slot.line, line]);
+    const results = this.#journal.arrivals(by.node, (it) => isOfType(it, 'AppendEntriesResult'));
+    throw breach(rules.majority, expected, came, [
+      slot.line,
+      ...results.slice(1 - this.#nodeCount),
+      line,
+    ]);
   }
 
   #lost(index: number, known: Commitment, leader: Leadership, came: string, line: Line): Breach {
     const expected =
       `that ${leader.node}, the leader of term ${leader.term}, has the entry of term ${known.slot.term} ` +
       `at index ${index}, which ${known.by.node} has committed in term ${known.by.term}`;
-    const evidence = [known.slot.line, known.line, ...this.#votesIn(leader.term), line];
+    const votes = this.#votesIn(leader.term);
+    // For each voter: how it got the entry, and the last request before its vote, which may have taken it away.
+    const logs = votes.flatMap(({ message, atMs }) => {
+      const got = this.#journal.arrivals(
+        message.src,
+        (it) => isOfType(it, 'AppendEntries') && Number(it.arrivesMs) <= atMs,
+      );
+      const first = got.find((it) => {
+        const { prevLogIndex, entries } = requestOf(it);
+        return entries[index - prevLogIndex - 1]?.term === known.slot.term;
+      });
+      return first === undefined ? [] : [first, ...got.slice(-1)];
+    });
+    const evidence = [...logs, known.slot.line, known.line, ...votes, line];
     return breach(rules.committed, expected, came, evidence);
   }
 
@@ -226,6 +241,10 @@ export class Watch {
 export function showCommand(command: unknown): string {
   if (command === null || command === undefined) return 'no command';
   return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
+}
+
+function isOfType(line: Line, type: string): boolean {
+  return line.message.body.type === type;
 }
 
 function requestOf(line: Line): AppendEntries {

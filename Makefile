@@ -5,7 +5,7 @@ SOURCES := $(shell find src test examples -name node_modules -prune -o -name '*.
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
 
-.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum bench profile bench-storage torture clean
+.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison bench profile bench-storage torture clean
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 22
@@ -94,6 +94,9 @@ exploration: build ## write the table of docs/simulation.md anew: how many state
 
 museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000
 	node dist/test/museum/run.js --write --seeds $(or $(SEEDS),1000)
+
+course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
+	node dist/test/lab/course/compare.js $(ARGS)
 
 bench: build ## measure everything, some 25 minutes, and write docs/benchmarks.md; ARGS='core loop'
 	node dist/test/benchmarks/run.js $(ARGS)

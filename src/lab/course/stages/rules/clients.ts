@@ -1,0 +1,224 @@
+/** The rules for answers to clients: stages 1 and 8 to 10. */
+
+import type { StageRule } from './rule.ts';
+
+export const answerClients: StageRule = {
+  name: 'answer-clients',
+  stage: 1,
+  text: "A node answers each request of a client, with the request's `msg_id` as `in_reply_to`.",
+  harm: 'The client waits until it gives up, and does not know what has happened.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'Does every path end with an answer to the sender, also for a key that has no value?',
+    'A cluster of one gets no message from any peer. It has to win its election and commit its entries without one.',
+  ],
+};
+
+export const answerOnce: StageRule = {
+  name: 'answer-once',
+  stage: 1,
+  text: 'A node answers a request once.',
+  harm: 'The client gets two answers, and cannot know which is true.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'Does your code go on after it has sent an error?',
+    'Forget a waiting request when you answer it.',
+  ],
+};
+
+export const keyValueStore: StageRule = {
+  name: 'key-value-store',
+  stage: 1,
+  text: '`read`, `write` and `cas` work on one map. A key without a value gives error 20, and a `cas` from another value error 22.',
+  harm: 'Clients read values that nobody wrote, or lose an update.',
+  paper: '§2',
+  guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
+  hints: [
+    'Check first whether the key has a value. 0 is a value, and so is the empty string.',
+    'A `cas` that fails changes nothing. One that succeeds stores `to`.',
+  ],
+};
+
+export const answerAfterCommit: StageRule = {
+  name: 'answer-after-commit',
+  stage: 8,
+  text: 'A leader tells a client the result of a command only when its entry is committed.',
+  harm: 'The next leader may lack the entry, and the client relies on a write that is gone.',
+  paper: '§5.3',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'Keep the request, by the index of its entry, and answer when you apply that index.',
+    'A `cas` is decided there, too, and not when it arrives.',
+  ],
+};
+
+export const applyInOrder: StageRule = {
+  name: 'apply-in-order',
+  stage: 8,
+  text: 'A node applies every committed entry once, in the order of the log, and gives each client the result of its own entry.',
+  harm: "The nodes' maps differ, so a client's write vanishes when the leader changes.",
+  paper: '§5.3',
+  guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
+  hints: [
+    '`commitIndex` may jump over several entries. Apply each, also those for which no client waits, and skip no-ops.',
+    'Change the map nowhere else, and not when you append. Entry `lastApplied` is already applied.',
+  ],
+};
+
+export const forwardToLeader: StageRule = {
+  name: 'forward-to-leader',
+  stage: 9,
+  text: "A follower forwards a client's request to the leader of its current term.",
+  harm: 'Clients that talk to a follower are never served.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'Remember `leaderId` of each AppendEntries whose term you accept, also if its entries do not fit.',
+    'Send the same body on, with a `msg_id` of your own. Do not append the command, and do not answer it yourself.',
+  ],
+};
+
+export const relayAnswers: StageRule = {
+  name: 'relay-answers',
+  stage: 9,
+  text: 'A follower passes each answer of the leader, also an error, to the client that has asked.',
+  harm: "A client gets no answer, or that of another client's request.",
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'Different clients use the same `msg_id`s, and answers may come in any order.',
+    "Remember the client and its `msg_id` under the `msg_id` of your copy. Put the client's back as `in_reply_to`.",
+  ],
+};
+
+export const serveForwarded: StageRule = {
+  name: 'serve-forwarded',
+  stage: 9,
+  text: 'A leader treats a forwarded request like any other, and answers the node that sent it.',
+  harm: 'Clients that talk to a follower are never served.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    'A request of a client may come from a peer.',
+    'Such a request has no term. Tell messages apart by their type, and not by their sender.',
+  ],
+};
+
+export const answerWithoutLeader: StageRule = {
+  name: 'answer-without-leader',
+  stage: 9,
+  text: 'A node that knows no leader answers with error 11, or keeps the request until it knows one.',
+  harm: 'The client waits until it gives up, and cannot know that nothing has happened.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
+  hints: [
+    'What does your code do with a request while `leaderId` is empty?',
+    'If you keep requests, hand them on when you hear a leader, and when you become one.',
+  ],
+};
+
+export const answerOwnEntry: StageRule = {
+  name: 'answer-own-entry',
+  stage: 9,
+  text: 'A client gets a result only if its own entry is committed, not another at the same index.',
+  harm: 'The client is told that its write has succeeded, but the write is gone.',
+  paper: '§8',
+  guide: 'guide/04-commitment.md#who-learns-of-it',
+  hints: [
+    'You were deposed while this client waited. Whose entry is at its index now?',
+    'Remember the term with each waiting request, and compare it with that of the entry that you apply.',
+  ],
+};
+
+export const definiteMeansNever: StageRule = {
+  name: 'definite-means-never',
+  stage: 9,
+  text: 'Error 11 is only for a command that has not happened and never will.',
+  harm: 'The client believes that its write has failed, and then others read it.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
+  hints: [
+    'Once a command has left your node, another leader may commit it, even if you have deleted your copy.',
+    'When you are deposed, or a forwarded request times out, send error 13 or nothing.',
+  ],
+};
+
+export const submitOnce: StageRule = {
+  name: 'submit-once',
+  stage: 9,
+  text: 'A node hands a command to the cluster once.',
+  harm: 'The command is applied twice, and the second time overwrites a later write.',
+  paper: '§8',
+  guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
+  hints: [
+    'No answer does not mean that nothing has happened.',
+    'Do not forward a request that you have already forwarded or appended, not even to a new leader.',
+  ],
+};
+
+export const answerReads: StageRule = {
+  name: 'answer-reads',
+  stage: 10,
+  text: 'A leader that reaches a majority answers reads, also when nobody writes.',
+  harm: 'A client that only reads waits for ever.',
+  paper: '§8',
+  guide: 'guide/05-reads.md#read-index',
+  hints: [
+    'What does this read wait for, and what makes that happen?',
+    "A read index needs a committed entry of your term. Without a client's write, only a no-op gives you one.",
+  ],
+};
+
+export const readCommittedOnly: StageRule = {
+  name: 'read-committed-only',
+  stage: 10,
+  text: 'A read returns only what is committed.',
+  harm: 'A client sees a write that a later leader erases.',
+  paper: '§8',
+  guide: 'guide/05-reads.md#what-a-read-must-see',
+  hints: [
+    'Is the value from the map, or from an entry that is only appended?',
+    'Change the map only when you apply a committed entry.',
+  ],
+};
+
+export const noFollowerReads: StageRule = {
+  name: 'no-follower-reads',
+  stage: 10,
+  text: 'A follower does not answer a read from its own map.',
+  harm: 'A client misses a write that was acknowledged before it asked.',
+  paper: '§8',
+  guide: 'guide/05-reads.md#what-a-read-must-see',
+  hints: [
+    'The leader needs only a majority. You may not be a part of it.',
+    'Forward a read like a write, also if your map has no such key.',
+  ],
+};
+
+export const confirmLeadership: StageRule = {
+  name: 'confirm-leadership',
+  stage: 10,
+  text: 'A leader answers from its map only after a majority has confirmed that it still led when the request came.',
+  harm: 'A deposed leader that is cut off returns old values, while the new leader acknowledges writes.',
+  paper: '§8',
+  guide: 'guide/05-reads.md#wrong-way-1-a-node-that-believes-it-leads-answers-at-once',
+  hints: [
+    'Nothing tells a leader that it was deposed. The simplest cure is to put reads through the log.',
+    'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key" and a failed `cas` must wait, too.',
+  ],
+};
+
+export const newLeaderReads: StageRule = {
+  name: 'new-leader-reads',
+  stage: 10,
+  text: 'A new leader answers no read before it has committed an entry of its own term.',
+  harm: 'A client misses a write that the previous leader has acknowledged.',
+  paper: '§8',
+  guide: 'guide/05-reads.md#wrong-way-2-a-new-leader-answers-at-once',
+  hints: [
+    'You have every committed entry. Do you know which of your entries are committed?',
+    'Put reads through the log, or keep them until your no-op is committed and applied.',
+  ],
+};

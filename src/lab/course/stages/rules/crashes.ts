@@ -1,0 +1,81 @@
+/** The rules of what must be on disk: stage 11. */
+
+import type { StageRule } from './rule.ts';
+
+export const saveTerm: StageRule = {
+  name: 'save-term',
+  stage: 11,
+  text: 'A node saves its term whenever that changes, and has it again after a restart.',
+  harm: 'It accepts a deposed leader, which overwrites acknowledged writes.',
+  paper: '§5.1',
+  guide: 'guide/08-durability.md#three-promises',
+  hints: [
+    'Find every place that changes `currentTerm`: requests, results, and your own elections.',
+    'Read it from `saved` at `init`, after you have set the defaults.',
+  ],
+};
+
+export const saveVote: StageRule = {
+  name: 'save-vote',
+  stage: 11,
+  text: 'A node saves its vote, also one for itself, and has it again after a restart.',
+  harm: "It votes twice in a term. Two leaders then overwrite each other's writes.",
+  paper: '§5.2',
+  guide: 'guide/08-durability.md#a-vote',
+  hints: [
+    'The vote can change while the term stays the same.',
+    'Save it in the handler of RequestVote and when you campaign. Do not clear it at a restart.',
+  ],
+};
+
+export const saveLog: StageRule = {
+  name: 'save-log',
+  stage: 11,
+  text: 'A node saves every change of its log, as follower and as leader, and has the log again after a restart.',
+  harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
+  paper: '§5.3',
+  guide: 'guide/08-durability.md#three-promises',
+  hints: [
+    'Find every place that appends or deletes entries. A log can change without getting longer.',
+    'A leader counts itself, so it saves its entry before it commits it. That holds in a cluster of one, too.',
+  ],
+};
+
+export const saveBeforeSending: StageRule = {
+  name: 'save-before-sending',
+  stage: 11,
+  text: 'A node saves a change before it sends a message that depends on it.',
+  harm: 'A crash between the two makes the node break a promise: it votes twice, or loses an acknowledged write.',
+  paper: '§5.2',
+  guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
+  hints: [
+    'The grader kills the process right after a line. Which of your lines comes first?',
+    'If you save at the end of a handler, hold its messages back until then.',
+  ],
+};
+
+export const saveTogether: StageRule = {
+  name: 'save-together',
+  stage: 11,
+  text: 'Every `save` leaves a state on disk in which the node keeps all its promises.',
+  harm: 'A crash between two saves makes the node vote twice, or lose an acknowledged write.',
+  paper: '§5.2',
+  guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
+  hints: [
+    'The grader has killed the process between two of your saves. What is on disk then?',
+    'Put the term and the vote into one `save`, and the log only as it is after the whole change.',
+  ],
+};
+
+export const rebuildState: StageRule = {
+  name: 'rebuild-state',
+  stage: 11,
+  text: 'After a restart, a node applies its committed entries again, from the first.',
+  harm: 'Its map lacks writes, or has some that were never committed. Clients see that when it leads.',
+  paper: '§5.3',
+  guide: 'guide/08-durability.md#what-need-not-wait',
+  hints: [
+    'The map is empty after a restart. What must `lastApplied` be then?',
+    'Do not apply the saved log at `init`: its end may not be committed. Wait until you learn `commitIndex`.',
+  ],
+};

@@ -1,0 +1,351 @@
+/** The rules of terms, votes, elections and heartbeats: stages 2 to 4. */
+
+import type { StageRule } from './rule.ts';
+
+export const answerRequests: StageRule = {
+  name: 'answer-requests',
+  stage: 2,
+  text: 'A node answers every request of a peer, also when it refuses.',
+  harm: 'The sender cannot tell a refusal from a lost message. It never learns the later term, and clients wait for it.',
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'Follow each path through your handler. Does every one end with an answer?',
+    "The answer goes to the sender of the request, and its `in_reply_to` is the request's `msg_id`.",
+  ],
+};
+
+export const adoptHigherTerm: StageRule = {
+  name: 'adopt-higher-term',
+  stage: 2,
+  text: 'A node that sees a later term adopts it at once, whether it then accepts the message or not.',
+  harm: 'The node stays in a term that is over. It accepts a deposed leader, and acknowledges writes that get lost.',
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'Compare the terms before you look at anything else in the message.',
+    'Take the term of the message as it is: it may be several terms ahead. Build the answer after that.',
+  ],
+};
+
+export const refuseStaleTerm: StageRule = {
+  name: 'refuse-stale-term',
+  stage: 2,
+  text: 'A node refuses its vote to a candidate of an earlier term.',
+  harm: "The node has forgotten its vote of that term. A second one can elect a second leader, and the two overwrite each other's writes.",
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    "Three cases differ: the request's term is later than yours, equal, or earlier.",
+    'An earlier term is refused even if your vote is free, or if you have voted for this candidate.',
+  ],
+};
+
+export const termsNeverDecrease: StageRule = {
+  name: 'terms-never-decrease',
+  stage: 2,
+  text: "Every message carries the sender's current term, and that never decreases.",
+  harm: "A node that is behind never learns it, or a node votes again in an old term. Two leaders then lose each other's writes.",
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'Look at each place that sets `currentTerm`. Can the new value be smaller?',
+    'A refusal carries your own term, and not that of the request.',
+  ],
+};
+
+export const grantVote: StageRule = {
+  name: 'grant-vote',
+  stage: 2,
+  text: 'A node grants its vote to the first candidate that asks in a term.',
+  harm: 'No candidate wins, so no client is served.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'What is `votedFor` before the first vote, and does your condition accept that value?',
+    'Two empty logs are equally up to date.',
+  ],
+};
+
+export const oneVotePerTerm: StageRule = {
+  name: 'one-vote-per-term',
+  stage: 2,
+  text: 'A node votes for at most one candidate in a term.',
+  harm: 'Two candidates win the same term. They put different commands at one index, and an acknowledged write gets lost.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  hints: [
+    'Do you record the vote when you grant it, and look at the record before you grant one?',
+    'Only a later term frees the vote. A message of the same term does not, and neither does a change of role.',
+  ],
+};
+
+export const repeatVote: StageRule = {
+  name: 'repeat-vote',
+  stage: 2,
+  text: "A candidate that has a node's vote gets it again when it asks again in that term.",
+  harm: 'One lost answer can cost a whole election, while clients wait.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  hints: [
+    'The first answer may have been lost. Is a second vote for the same candidate a second vote?',
+    'Read step 2 of RequestVote in Figure 2: it accepts two values of `votedFor`.',
+  ],
+};
+
+export const newTermNewVote: StageRule = {
+  name: 'new-term-new-vote',
+  stage: 2,
+  text: "A vote holds for one term. In a later term the node's vote is free again.",
+  harm: 'After one split vote nobody can win again, and no client is served.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'What else must change when `currentTerm` changes?',
+    'Adopt the term and clear the vote first. Decide on the request afterwards.',
+  ],
+};
+
+export const electionTimeout: StageRule = {
+  name: 'election-timeout',
+  stage: 3,
+  text: 'A follower or candidate begins an election when it has heard no leader for its timeout of 150 to 2,000 ms.',
+  harm: 'Without elections a dead leader is never replaced. With too many, no leader lasts. Either way clients wait.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    "Compare a deadline with `now` at each tick. `now` is in milliseconds, and the grader's clock is the only one that runs.",
+    'The timer runs for followers and for candidates, also for a deposed leader. An election restarts it.',
+  ],
+};
+
+export const campaignInNewTerm: StageRule = {
+  name: 'campaign-in-new-term',
+  stage: 3,
+  text: 'Each election has a new term, later than any that the candidate has been in.',
+  harm: 'The votes of the old term are spent, so the election fails, or makes a second leader of that term.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'What does a candidate do first, before it votes for itself?',
+    'A candidate that times out begins a whole new election. Build the request after you have raised the term.',
+  ],
+};
+
+export const askEveryone: StageRule = {
+  name: 'ask-everyone',
+  stage: 3,
+  text: 'A candidate sends RequestVote, in its own name, to every other node.',
+  harm: 'If the few that it asks are down, a healthy majority elects nobody, and clients wait.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'The peers are all of `node_ids` but your own `node_id`.',
+    'Send all requests at once. Do not wait for one answer before you ask the next node.',
+  ],
+};
+
+export const randomTimeouts: StageRule = {
+  name: 'random-timeouts',
+  stage: 3,
+  text: 'A node draws a new random timeout each time, and different nodes draw different ones.',
+  harm: 'Candidates that split the vote once split it again and again, and no client is served.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'Where do you draw the timeout: once, or whenever the timer restarts?',
+    'Seed your generator once, with `seed` of `init`. Spread the timeouts over many ticks.',
+  ],
+};
+
+export const voteForYourself: StageRule = {
+  name: 'vote-for-yourself',
+  stage: 3,
+  text: 'A candidate votes for itself, and so for nobody else in that term.',
+  harm: "Its vote counts twice, so two nodes can win one term and overwrite each other's writes.",
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  hints: [
+    'You count your own vote. Do you also record it?',
+    'Set `votedFor` after you have entered the new term, because entering a term clears it.',
+  ],
+};
+
+export const winByMajority: StageRule = {
+  name: 'win-by-majority',
+  stage: 3,
+  text: 'A candidate leads only when more than half of all nodes have granted it their vote.',
+  harm: 'Both sides of a partition elect a leader, and the writes of one side get lost.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  hints: [
+    'Work out your threshold for 3, 4 and 5 nodes. It must be 2, 3 and 3, with your own vote.',
+    'Count against all nodes, not against the peers or those that have answered. A refusal is no vote.',
+  ],
+};
+
+export const countVotersOnce: StageRule = {
+  name: 'count-voters-once',
+  stage: 3,
+  text: 'A vote counts once, however often it arrives.',
+  harm: "A candidate wins with a minority. Two leaders of one term then overwrite each other's writes.",
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
+  hints: ['The network may deliver a message twice.', 'A counter cannot tell who has voted.'],
+};
+
+export const countCurrentVotes: StageRule = {
+  name: 'count-current-votes',
+  stage: 3,
+  text: 'Only votes of the current term count.',
+  harm: "A node that has voted for a rival in this term is counted, too. Two leaders then overwrite each other's writes.",
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#2-a-vote-that-comes-late',
+  hints: [
+    'A result may arrive after its election is over. How can you tell?',
+    "Compare the result's term with yours, and begin each election with no vote but your own.",
+  ],
+};
+
+export const announceVictory: StageRule = {
+  name: 'announce-victory',
+  stage: 3,
+  text: 'A candidate with the votes of a majority leads, and at once sends AppendEntries to every other node.',
+  harm: 'The others time out and depose the winner, or nobody ever wins. Clients wait.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'Count your own vote, and do not wait for nodes that have not answered.',
+    "A new leader's first AppendEntries needs no entries, and does not wait for a timer.",
+  ],
+};
+
+export const stepDown: StageRule = {
+  name: 'step-down',
+  stage: 3,
+  text: 'A candidate that sees a later term, in a request or in a result, becomes a follower.',
+  harm: 'It leads a term that is over, or one that it has not won, and overwrites the writes of the real leader.',
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'Results carry a term, too. Do you look at it?',
+    'A later term changes three things: the term, the vote and the role. A follower counts no votes.',
+  ],
+};
+
+export const voteRestartsTimer: StageRule = {
+  name: 'vote-restarts-timer',
+  stage: 3,
+  text: 'A node restarts its election timer when it grants a vote.',
+  harm: 'It campaigns against the node that it has just elected, and clients wait for another election.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'Figure 2 names two events that keep a follower from becoming a candidate.',
+    'The new deadline counts from now, and is at least 150 ms away.',
+  ],
+};
+
+export const refusalKeepsTimer: StageRule = {
+  name: 'refusal-keeps-timer',
+  stage: 3,
+  text: 'A node does not restart its election timer for a candidate that it refuses, or for a deposed leader.',
+  harm: 'A node that cannot win keeps the others from campaigning, and no client is served.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'List the places that restart your timer. Is one of them reached before you know whether you accept the message?',
+    'A follower restarts it for a vote that it grants, and for the leader of its term. A later term alone is no reason.',
+  ],
+};
+
+export const sendHeartbeats: StageRule = {
+  name: 'send-heartbeats',
+  stage: 4,
+  text: 'A leader sends AppendEntries to every follower at least every 100 ms, also when it has nothing to say.',
+  harm: 'Followers take the silence for a crash and begin elections, while clients wait.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'A leader needs a deadline of its own, which is much shorter than the election timeout.',
+    'Set it again after each round, and send also to a follower that does not answer.',
+  ],
+};
+
+export const leaderKeepsLeading: StageRule = {
+  name: 'leader-keeps-leading',
+  stage: 4,
+  text: 'A leader that reaches a majority keeps its office until it sees a later term.',
+  harm: 'A healthy cluster holds election after election, and requests fail in each.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'Which roles have an election timer?',
+    'A late vote or a message of an earlier term changes nothing for a leader.',
+  ],
+};
+
+export const acceptLeader: StageRule = {
+  name: 'accept-leader',
+  stage: 4,
+  text: 'A node accepts the leader of its own or a later term, whomever it has voted for.',
+  harm: 'The leader cannot use this follower. With a few of them, no write is committed.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'Only an earlier term is stale. An equal one is not.',
+    'Index 0 with term 0 stands for the place before the first entry. Every log has it, also an empty one.',
+  ],
+};
+
+export const heartbeatRestartsTimer: StageRule = {
+  name: 'heartbeat-restarts-timer',
+  stage: 4,
+  text: 'Every AppendEntries of the current leader restarts the election timer, even one that the log makes the node refuse.',
+  harm: 'The node deposes a healthy leader, and clients wait for an election.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'Which paths through your handler reach the line that restarts the timer?',
+    'Restart it right after the check of the term, before you look at the log or at `entries`.',
+  ],
+};
+
+export const refuseStaleLeader: StageRule = {
+  name: 'refuse-stale-leader',
+  stage: 4,
+  text: 'A node refuses AppendEntries of an earlier term, and changes nothing because of it.',
+  harm: 'A deposed leader gets a majority, and overwrites writes that the new leader has acknowledged.',
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'This is step 1 of AppendEntries in Figure 2.',
+    'Answer with `success: false` and your own term, and return before you touch the log.',
+  ],
+};
+
+export const candidateYields: StageRule = {
+  name: 'candidate-yields',
+  stage: 4,
+  text: 'A candidate that hears the leader of its own term becomes a follower.',
+  harm: 'It goes on campaigning against the winner, or leads beside it. Clients wait, or lose writes.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#an-election',
+  hints: [
+    'The term is equal here, so your code for a later term does not run.',
+    'Change the role, and keep `votedFor`. Votes that arrive afterwards do not count.',
+  ],
+};
+
+export const leaderStepsDown: StageRule = {
+  name: 'leader-steps-down',
+  stage: 4,
+  text: 'A leader that sees a later term, in a request or in a result, becomes a follower.',
+  harm: 'It acts as the leader of a term that it has not won, and overwrites the writes of the real leader.',
+  paper: '§5.1',
+  guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
+  hints: [
+    'Look at the term of every result, before you look at `success`.',
+    'A later term changes the role, too. Does your heartbeat look at the role?',
+  ],
+};

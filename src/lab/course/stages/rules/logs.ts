@@ -1,0 +1,286 @@
+/** The rules of the log and of commitment: stages 5 to 8. */
+
+import type { StageRule } from './rule.ts';
+
+export const consistencyCheck: StageRule = {
+  name: 'consistency-check',
+  stage: 5,
+  text: 'A follower refuses AppendEntries unless it has an entry of `prevLogTerm` at `prevLogIndex`.',
+  harm: 'The leader believes that the logs agree. The nodes apply different commands, and clients see writes come and go.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  hints: [
+    'There are two reasons to refuse: the entry is missing, or it has another term. Both hold for heartbeats, too.',
+    'Indexes begin at 1. If your list begins at 0, entry `prevLogIndex` is one place earlier.',
+  ],
+};
+
+export const storeEntries: StageRule = {
+  name: 'store-entries',
+  stage: 5,
+  text: 'A follower stores the entries that it accepts, behind `prevLogIndex`, and accepts a request that matches its log.',
+  harm: 'The leader counts a copy that does not exist, or cannot make one. A write gets lost, or is never answered.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  hints: [
+    "Store all of `entries`, each with its own term, which may be earlier than the request's.",
+    'Indexes begin at 1. `prevLogIndex` may name any entry of your log, not only the last.',
+  ],
+};
+
+export const storeOnce: StageRule = {
+  name: 'store-once',
+  stage: 5,
+  text: 'A follower does not append an entry that it already has.',
+  harm: 'The command stands at two indexes on this node, so it is applied twice, and the nodes differ.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'A request may arrive twice, or overlap an earlier one.',
+    'The place of an entry follows from `prevLogIndex`, and not from the length of your log.',
+  ],
+};
+
+export const replicateCommands: StageRule = {
+  name: 'replicate-commands',
+  stage: 5,
+  text: 'A leader appends each command as an entry of its term, and sends it to every follower.',
+  harm: 'The command never reaches a majority, and its client gets no answer.',
+  paper: '§5.3',
+  guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
+  hints: [
+    "An entry is `{term, command}`, with your current term and the body of the client's request.",
+    'Send each follower the entries from its `nextIndex` on, and move that when it reports success.',
+  ],
+};
+
+export const describeOwnLog: StageRule = {
+  name: 'describe-own-log',
+  stage: 5,
+  text: "`prevLogIndex` and `prevLogTerm` name the leader's entry just before `entries`.",
+  harm: 'Followers refuse for ever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  hints: [
+    "Both follow from this follower's `nextIndex`. `prevLogTerm` is the term of that entry, and not your current term.",
+    'Indexes begin at 1. `nextIndex` stays between 1 and your last index + 1, and is set again when you win.',
+  ],
+};
+
+export const leaderAppendOnly: StageRule = {
+  name: 'leader-append-only',
+  stage: 5,
+  text: 'A leader never changes or deletes an entry of its log, and sends each as it was stored.',
+  harm: 'One index and term stand for two commands, so the consistency check misses a difference, and the nodes diverge.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#two-entries-that-are-the-same-entry',
+  hints: [
+    "An old entry keeps its term for ever, on a follower and in a later leader's messages.",
+    'Is this entry the one that you stored at this index as a follower? Check the bounds of your slices.',
+  ],
+};
+
+export const resendLostEntries: StageRule = {
+  name: 'resend-lost-entries',
+  stage: 5,
+  text: 'A leader sends entries again until the follower has acknowledged them.',
+  harm: 'One lost message leaves a follower behind for ever. After a few, no write is committed.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'What do you send this follower at the next heartbeat, if no result has come?',
+    'Move `nextIndex` behind the entries of the request that succeeded, not to the end of your log. If you move it when you send, a refusal must move it back.',
+  ],
+};
+
+export const advertiseLastEntry: StageRule = {
+  name: 'advertise-last-entry',
+  stage: 5,
+  text: "RequestVote carries the index and the term of the candidate's last entry.",
+  harm: 'Voters compare a log that does not exist. A candidate wins without an acknowledged write and erases it, or nobody wins.',
+  paper: '§5.4.1',
+  guide: 'guide/02-terms-and-elections.md#who-may-win',
+  hints: [
+    '`lastLogTerm` is the term of an entry, and not your current term.',
+    'Indexes begin at 1, so `lastLogIndex` is the length of the log as it is now, committed or not.',
+  ],
+};
+
+export const deleteConflicts: StageRule = {
+  name: 'delete-conflicts',
+  stage: 6,
+  text: 'A follower deletes an entry that conflicts with a new one, and all that follow it.',
+  harm: 'Commands of a deposed leader stay in the log and are applied. Clients see writes that were never committed.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  hints: [
+    'Compare the term of each entry of the request with that of your entry at the same index.',
+    'At the first difference, cut the log there. Overwriting is not enough: the old entries behind the new ones must go, too.',
+  ],
+};
+
+export const deleteOnlyConflicts: StageRule = {
+  name: 'delete-only-conflicts',
+  stage: 6,
+  text: 'A follower deletes nothing unless it conflicts with an entry of the request.',
+  harm: 'The leader has counted the deleted entries. A write that it has acknowledged is no longer on a majority, and can get lost.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'A short request or a heartbeat may arrive after a longer one.',
+    'Do not cut the log at `prevLogIndex`, or at the end of the request. Cut only where two terms differ.',
+  ],
+};
+
+export const honestMatchIndex: StageRule = {
+  name: 'honest-match-index',
+  stage: 6,
+  text: "If a result has `matchIndex`, the follower's log agrees with the leader's up to there.",
+  harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
+  hints: [
+    'Your log may go on with entries of a deposed leader.',
+    'A request proves agreement only up to its own last entry.',
+  ],
+};
+
+export const backUp: StageRule = {
+  name: 'back-up',
+  stage: 6,
+  text: 'When a follower refuses, the leader tries an earlier index, until the logs agree and the follower has all entries.',
+  harm: 'The follower never catches up. With a few such followers, no write is committed.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#where-to-begin',
+  hints: [
+    'A refusal in your own term is about the log. What changes in your next request to this follower?',
+    'Each follower has its own `nextIndex`. It must be able to reach 1, and go no lower.',
+  ],
+};
+
+export const surviveLateResults: StageRule = {
+  name: 'survive-late-results',
+  stage: 6,
+  text: 'A leader brings every follower up to date, even if results come twice, late or out of order.',
+  harm: 'The leader loses track of a follower, which never catches up. With a few of them, no write is committed.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'What does your handler do if it gets the same result twice?',
+    'Set `nextIndex` from the request that a success answers, and do not add to it. No refusal takes it below 1.',
+  ],
+};
+
+export const electionRestriction: StageRule = {
+  name: 'election-restriction',
+  stage: 7,
+  text: 'A node refuses its vote to a candidate whose log is less up to date than its own.',
+  harm: 'A candidate wins without a committed entry, and erases an acknowledged write on all nodes.',
+  paper: '§5.4.1',
+  guide: 'guide/02-terms-and-elections.md#who-may-win',
+  hints: [
+    'Compare the terms of the last entries first. The lengths count only if these terms are equal.',
+    'Use the last entry that your log has now, committed or not.',
+  ],
+};
+
+export const voteForUpToDate: StageRule = {
+  name: 'vote-for-up-to-date',
+  stage: 7,
+  text: 'A node grants its free vote to a candidate whose log is at least as up to date as its own.',
+  harm: 'The only nodes that could win are refused, and no client is served.',
+  paper: '§5.4.1',
+  guide: 'guide/02-terms-and-elections.md#who-may-win',
+  hints: [
+    'A shorter log is more up to date if its last term is later. An equal log is good enough.',
+    'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`.',
+  ],
+};
+
+export const refusalKeepsVote: StageRule = {
+  name: 'refusal-keeps-vote',
+  stage: 7,
+  text: 'A node that refuses a candidate can still vote for another in that term.',
+  harm: 'A candidate that cannot win spoils the election for one that can, and clients wait.',
+  paper: '§5.2',
+  guide: 'guide/02-terms-and-elections.md#who-may-win',
+  hints: ['When do you set `votedFor`?', 'Set it only after both conditions have held.'],
+};
+
+export const commitByMajority: StageRule = {
+  name: 'commit-by-majority',
+  stage: 8,
+  text: 'A leader commits an entry only when more than half of all nodes have acknowledged it.',
+  harm: 'A leader can be elected without the entry, and erases a write that a client was told had succeeded.',
+  paper: '§5.3',
+  guide: 'guide/04-commitment.md#the-rule',
+  hints: [
+    'Count the nodes whose `matchIndex` reaches the index, and yourself. Of 4 or 5 nodes you need 3.',
+    '`matchIndex` begins at 0, and only a success raises it. Counting results counts a duplicate twice.',
+  ],
+};
+
+export const matchWhatWasSent: StageRule = {
+  name: 'match-what-was-sent',
+  stage: 8,
+  text: 'A success acknowledges the entries of the request that it answers, and no later ones.',
+  harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'Your log and `nextIndex` may have changed since you sent that request.',
+    'Use `prevLogIndex` plus the number of entries of that very request, or the `matchIndex` of the result.',
+  ],
+};
+
+export const countCurrentResults: StageRule = {
+  name: 'count-current-results',
+  stage: 8,
+  text: 'A leader counts only what followers have acknowledged in its current term.',
+  harm: 'Another leader has replaced those entries since. The leader counts copies that do not exist, and a write can get lost.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
+  hints: [
+    'What is left of your last time as leader when you win again?',
+    'Set every `matchIndex` to 0 when you win, and ignore results of earlier terms.',
+  ],
+};
+
+export const commitOwnTerm: StageRule = {
+  name: 'commit-own-term',
+  stage: 8,
+  text: 'A leader commits by counting copies only an entry of its own term. Earlier entries are committed with it.',
+  harm: 'A node with a later last term can still win and overwrite the entry, after clients have seen its effect.',
+  paper: '§5.4.2',
+  guide: 'guide/04-commitment.md#figure-8-acted-out',
+  hints: [
+    'In Figure 8 (c), entry 2 is on a majority. Why can S5 still win?',
+    'Look at the term of the entry at the index that you are about to commit, not at that of your last entry.',
+  ],
+};
+
+export const advanceCommit: StageRule = {
+  name: 'advance-commit',
+  stage: 8,
+  text: 'A leader commits an entry of its term once a majority has it, tells the followers, and answers the client.',
+  harm: 'Clients wait for ever, or as long as one node is down.',
+  paper: '§5.3',
+  guide: 'guide/04-commitment.md#the-rule',
+  hints: [
+    'Count yourself, and do not wait for all followers. An entry of an earlier term on the way is no reason to stop.',
+    'After each success, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
+  ],
+};
+
+export const followerCommit: StageRule = {
+  name: 'follower-commit',
+  stage: 8,
+  text: 'A follower applies only committed entries: up to `leaderCommit`, but not beyond what a successful request has checked.',
+  harm: 'It applies a command of a deposed leader, or skips one. When it leads, clients see data that differs from what was written.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
+  hints: [
+    "The leader's entry at an index is committed. Is yours the same entry?",
+    'The limit is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
+  ],
+};

@@ -1,0 +1,6 @@
+import type { Rule } from '../../stage.ts';
+
+/** A rule that the grader watches from the stage on that teaches it. */
+export interface StageRule extends Rule {
+  readonly stage: number;
+}

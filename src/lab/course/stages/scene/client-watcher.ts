@@ -1,0 +1,134 @@
+/** Watches in every check that what the node tells its clients is true. */
+
+import type { Message } from '../../program.ts';
+import * as rules from '../rules/index.ts';
+import type { Judge } from './judge.ts';
+import type { LogWatcher } from './log-watcher.ts';
+import type { Body } from './messages.ts';
+import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
+
+/** A client's request, and what has become of it. */
+export interface Call {
+  readonly request: Message;
+  /** So many entries were acknowledged to some client when the call began. */
+  readonly after: number;
+  /** The copies that the node has sent to peers. */
+  readonly forwards: Message[];
+  answer: Body | null;
+}
+
+export class ClientWatcher {
+  /** So many entries are acknowledged to some client, by any node. */
+  acknowledged = 0;
+  #calls: Call[] = [];
+  readonly #judge: Judge;
+  readonly #log: LogWatcher;
+
+  constructor(judge: Judge, log: LogWatcher) {
+    this.#judge = judge;
+    this.#log = log;
+  }
+
+  begin(request: Message): Call {
+    const text = show(request.body);
+    // A client that was refused may try again, and then the command may happen.
+    this.#calls = this.#calls.filter(
+      (call) => !isRefused(call) || show(call.request.body) !== text,
+    );
+    this.#log.commands.add(text);
+    const call = { request, after: this.acknowledged, forwards: [], answer: null };
+    this.#calls.push(call);
+    return call;
+  }
+
+  sent(message: Message): void {
+    const { dest, body } = message;
+    if (isCommand(body)) {
+      const calls = this.#calls.filter(({ request }) => show(request.body) === show(body));
+      if (calls.length === 0) {
+        this.#judge.object(rules.forwardToLeader, "a client's request", `${show(body)} came`);
+      }
+      calls.at(-1)?.forwards.push(message);
+    } else if (/^(read_ok|write_ok|cas_ok|error)$/.test(body.type)) {
+      const call = this.#calls.find(
+        ({ request }) => request.src === dest && request.body['msg_id'] === body['in_reply_to'],
+      );
+      if (call !== undefined) this.#answered(call, body);
+      else if (dest.startsWith('c')) {
+        this.#judge.object(
+          rules.answerClients,
+          `the msg_id of a request of ${dest} as in_reply_to`,
+          `${show(body)} came with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
+        );
+      }
+    }
+  }
+
+  /** Looks for a refused command among the committed ones. */
+  review(): void {
+    for (const { request, answer } of this.#calls.filter(isRefused)) {
+      const index = request.body.type === 'read' ? 0 : indexOf(request.body, this.#log.committed);
+      if (index === 0) continue;
+      this.#judge.object(
+        rules.definiteMeansNever,
+        `the result of ${show(request.body)}, error 13, or no answer`,
+        `${request.src} got ${show(answer)}, and the command is committed as entry ${index}`,
+      );
+    }
+  }
+
+  #answered(call: Call, answer: Body): void {
+    const { src, body: command } = call.request;
+    if (call.answer !== null) {
+      this.#judge.object(
+        rules.answerOnce,
+        `one answer to ${show(command)}`,
+        `${src} got ${show(call.answer)}, and then ${show(answer)}`,
+      );
+    }
+    call.answer = answer;
+    // A single node shows no log, so its checks judge its answers.
+    if (meaningOf(answer) !== 'result' || this.#judge.size === 1) return;
+    const { committed } = this.#log;
+    const came = `${src} got ${show(answer)}`;
+    const index = command.type === 'read' ? 0 : indexOf(command, committed);
+    if (index > 0) {
+      this.acknowledged = Math.max(this.acknowledged, index);
+      const result = show(resultOf(command, committed.slice(0, index - 1)));
+      if (result === show(answer)) return;
+      const rule = call.forwards.length > 0 ? rules.relayAnswers : rules.applyInOrder;
+      this.#judge.object(rule, `${result}, the result of ${show(command)} as entry ${index}`, came);
+    } else if (command.type === 'read' || answer.type === 'error') {
+      this.#observed(call, answer, came);
+    } else {
+      const expected = `no ${answer.type} for ${show(command)}, which is not committed`;
+      this.#judge.object(rules.answerAfterCommit, expected, came);
+    }
+  }
+
+  /** An answer that changes nothing needs no entry, but must be true at some time of the call. */
+  #observed({ request: { body: command }, after }: Call, answer: Body, came: string): void {
+    const { committed } = this.#log;
+    const results = Array.from({ length: committed.length + 1 }, (_, count) =>
+      show(resultOf(command, committed.slice(0, count))),
+    );
+    const count = results.indexOf(show(answer), after);
+    if (count >= 0) {
+      this.acknowledged = Math.max(this.acknowledged, count);
+      return;
+    }
+    const allowed = [...new Set(results.slice(after))].join(' or ');
+    const expected = `${allowed} for ${show(command)}, or no result`;
+    const isStale = results.includes(show(answer));
+    const readRule = isStale ? rules.confirmLeadership : rules.readCommittedOnly;
+    this.#judge.object(
+      command.type === 'read' ? readRule : rules.answerAfterCommit,
+      expected,
+      `${came}, which ${isStale ? 'was out of date before the request came' : 'no committed entry explains'}`,
+    );
+  }
+}
+
+export function isRefused({ answer }: Call): boolean {
+  return answer !== null && meaningOf(answer) === 'refusal';
+}

@@ -1,0 +1,140 @@
+/** What checks do in elections: peers ask the node for votes, and give it theirs. */
+
+import type { Message } from '../../program.ts';
+import type { Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+import { type BodyOf, is, showLog } from './messages.ts';
+import type { Peer } from './peer.ts';
+import { answerTo, type Scene } from './scene.ts';
+import type { Campaign } from './term-watcher.ts';
+import { dueMs, longestTimeoutMs } from './timing.ts';
+
+type Vote = BodyOf<'RequestVoteResult'>;
+
+/** The peer asks for a vote, for its log. The watchers judge a vote that is granted. */
+export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
+  const answer = await scene.ask(peer, {
+    type: 'RequestVote',
+    term,
+    candidateId: peer.name,
+    lastLogIndex: peer.log.length,
+    lastLogTerm: peer.log.at(-1)?.term ?? 0,
+  });
+  return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
+}
+
+export function noAnswer(scene: Scene, peer: Peer, type: string): never {
+  scene.judge.fail(
+    rules.answerRequests,
+    `${type}Result for ${peer.name}, with the msg_id of its request as in_reply_to`,
+    'none came within 100 ms',
+  );
+}
+
+/**
+ * The peer campaigns in a new term, which the node must adopt. A node may ignore candidates for an
+ * election timeout after it has heard a leader, so the peer tries that long.
+ *
+ * @param mustGrant the rule that a refusal breaks, if any
+ * @returns the term
+ */
+export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule): Promise<number> {
+  const { judge, story, terms } = scene;
+  const start = story.length;
+  for (const endMs = scene.nowMs + longestTimeoutMs; ; await scene.pass(dueMs)) {
+    story.rewind(start);
+    // The node may be about to enter the next term by itself.
+    const term = scene.term + 2;
+    const answer = await askForVote(scene, peer, term);
+    if (answer?.term === term) {
+      if (answer.voteGranted || mustGrant === undefined) return term;
+      if (terms.isLoyal) continue;
+      judge.fail(mustGrant, `a vote for ${peer.name} in term ${term}`, `${judge.id} refused it`);
+    }
+    if (scene.nowMs < endMs) continue;
+    if (answer === null) noAnswer(scene, peer, 'RequestVote');
+    judge.fail(rules.adoptHigherTerm, `term ${term} in the answer`, `it has term ${answer.term}`);
+  }
+}
+
+/** The peer asks in a term in which the node has a free vote, or has given it to this peer. */
+export async function expectVote(
+  scene: Scene,
+  peer: Peer,
+  term: number,
+  rule: Rule,
+): Promise<void> {
+  const answer = (await askForVote(scene, peer, term)) ?? noAnswer(scene, peer, 'RequestVote');
+  if (answer.voteGranted || hasMovedOn(scene, term)) return;
+  scene.judge.fail(rule, `a vote for ${peer.name} in term ${term}`, `${scene.judge.id} refused it`);
+}
+
+/** Whether the node has begun an election in a later term, as a slow one may at any time. */
+export function hasMovedOn(scene: Scene, term: number): boolean {
+  return (scene.terms.campaigns.at(-1)?.term ?? 0) > term;
+}
+
+/** Waits until the node begins an election, and has asked every peer. */
+export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
+  const { judge, terms, peers } = scene;
+  const count = terms.campaigns.length;
+  const startMs = scene.nowMs;
+  await scene.until(() => terms.campaigns.length > count, longestTimeoutMs);
+  const campaign = terms.campaigns[count];
+  if (campaign === undefined) {
+    const repeats = peers.some(
+      ({ last }) => (last.get('RequestVote')?.atMs ?? 0) > startMs + dueMs,
+    );
+    return judge.fail(
+      repeats ? rules.campaignInNewTerm : rules.electionTimeout,
+      `RequestVote in a new term, after at most 2,000 ms without a leader`,
+      repeats ? `${judge.id} stayed in term ${terms.shown}` : 'none came',
+    );
+  }
+  const notAsked = (): Peer | undefined =>
+    peers.find(
+      ({ last }) => Number(last.get('RequestVote')?.message.body['term'] ?? 0) < campaign.term,
+    );
+  if (!(await scene.until(() => notAsked() === undefined, dueMs))) {
+    judge.fail(rules.askEveryone, 'RequestVote for every peer', `${notAsked()?.name} got none`);
+  }
+  return campaign;
+}
+
+/** The peer's answer to the node's last RequestVote, for the check to deliver. */
+export function voteOf(peer: Peer, voteGranted = true, laterTerm?: number): Message {
+  const request = peer.last.get('RequestVote')?.message;
+  if (request === undefined) throw new Error(`${peer.name} was not asked for a vote`);
+  const term = laterTerm ?? request.body['term'];
+  return answerTo(request, { type: 'RequestVoteResult', term, voteGranted });
+}
+
+/** These peers vote for the node until it leads. The story keeps only a remark of that. */
+export async function elect(
+  scene: Scene,
+  voters: readonly Peer[] = scene.peers,
+): Promise<Campaign> {
+  const { judge, story, terms } = scene;
+  const start = story.length;
+  for (const voter of voters) voter.votes = true;
+  // A slow node may time out before it has counted the votes, so it gets several elections.
+  for (let tries = 1; ; tries++) {
+    story.rewind(start);
+    const campaign = await nodeCampaigns(scene);
+    await scene.until(() => campaign.ledMs !== null, 2 * dueMs);
+    if (campaign.ledMs !== null) {
+      for (const voter of voters) voter.votes = false;
+      story.rewind(start);
+      const log = scene.log.entries.length > 0 ? ` Its log is ${showLog(scene.log.entries)}.` : '';
+      scene.say(`${judge.id} has won the election of term ${campaign.term}.${log}`);
+      return campaign;
+    }
+    if (terms.campaigns.at(-1) === campaign || tries === 20) {
+      judge.fail(
+        rules.announceVictory,
+        `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, with its own`,
+        'none came',
+      );
+    }
+  }
+}

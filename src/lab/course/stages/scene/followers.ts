@@ -1,0 +1,141 @@
+/** What checks do with clients and followers, while the node leads. */
+
+import type { Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+import { type Call, isRefused } from './client-watcher.ts';
+import { type Body, showLog } from './messages.ts';
+import type { Peer } from './peer.ts';
+import type { Scene } from './scene.ts';
+import { indexOf, meaningOf, show } from './store.ts';
+import { dueMs, longestTimeoutMs, patienceMs } from './timing.ts';
+
+/** A client asks until the condition holds. It tries again if it is refused, as a new leader may do. */
+async function insist(
+  scene: Scene,
+  command: Body,
+  client: string,
+  holds: (call: Call) => boolean,
+): Promise<Call> {
+  const start = scene.story.length;
+  for (const endMs = scene.nowMs + longestTimeoutMs; ; await scene.pass(dueMs)) {
+    scene.story.rewind(start);
+    const call = await scene.call(command, client);
+    await scene.until(() => holds(call) || isRefused(call), patienceOf(scene));
+    if (!isRefused(call) || scene.nowMs >= endMs) return call;
+  }
+}
+
+/** Enough time to walk back through the node's log, and forward again. */
+function patienceOf(scene: Scene): number {
+  return patienceMs(2 * scene.log.entries.length + 4);
+}
+
+/** A client sends a command, and must get its result. The watchers judge the result. */
+export async function expectResult(
+  scene: Scene,
+  command: Body,
+  rule: Rule,
+  client = 'c1',
+): Promise<Body> {
+  return resultOfCall(
+    scene,
+    await insist(scene, command, client, ({ answer }) => answer !== null),
+    rule,
+  );
+}
+
+/** Waits for the results of calls that are under way. A refused one has no result. */
+export async function expectResults(
+  scene: Scene,
+  calls: readonly Call[],
+  rule: Rule,
+): Promise<void> {
+  await scene.until(() => calls.every(({ answer }) => answer !== null), patienceOf(scene));
+  for (const call of calls) if (!isRefused(call)) resultOfCall(scene, call, rule);
+}
+
+function resultOfCall(scene: Scene, { request, answer }: Call, rule: Rule): Body {
+  if (answer !== null && meaningOf(answer) === 'result') return answer;
+  const index = request.body.type === 'read' ? 0 : indexOf(request.body, scene.log.committed);
+  const reason = index > 0 ? `, because a majority has acknowledged it as entry ${index}` : '';
+  return scene.judge.fail(
+    rule,
+    `the result of ${show(request.body)} for ${request.src}${reason}`,
+    answer === null ? 'no answer came' : `it got ${show(answer)}`,
+  );
+}
+
+/** A client sends a command, which the node must append and send to some follower. */
+export async function propose(scene: Scene, command: Body): Promise<Call> {
+  const isSent = (): boolean => indexOf(command, scene.log.entries) > 0;
+  const call = await insist(scene, command, 'c1', isSent);
+  if (isSent()) return call;
+  return scene.judge.fail(
+    rules.replicateCommands,
+    `AppendEntries with ${show(command)}`,
+    isRefused(call) ? `the client got ${show(call.answer)}` : 'none came',
+  );
+}
+
+/** Each of these followers must get the command, and so all entries before it. */
+export async function expectCopies(
+  scene: Scene,
+  command: Body,
+  rule: Rule,
+  peers: readonly Peer[] = scene.peers,
+): Promise<void> {
+  const behind = (): Peer | undefined => peers.find(({ log }) => indexOf(command, log) === 0);
+  await scene.until(() => behind() === undefined, patienceOf(scene));
+  const peer = behind();
+  if (peer === undefined) return;
+  scene.judge.fail(
+    rule,
+    `that ${peer.name} gets the leader's log up to ${show(command)}`,
+    `its log stays ${showLog(peer.log)}`,
+    peer.name,
+  );
+}
+
+/** Lets a new leader finish its first round. The story leaves that out. */
+export async function settle(scene: Scene): Promise<void> {
+  const start = scene.story.length;
+  await scene.pass(2 * dueMs);
+  scene.story.rewind(start);
+}
+
+/** Delays the next results of these peers, and lets the node's later messages to them get lost. */
+export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
+  for (const peer of peers) peer.isSlow = true;
+  await scene.until(() => peers.every(({ held }) => held.length > 0), dueMs);
+  for (const peer of peers) peer.isSlow = false;
+  cut(
+    scene,
+    peers,
+    `The results of ${namesOf(peers)} are delayed, and all further messages get lost.`,
+  );
+}
+
+/** Delivers the results that were delayed. */
+export async function releaseResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
+  scene.say(`The delayed results of ${namesOf(peers)} arrive.`);
+  await scene.deliver(...peers.flatMap(({ held }) => held.splice(0)));
+}
+
+export function cut(
+  scene: Scene,
+  peers: readonly Peer[],
+  remark = `Messages to ${namesOf(peers)} get lost.`,
+): void {
+  for (const peer of peers) peer.link = 'down';
+  scene.say(remark);
+}
+
+export function heal(scene: Scene, peers: readonly Peer[] = scene.peers): void {
+  for (const peer of peers) peer.link = 'up';
+  scene.say(`Messages reach ${namesOf(peers)} again.`);
+}
+
+function namesOf(peers: readonly Peer[]): string {
+  const names = peers.map(({ name }) => name);
+  return [names.slice(0, -1).join(', '), names.at(-1)].filter(Boolean).join(' and ');
+}

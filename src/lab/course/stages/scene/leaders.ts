@@ -1,0 +1,123 @@
+/** What checks do with a peer that leads, while the node follows. */
+
+import type { Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+import { hasMovedOn, noAnswer } from './elections.ts';
+import { type BodyOf, type Entry, hasEntry, is, showLog } from './messages.ts';
+import type { Peer } from './peer.ts';
+import type { Scene } from './scene.ts';
+
+const heartbeatMs = 50;
+
+/** The peer becomes the leader of a new term, with this log. The node does not know it yet. */
+export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
+  const latest = Math.max(scene.term, ...scene.peers.map(({ term }) => term));
+  peer.term = Math.max(latest + 1, log.at(-1)?.term ?? 0);
+  peer.log = [...log];
+  peer.commitIndex = 0;
+  peer.link = 'up';
+  const has = log.length > 0 ? `, with the log ${showLog(log)}` : '';
+  scene.say(`${peer.name} leads term ${peer.term}${has}.`);
+  return peer;
+}
+
+/** The leader commits its log with the help of other peers, and answers its clients. */
+export function commit(scene: Scene, leader: Peer, index: number = leader.log.length): void {
+  leader.commitIndex = index;
+  if (index > scene.log.committed.length) scene.log.committed = leader.log.slice(0, index);
+  scene.clients.acknowledged = Math.max(scene.clients.acknowledged, index);
+  scene.clients.review();
+}
+
+/** The leader's request for the entries behind index `after`, up to index `upTo`. */
+export function appendEntries(leader: Peer, after: number, upTo: number): BodyOf<'AppendEntries'> {
+  return {
+    type: 'AppendEntries',
+    term: leader.term,
+    leaderId: leader.name,
+    prevLogIndex: after,
+    prevLogTerm: leader.log[after - 1]?.term ?? 0,
+    entries: leader.log.slice(after, upTo),
+    leaderCommit: leader.commitIndex,
+  };
+}
+
+/**
+ * The leader sends the entries behind index `after`. The node must accept them exactly if it has
+ * the entry at that index.
+ *
+ * @returns whether it has accepted them
+ */
+export async function append(
+  scene: Scene,
+  leader: Peer,
+  after: number,
+  upTo: number = leader.log.length,
+): Promise<boolean> {
+  const { judge, log } = scene;
+  const request = appendEntries(leader, after, upTo);
+  const isStale = leader.term < scene.terms.shown;
+  const matches = hasEntry(log.entries, after, request.prevLogTerm);
+  const facts = `the log of ${judge.id} should be ${showLog(log.entries)}`;
+  const entry = `entry ${after} of term ${request.prevLogTerm}`;
+  const result = await scene.ask(leader, request);
+  if (result === null || !is(result, 'AppendEntriesResult'))
+    noAnswer(scene, leader, 'AppendEntries');
+  if (result.success && !matches) {
+    const expected = `a refusal, because ${facts}, without an ${entry}`;
+    judge.fail(rules.consistencyCheck, expected, 'it reported success');
+  }
+  if (!result.success && matches && !isStale && !hasMovedOn(scene, leader.term)) {
+    const [rule, reason]: [Rule, string] =
+      after === 0
+        ? [
+            rules.acceptLeader,
+            `${leader.name} leads term ${leader.term}, and every log matches at index 0`,
+          ]
+        : [rules.storeEntries, `${facts}, with an ${entry}`];
+    judge.fail(rule, `success, because ${reason}`, `${judge.id} refused`);
+  }
+  const agreed = log.agreesUpTo(leader.log);
+  if (result.success && (result.matchIndex ?? 0) > agreed) {
+    judge.object(
+      rules.honestMatchIndex,
+      `a matchIndex of at most ${agreed}, because the logs agree only up to there`,
+      `it is ${result.matchIndex}`,
+    );
+  }
+  return result.success;
+}
+
+/** A heartbeat, which asks whether the node has the leader's entry at this index. */
+export function probe(
+  scene: Scene,
+  leader: Peer,
+  index: number = leader.log.length,
+): Promise<boolean> {
+  return append(scene, leader, index, index);
+}
+
+/** The peer leads a new term, and gives the node this log. The story keeps only a remark of that. */
+export async function giveLog(scene: Scene, peer: Peer, log: readonly Entry[]): Promise<Peer> {
+  const start = scene.story.length;
+  await append(scene, crown(scene, peer, log), 0);
+  scene.story.rewind(start);
+  const gift = log.length > 0 ? `has given it the log ${showLog(log)}` : 'has told it so';
+  scene.say(`${scene.judge.id} follows ${peer.name}, which leads term ${peer.term} and ${gift}.`);
+  return peer;
+}
+
+/** The leader sends what the node lacks every 50 ms, until the condition holds or the time is over. */
+export async function keepLeading(
+  scene: Scene,
+  leader: Peer,
+  limitMs: number,
+  holds: () => boolean = () => false,
+): Promise<boolean> {
+  for (const endMs = scene.nowMs + limitMs; !holds() && scene.nowMs < endMs; ) {
+    const nextMs = scene.nowMs + heartbeatMs;
+    await append(scene, leader, scene.log.agreesUpTo(leader.log));
+    await scene.until(holds, nextMs - scene.nowMs);
+  }
+  return holds();
+}

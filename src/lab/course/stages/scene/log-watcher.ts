@@ -1,0 +1,180 @@
+/** Works out the node's log from its messages, and watches what it says of it in every check. */
+
+import type { Message } from '../../program.ts';
+import * as rules from '../rules/index.ts';
+import type { Judge } from './judge.ts';
+import {
+  type BodyOf,
+  type Command,
+  type Entry,
+  hasEntry,
+  is,
+  showLog,
+  storeEntries,
+} from './messages.ts';
+import { indexOf, show } from './store.ts';
+import type { Asked, TermWatcher } from './term-watcher.ts';
+
+/** A leader may append so many entries before it shows one. */
+const maxUnseenEntries = 1000;
+
+/** An entry of the node. What it has appended as a leader is unknown until it sends it. */
+interface Slot {
+  readonly term: number | null;
+  readonly command?: Command;
+}
+
+export class LogWatcher {
+  readonly entries: Slot[] = [];
+  /** What the cluster has committed, whether the node knows it or not. */
+  committed: readonly Entry[] = [];
+  /** The commands that clients have sent, as `show` has them. */
+  readonly commands: Set<string> = new Set();
+  /** What each peer has acknowledged in the term that the node leads. */
+  #acknowledged = { term: 0, by: new Map<string, number>() };
+  readonly #judge: Judge;
+  readonly #terms: TermWatcher;
+
+  constructor(judge: Judge, terms: TermWatcher) {
+    this.#judge = judge;
+    this.#terms = terms;
+  }
+
+  /** The entries that the node is known to have, up to the first that it has not shown. */
+  get known(): Entry[] {
+    const known: Entry[] = [];
+    for (const { term, command } of this.entries) {
+      if (term === null || command === undefined) break;
+      known.push({ term, command });
+    }
+    return known;
+  }
+
+  /** How far the node's log agrees with another. */
+  agreesUpTo(log: readonly Entry[]): number {
+    const at = log.findIndex(({ term }, at) => this.entries[at]?.term !== term);
+    return at < 0 ? log.length : at;
+  }
+
+  /** The last index that so many nodes are known to have, the leader included. */
+  storedOn(count: number): number {
+    if (this.#acknowledged.term !== this.#terms.shown) return 0;
+    return [...this.#acknowledged.by.values()].sort((a, b) => b - a)[count - 2] ?? 0;
+  }
+
+  received({ src, body }: Message): void {
+    if (!is(body, 'AppendEntriesResult') || !body.success) return;
+    const { term } = body;
+    if (term !== this.#terms.shown || !this.#terms.hasLed(term)) return;
+    if (this.#acknowledged.term !== term) this.#acknowledged = { term, by: new Map() };
+    const { by } = this.#acknowledged;
+    by.set(src, Math.max(by.get(src) ?? 0, body.matchIndex ?? 0));
+    const index = this.storedOn(this.#judge.majority);
+    // An entry of any term is safe once all nodes have it (§5.4.2).
+    const safe = hasEntry(this.entries, index, term) ? index : this.storedOn(this.#judge.size);
+    if (safe > this.committed.length) this.committed = this.known.slice(0, safe);
+  }
+
+  sent({ dest, body }: Message, asked: Asked | undefined): void {
+    const request = asked?.body;
+    if (is(body, 'AppendEntriesResult') && body.success && is(request, 'AppendEntries')) {
+      const { prevLogIndex, prevLogTerm } = request;
+      if (hasEntry(this.entries, prevLogIndex, prevLogTerm)) storeEntries(this.entries, request);
+    }
+    if (is(body, 'RequestVoteResult') && body.voteGranted && is(request, 'RequestVote')) {
+      this.#voted(request);
+    }
+    if (is(body, 'RequestVote')) this.#campaigned(body, dest);
+    if (is(body, 'AppendEntries')) this.#led(body, dest);
+  }
+
+  #voted({ candidateId, lastLogIndex, lastLogTerm }: BodyOf<'RequestVote'>): void {
+    const lastTerm = this.entries.at(-1)?.term ?? 0;
+    if ((lastLogTerm - lastTerm || lastLogIndex - this.entries.length) >= 0) return;
+    const reason =
+      lastLogTerm < lastTerm ? 'in an earlier term' : 'in the same term, and is shorter';
+    this.#judge.object(
+      rules.electionRestriction,
+      `a refusal, because the log of ${candidateId} ends ${reason}`,
+      `${this.#judge.id} granted its vote`,
+    );
+  }
+
+  #campaigned({ lastLogIndex, lastLogTerm }: BodyOf<'RequestVote'>, peer: string): void {
+    if (lastLogIndex >= this.entries.length && this.#fits(lastLogIndex, lastLogTerm)) return;
+    this.#judge.object(
+      rules.advertiseLastEntry,
+      `lastLogIndex ${this.entries.length} and lastLogTerm ${this.entries.at(-1)?.term ?? 0}, for the log ${showLog(this.entries)}`,
+      `${this.#judge.id} sent lastLogIndex ${lastLogIndex} and lastLogTerm ${lastLogTerm}`,
+      peer,
+    );
+  }
+
+  /** Whether the node can have an entry of this term at this index. From now on, it has. */
+  #fits(index: number, term: number): boolean {
+    const { entries } = this;
+    if (index === 0) return term === 0;
+    const slot = entries[index - 1];
+    if (slot !== undefined && slot.term !== null) return slot.term === term;
+    const isOwn = this.#terms.hasLed(term) && term >= (entries[index - 2]?.term ?? 0);
+    if (!isOwn || index > entries.length + maxUnseenEntries) return false;
+    while (entries.length < index) entries.push({ term: null });
+    entries[index - 1] = { term };
+    return true;
+  }
+
+  #led(request: BodyOf<'AppendEntries'>, peer: string): void {
+    const { prevLogIndex, prevLogTerm, leaderCommit } = request;
+    if (!this.#fits(prevLogIndex, prevLogTerm)) {
+      this.#judge.object(
+        rules.describeOwnLog,
+        `the index and term of an entry of the log ${showLog(this.entries)}, or 0 and 0`,
+        `${this.#judge.id} sent prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}`,
+        peer,
+      );
+      return;
+    }
+    for (const [offset, entry] of request.entries.entries()) {
+      this.#showed(prevLogIndex + 1 + offset, { ...entry, command: entry.command ?? null }, peer);
+    }
+    if (leaderCommit > this.agreesUpTo(this.committed)) this.#committedEarly(leaderCommit);
+  }
+
+  #showed(index: number, entry: Entry, peer: string): void {
+    const judge = this.#judge;
+    const { term, command } = entry;
+    const came = `${judge.id} sent ${show(command)} of term ${term} as entry ${index}`;
+    const slot = this.entries[index - 1];
+    const other = command === null || command.type === 'read' ? 0 : indexOf(command, this.entries);
+    if (other !== 0 && other !== index) {
+      judge.object(
+        rules.describeOwnLog,
+        `${show(command)} once, as entry ${other}. The first of \`entries\` has the index prevLogIndex + 1`,
+        came,
+        peer,
+      );
+    } else if (slot?.command !== undefined) {
+      if (slot.term === term && show(slot.command) === show(command)) return;
+      const expected = `entry ${index} as it was: ${show(slot.command)} of term ${slot.term}`;
+      judge.object(rules.leaderAppendOnly, expected, came, peer);
+    } else if (this.#fits(index, term) && (command === null || this.commands.has(show(command)))) {
+      this.entries[index - 1] = entry;
+    } else {
+      const expected = `a client's command or a no-op, of term ${this.#terms.shown}, as entry ${index}`;
+      judge.object(rules.replicateCommands, expected, came, peer);
+    }
+  }
+
+  #committedEarly(index: number): void {
+    const judge = this.#judge;
+    const expected = `a leaderCommit of at most ${this.agreesUpTo(this.committed)}`;
+    const came = `${judge.id} sent leaderCommit ${index}`;
+    if (this.storedOn(judge.majority) >= index) {
+      const reason = `no entry of term ${this.#terms.shown} is on a majority`;
+      judge.object(rules.commitOwnTerm, `${expected}, because ${reason}`, came);
+    } else {
+      const reason = `fewer than ${judge.majority} of the ${judge.size} nodes are known to have entry ${index}`;
+      judge.object(rules.commitByMajority, `${expected}, because ${reason}`, came);
+    }
+  }
+}

@@ -1,0 +1,95 @@
+/** The bodies of docs/course/wire.md. `NodeProcess` has checked the form of what a node sends. */
+
+import type { Message } from '../../program.ts';
+
+export type Body = Message['body'];
+
+/** A client's request, or null for a no-op. */
+export type Command = Body | null;
+
+export type Entry = { readonly term: number; readonly command: Command };
+
+type Candidacy = {
+  readonly term: number;
+  readonly candidateId: string;
+  readonly lastLogIndex: number;
+  readonly lastLogTerm: number;
+};
+
+type Vote = { readonly term: number; readonly voteGranted: boolean };
+
+type Fields = {
+  RequestVote: Candidacy;
+  RequestVoteResult: Vote;
+  PreVote: Candidacy;
+  PreVoteResult: Vote;
+  AppendEntries: {
+    readonly term: number;
+    readonly leaderId: string;
+    readonly prevLogIndex: number;
+    readonly prevLogTerm: number;
+    readonly entries: readonly Entry[];
+    readonly leaderCommit: number;
+  };
+  AppendEntriesResult: {
+    readonly term: number;
+    readonly success: boolean;
+    readonly matchIndex?: number | null;
+  };
+};
+
+export type BodyOf<Type extends keyof Fields> = { readonly type: Type } & Fields[Type];
+
+export function is<Type extends keyof Fields>(
+  body: Body | undefined,
+  type: Type,
+): body is Body & BodyOf<Type> {
+  return body?.type === type;
+}
+
+/** The sender's current term, or null if the message does not tell it. */
+export function termOf(body: Body): number | null {
+  if (is(body, 'PreVote') || (is(body, 'PreVoteResult') && body.voteGranted)) return null;
+  return typeof body['term'] === 'number' ? body['term'] : null;
+}
+
+/** Whether a message carries entries. A heartbeat does not. */
+export function hasEntries({ body }: Message): boolean {
+  return is(body, 'AppendEntries') && body.entries.length > 0;
+}
+
+/** A log with these terms. Entry 3 of term 2 writes 3 to the key 203. */
+export function logOf(terms: readonly number[]): Entry[] {
+  return terms.map((term, at) => ({
+    term,
+    command: { type: 'write', key: 100 * term + at + 1, value: at + 1 },
+  }));
+}
+
+/** The terms of a log, as `[1 1 2]`. */
+export function showLog(log: readonly { readonly term: number | null }[]): string {
+  const terms = log.map(({ term }) => term ?? '?');
+  if (terms.length <= 16) return `[${terms.join(' ')}]`;
+  return `[${terms.slice(0, 3).join(' ')} … ${terms.slice(-3).join(' ')}] (${terms.length} entries)`;
+}
+
+/** Steps 3 and 4 of AppendEntries in Figure 2. */
+export function storeEntries(
+  log: { readonly term: number | null }[],
+  { prevLogIndex, entries }: BodyOf<'AppendEntries'>,
+): void {
+  for (const [offset, entry] of entries.entries()) {
+    const at = prevLogIndex + offset;
+    if (log[at]?.term !== entry.term) log.length = at;
+    log[at] = entry;
+  }
+}
+
+/** Step 2 of AppendEntries in Figure 2. */
+export function hasEntry(
+  log: readonly { readonly term: number | null }[],
+  index: number,
+  term: number,
+): boolean {
+  return (index === 0 ? 0 : log[index - 1]?.term) === term;
+}

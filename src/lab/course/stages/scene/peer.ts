@@ -1,0 +1,71 @@
+/** A node that the grader plays. By itself it is only a follower; a check tells it all else. */
+
+import type { Message } from '../../program.ts';
+import {
+  type Body,
+  type BodyOf,
+  type Command,
+  type Entry,
+  hasEntries,
+  hasEntry,
+  is,
+  storeEntries,
+} from './messages.ts';
+
+export class Peer {
+  readonly name: string;
+  term = 0;
+  log: Entry[] = [];
+  /** What it has committed as a leader. */
+  commitIndex = 0;
+  /** Which of the node's messages arrive. */
+  link: 'up' | 'down' | 'only heartbeats' = 'up';
+  /** Whether it grants every vote. Otherwise the check answers `RequestVote`, or nobody does. */
+  votes = false;
+  /** Whether its results go to `held`, until the check delivers them. */
+  isSlow = false;
+  /** How often each of its results arrives. */
+  copies = 1;
+  readonly held: Message[] = [];
+  /** The node's last message of each type, also if it was lost. */
+  readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
+  /** Answers a request, or returns null. A check may put its own function here. */
+  answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  hears(message: Message): boolean {
+    return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
+  }
+
+  /** Appends an entry of its term, as a leader. */
+  add(command: Command): void {
+    this.log.push({ term: this.term, command });
+  }
+
+  usualAnswer(request: Body): Body | null {
+    if (is(request, 'AppendEntries')) return this.#append(request);
+    if (is(request, 'PreVote')) {
+      return { type: 'PreVoteResult', term: request.term, voteGranted: true };
+    }
+    if (!is(request, 'RequestVote') || !this.votes) return null;
+    this.term = Math.max(this.term, request.term);
+    return { type: 'RequestVoteResult', term: this.term, voteGranted: request.term === this.term };
+  }
+
+  #append(request: BodyOf<'AppendEntries'>): Body {
+    const { prevLogIndex, prevLogTerm, entries } = request;
+    this.term = Math.max(this.term, request.term);
+    const result = { type: 'AppendEntriesResult', term: this.term };
+    if (request.term === this.term && hasEntry(this.log, prevLogIndex, prevLogTerm)) {
+      storeEntries(this.log, request);
+      return { ...result, success: true, matchIndex: prevLogIndex + entries.length };
+    }
+    const conflictTerm = this.log[prevLogIndex - 1]?.term ?? null;
+    const first = this.log.findIndex(({ term }) => term === conflictTerm);
+    const conflictIndex = 1 + (first < 0 ? this.log.length : first);
+    return { ...result, success: false, conflictTerm, conflictIndex };
+  }
+}

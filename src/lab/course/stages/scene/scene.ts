@@ -1,0 +1,274 @@
+/** One node of the learner's program, and the network, the clock and the disk around it. */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Message, NodeProcess, Program } from '../../program.ts';
+import { type Failure, Mistake } from '../../stage.ts';
+import { type Call, ClientWatcher } from './client-watcher.ts';
+import { Judge } from './judge.ts';
+import { LogWatcher } from './log-watcher.ts';
+import type { Body } from './messages.ts';
+import { Peer } from './peer.ts';
+import { Story } from './story.ts';
+import { type Asked, TermWatcher } from './term-watcher.ts';
+import { dueMs, tickMs } from './timing.ts';
+
+/** The network loses what a node sends to one peer in one tick beyond this. That bounds the work. */
+const maxMessagesPerTick = 24;
+
+/** Stories show the disk from this stage on. */
+const stageOfDisk = 11;
+
+export interface Setting {
+  /** Rules of later stages are not watched. */
+  readonly stage: number;
+  /** The size of the cluster. The peers are n2, n3 and so on. */
+  readonly nodes: number;
+  /** The name of the learner's node, if not n1. */
+  readonly id?: string;
+  /** Further fields of `init`. */
+  readonly init?: object;
+}
+
+export class Scene {
+  readonly judge: Judge;
+  readonly terms: TermWatcher;
+  readonly log: LogWatcher;
+  readonly clients: ClientWatcher;
+  readonly story: Story = new Story();
+  readonly peers: readonly Peer[];
+  readonly program: Program;
+  /** The node's disk. */
+  saved: object = {};
+  /** Whether the last crash has cut off a `save` that would have changed the disk. */
+  savedTooLate = false;
+  /** Sees each line of the node, after the watchers. */
+  onSent: (message: Message) => void = () => {};
+  readonly #setting: Setting;
+  #situation = 'The node has just started.';
+  #process: NodeProcess | null = null;
+  #isUp = false;
+  #lives = 0;
+  #startMs = 0;
+  #lastId = 0;
+  #crashesAfter: ((message: Message) => boolean) | null = null;
+  /** What arrives before the next tick. */
+  readonly #underWay: Message[] = [];
+  readonly #sentInTick = new Map<string, number>();
+  readonly #asked = new Map<unknown, Asked & { readonly src: string; answer?: Body }>();
+
+  constructor(program: Program, setting: Setting) {
+    this.program = program;
+    this.#setting = setting;
+    this.judge = new Judge(setting.stage, setting.id ?? 'n1', setting.nodes);
+    this.terms = new TermWatcher(this.judge);
+    this.log = new LogWatcher(this.judge, this.terms);
+    this.clients = new ClientWatcher(this.judge, this.log);
+    this.peers = Array.from({ length: setting.nodes - 1 }, (_, at) => new Peer(`n${at + 2}`));
+  }
+
+  get nowMs(): number {
+    return this.judge.nowMs;
+  }
+
+  /** The latest term that the node has sent or been sent. */
+  get term(): number {
+    return Math.max(this.terms.shown, this.terms.offered);
+  }
+
+  /** The peer with this number: 2 for n2. */
+  peer(number: number): Peer {
+    const peer = this.peers[number - 2];
+    if (peer === undefined) throw new RangeError(`this cluster has no peer n${number}`);
+    return peer;
+  }
+
+  /** Starts the node, plays a check, and returns how the node has failed it, or null. */
+  async play(check: (scene: Scene) => Promise<void>): Promise<Failure | null> {
+    try {
+      await this.#start();
+      await check(this);
+      return null;
+    } catch (mistake) {
+      if (!(mistake instanceof Mistake)) throw mistake;
+      const { about } = this.judge;
+      const others = this.peers.map(({ name }) => name).filter((name) => name !== (about ?? name));
+      return { situation: this.#situation, mistake, story: this.story.tell(others) };
+    } finally {
+      await this.#process?.stop();
+    }
+  }
+
+  /** Begins a case, with a story and suspects of its own. */
+  situation(text: string): void {
+    this.#situation = text;
+    this.story.rewind(0);
+    this.judge.forgetSuspects();
+  }
+
+  /** Adds a remark to the story. */
+  say(text: string): void {
+    this.story.add({ kind: 'remark', atMs: this.nowMs, text });
+  }
+
+  /** Lets time pass until the condition holds, and returns whether it does. */
+  async until(holds: () => boolean, limitMs: number): Promise<boolean> {
+    for (const endMs = this.nowMs + limitMs; !holds(); ) {
+      if (this.nowMs >= endMs) return false;
+      const now = this.nowMs + tickMs - this.#startMs;
+      this.#sentInTick.clear();
+      const tick = { src: 'clock', dest: this.judge.id, body: { type: 'tick', now } };
+      await this.deliver(...this.#underWay.splice(0), tick);
+    }
+    return true;
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.until(() => false, ms);
+  }
+
+  /** Sends a request as a peer, and returns the answer, or null if none comes in time. */
+  async ask(peer: Peer, request: Body): Promise<Body | null> {
+    const body = { ...request, msg_id: ++this.#lastId };
+    await this.deliver({ src: peer.name, dest: this.judge.id, body });
+    const asked = this.#asked.get(body.msg_id);
+    await this.until(() => asked?.answer !== undefined, dueMs);
+    return asked?.answer ?? null;
+  }
+
+  /** Sends a client's request, and does not wait for the answer. */
+  async call(command: Body, client = 'c1', id: number = ++this.#lastId): Promise<Call> {
+    const request = { src: client, dest: this.judge.id, body: { ...command, msg_id: id } };
+    const call = this.clients.begin(request);
+    await this.deliver(request);
+    return call;
+  }
+
+  /** Hands messages to the node now. */
+  async deliver(...messages: readonly Message[]): Promise<void> {
+    const outputs = await this.#outputsOf(messages);
+    for (const [at, message] of messages.entries()) {
+      this.#received(message);
+      for (const line of outputs[at] ?? []) this.#sent(line);
+      this.clients.review();
+    }
+  }
+
+  /** Kills the node right after the first line that fits. What it writes later is lost. */
+  crashAfter(fits: (message: Message) => boolean): void {
+    this.#crashesAfter = fits;
+  }
+
+  /** Kills the node if it still runs, and starts it with what it has saved. */
+  async restart(): Promise<void> {
+    if (this.#isUp) this.#crash();
+    await this.#process?.stop();
+    this.story.add({ kind: 'restart', atMs: this.nowMs, node: this.judge.id });
+    this.terms.restarted();
+    await this.#start();
+  }
+
+  async #start(): Promise<void> {
+    const { id } = this.judge;
+    const { stage, nodes, init } = this.#setting;
+    this.#process = this.program.start();
+    this.#isUp = true;
+    this.#startMs = this.nowMs;
+    this.#underWay.length = 0;
+    const number = ((stage * 10 + nodes) * 100 + ++this.#lives) * 10 + Number(id.slice(1));
+    const body = {
+      type: 'init',
+      msg_id: ++this.#lastId,
+      node_id: id,
+      node_ids: [id, ...this.peers.map(({ name }) => name)],
+      virtual_time: true,
+      seed: Math.imul(number, 0x9e3779b1) >>> 1,
+      saved: this.saved,
+      ...init,
+    };
+    await this.deliver({ src: 'c0', dest: id, body });
+  }
+
+  #crash(): void {
+    this.#isUp = false;
+    this.#crashesAfter = null;
+    this.savedTooLate = false;
+    this.story.add({ kind: 'crash', atMs: this.nowMs, node: this.judge.id });
+  }
+
+  async #outputsOf(messages: readonly Message[]): Promise<Message[][]> {
+    if (this.#process === null || !this.#isUp) return [];
+    try {
+      return await this.#process.deliver(messages);
+    } catch (error) {
+      for (const message of messages) this.#tell(message, true);
+      throw error;
+    }
+  }
+
+  #tell(message: Message, arrives: boolean): void {
+    const { type } = message.body;
+    const isShown =
+      type === 'save' ? this.#setting.stage >= stageOfDisk : !/^(tick|init)/.test(type);
+    const atMs = this.nowMs;
+    if (isShown)
+      this.story.add({ kind: 'message', atMs, message, arrivesMs: arrives ? atMs : null });
+  }
+
+  #received(message: Message): void {
+    const { src, body } = message;
+    if (src === 'clock') this.judge.nowMs += tickMs;
+    if (!this.#isUp || src === 'clock' || src === this.judge.id) return;
+    this.#tell(message, true);
+    if (body['msg_id'] !== undefined && !src.startsWith('c')) {
+      this.#asked.set(body['msg_id'], { src, body, atMs: this.nowMs, term: this.terms.shown });
+    }
+    this.terms.received(message);
+    this.log.received(message);
+  }
+
+  #sent(message: Message): void {
+    const { dest, body } = message;
+    const saved = dest === 'disk' ? { ...this.saved, ...Object(body['state']) } : this.saved;
+    if (!this.#isUp) {
+      this.savedTooLate ||= !isDeepStrictEqual(saved, this.saved);
+      return;
+    }
+    this.saved = saved;
+    const count = (this.#sentInTick.get(dest) ?? 0) + 1;
+    this.#sentInTick.set(dest, count);
+    const peer = this.peers.find(({ name }) => name === dest);
+    const hasRoom = count <= maxMessagesPerTick;
+    const arrives = peer === undefined || (hasRoom && peer.hears(message));
+    this.#tell(message, arrives);
+    if (dest !== this.judge.id) this.#watch(message);
+    else if (hasRoom) this.#underWay.push(message);
+    peer?.last.set(body.type, { message, atMs: this.nowMs });
+    if (peer !== undefined && arrives) this.#answer(peer, message);
+    this.onSent(message);
+    if (this.#crashesAfter?.(message)) this.#crash();
+  }
+
+  #watch(message: Message): void {
+    const { dest, body } = message;
+    const request = this.#asked.get(body['in_reply_to']);
+    const isAnswer = request?.src === dest && body.type === `${request.body.type}Result`;
+    const asked = isAnswer ? request : undefined;
+    if (asked !== undefined) asked.answer = body;
+    this.terms.sent(message, asked);
+    this.log.sent(message, asked);
+    this.clients.sent(message);
+  }
+
+  #answer(peer: Peer, request: Message): void {
+    const body = peer.answer(request.body);
+    if (body === null) return;
+    const answer = answerTo(request, body);
+    if (peer.isSlow) peer.held.push(answer);
+    else for (let copy = 0; copy < peer.copies; copy++) this.#underWay.push(answer);
+  }
+}
+
+export function answerTo({ src, dest, body }: Message, answer: Body): Message {
+  const id = body['msg_id'] ?? null;
+  return { src: dest, dest: src, body: id === null ? answer : { ...answer, in_reply_to: id } };
+}

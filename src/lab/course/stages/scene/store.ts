@@ -1,0 +1,66 @@
+/** The state machine of the course: the right answer to each command, and words for both. */
+
+import type { Body, Command, Entry } from './messages.ts';
+
+const json = (value: unknown): string => JSON.stringify(value) ?? 'nothing';
+
+export const read = (key: unknown): Body => ({ type: 'read', key });
+export const write = (key: unknown, value: unknown): Body => ({ type: 'write', key, value });
+export const cas = (key: unknown, from: unknown, to: unknown): Body => ({
+  type: 'cas',
+  key,
+  from,
+  to,
+});
+
+export function isCommand({ type }: Body): boolean {
+  return type === 'read' || type === 'write' || type === 'cas';
+}
+
+/** A command or an answer without its further fields. Equal texts mean the same. */
+export function show(body: Command): string {
+  if (body === null) return 'no-op';
+  const key = json(body['key']);
+  switch (body.type) {
+    case 'read':
+      return `read(${key})`;
+    case 'write':
+      return `write(${key}, ${json(body['value'])})`;
+    case 'cas':
+      return `cas(${key}, ${json(body['from'])}, ${json(body['to'])})`;
+    case 'read_ok':
+      return `read_ok with the value ${json(body['value'])}`;
+    case 'error':
+      return `error ${json(body['code'])}`;
+    default:
+      return body.type;
+  }
+}
+
+/** What an answer says: the command's result, that it will never happen, or nothing. */
+export function meaningOf(answer: Body): 'result' | 'refusal' | 'unknown' {
+  const code = Number(answer['code']);
+  if (answer.type !== 'error' || code === 20 || code === 22) return 'result';
+  return code === 0 || code === 13 || code >= 1000 ? 'unknown' : 'refusal';
+}
+
+/** The answer to a command that comes after these entries. */
+export function resultOf(command: Body, before: readonly Pick<Entry, 'command'>[]): Body {
+  let value: unknown;
+  for (const { command: earlier } of before) {
+    if (earlier === null || json(earlier['key']) !== json(command['key'])) continue;
+    if (earlier.type === 'write') value = earlier['value'];
+    if (earlier.type === 'cas' && json(earlier['from']) === json(value)) value = earlier['to'];
+  }
+  if (command.type === 'write') return { type: 'write_ok' };
+  if (value === undefined) return { type: 'error', code: 20, text: 'the key does not exist' };
+  if (command.type === 'read') return { type: 'read_ok', value };
+  if (json(value) === json(command['from'])) return { type: 'cas_ok' };
+  return { type: 'error', code: 22, text: 'the key has another value' };
+}
+
+/** The index of a command in a log, or 0. No check has the same write or cas twice. */
+export function indexOf(command: Body, log: readonly { readonly command?: Command }[]): number {
+  const text = show(command);
+  return 1 + log.findIndex((entry) => entry.command !== undefined && show(entry.command) === text);
+}

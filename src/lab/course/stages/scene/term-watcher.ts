@@ -1,0 +1,208 @@
+/** Watches the node's terms, votes and elections in every check. */
+
+import type { Message } from '../../program.ts';
+import * as rules from '../rules/index.ts';
+import type { StageRule } from '../rules/rule.ts';
+import type { Judge } from './judge.ts';
+import { type Body, type BodyOf, is, termOf } from './messages.ts';
+import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './timing.ts';
+
+/** A request that the node has got. */
+export interface Asked {
+  readonly body: Body;
+  readonly atMs: number;
+  /** The latest term that the node had shown by then. */
+  readonly term: number;
+}
+
+/** An election that the node has begun. */
+export interface Campaign {
+  readonly term: number;
+  readonly atMs: number;
+  /** Those whose votes have reached the node, and the node itself. */
+  readonly voters: Set<string>;
+  /** When the votes became a majority. */
+  wonMs: number | null;
+  /** When the node first acted as the leader. */
+  ledMs: number | null;
+  /** When the node was told of a later term, or of another winner. */
+  endedMs: number | null;
+}
+
+export class TermWatcher {
+  /** The latest term that the node has sent. */
+  shown = 0;
+  /** The latest term that it has been sent. */
+  offered = 0;
+  readonly campaigns: Campaign[] = [];
+  /** When the node last heard a leader or started, unless it has voted since. */
+  #heardLeaderMs: number | null = 0;
+  readonly #votes = new Map<number, string>();
+  /** The last message that had to restart the election timer. */
+  #restart: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
+  readonly #judge: Judge;
+
+  constructor(judge: Judge) {
+    this.#judge = judge;
+  }
+
+  /** The term of the node's last election, if it has won that and knows of nothing later. */
+  get leading(): number | null {
+    const last = this.campaigns.at(-1);
+    const leads = last?.term === this.shown && last.ledMs !== null && last.endedMs === null;
+    return leads ? this.shown : null;
+  }
+
+  /** Whether the node may still believe in a leader, and refuse all candidates for its sake. */
+  get isLoyal(): boolean {
+    const heardMs = this.#heardLeaderMs;
+    return heardMs !== null && this.#judge.nowMs < heardMs + longestTimeoutMs;
+  }
+
+  hasLed(term: number): boolean {
+    return this.campaigns.some((campaign) => campaign.term === term && campaign.ledMs !== null);
+  }
+
+  restarted(): void {
+    this.#restart = null;
+    this.#heardLeaderMs = this.#judge.nowMs;
+  }
+
+  received({ src, body }: Message): void {
+    const { nowMs, majority } = this.#judge;
+    const term = termOf(body);
+    if (term === null) return;
+    this.offered = Math.max(this.offered, term);
+    if (is(body, 'AppendEntries') && term >= this.shown) this.#heardLeaderMs = nowMs;
+    const last = this.campaigns.at(-1);
+    // A node may ignore a candidate while it believes in a leader (dissertation, §4.2.3).
+    if (last === undefined || last.endedMs !== null || body.type === 'RequestVote') return;
+    if (term > last.term || (term === last.term && body.type === 'AppendEntries')) {
+      last.endedMs = nowMs;
+    } else if (is(body, 'RequestVoteResult') && body.voteGranted && term === last.term) {
+      if (last.voters.add(src).size >= majority) last.wonMs ??= nowMs;
+    }
+  }
+
+  sent({ dest, body }: Message, asked: Asked | undefined): void {
+    const term = termOf(body);
+    if (term === null) return;
+    if (asked !== undefined) this.#answered(dest, body, term, asked);
+    if (term < this.shown) {
+      this.#judge.object(
+        rules.termsNeverDecrease,
+        `term ${this.shown} or later, because ${this.#judge.id} has been in term ${this.shown}`,
+        `it sent ${body.type} with term ${term}`,
+      );
+    }
+    if (is(body, 'RequestVote')) this.#campaigned(body);
+    if (is(body, 'AppendEntries')) this.#led(body);
+    this.shown = Math.max(this.shown, term);
+  }
+
+  #answered(peer: string, result: Body, term: number, asked: Asked): void {
+    const judge = this.#judge;
+    const askedTerm = termOf(asked.body);
+    if (askedTerm === null) return;
+    const isVote = is(result, 'RequestVoteResult') && result.voteGranted;
+    const agrees = isVote || (is(result, 'AppendEntriesResult') && result.success);
+    const request = `${asked.body.type} of term ${askedTerm}`;
+    if (agrees && askedTerm < asked.term) {
+      judge.object(
+        isVote ? rules.refuseStaleTerm : rules.refuseStaleLeader,
+        `a refusal, because ${judge.id} has been in term ${asked.term}`,
+        `it accepted ${request}`,
+      );
+    }
+    const isFromLeader = asked.body.type === 'AppendEntries';
+    if ((agrees && term !== askedTerm) || (isFromLeader && term < askedTerm)) {
+      judge.object(
+        rules.adoptHigherTerm,
+        `term ${askedTerm} in the answer to ${request}`,
+        `the answer has term ${term}`,
+      );
+    }
+    if (isVote) this.#voted(term, peer);
+    if (isVote || (isFromLeader && term === askedTerm)) {
+      const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
+      const cause = isVote ? `its vote for ${peer}` : `AppendEntries from the leader ${peer}`;
+      this.#restart = { atMs: asked.atMs, term, rule, cause };
+    }
+  }
+
+  #voted(term: number, candidate: string): void {
+    const { id } = this.#judge;
+    const first = this.#votes.get(term) ?? candidate;
+    this.#votes.set(term, first);
+    this.#heardLeaderMs = null;
+    if (first === candidate) return;
+    this.#judge.object(
+      first === id ? rules.voteForYourself : rules.oneVotePerTerm,
+      `no second vote in term ${term}, in which ${id} has voted for ${first === id ? 'itself' : first}`,
+      `it voted for ${candidate}, too`,
+    );
+  }
+
+  #campaigned({ term, candidateId }: BodyOf<'RequestVote'>): void {
+    const judge = this.#judge;
+    if (candidateId !== judge.id) {
+      judge.object(rules.askEveryone, `the candidateId ${judge.id}`, `it is ${candidateId}`);
+    }
+    if (this.campaigns.at(-1)?.term === term) return;
+    if (term <= Math.min(this.shown, this.offered)) {
+      judge.object(
+        rules.campaignInNewTerm,
+        `an election in a term after ${this.shown}`,
+        `${judge.id} asked for votes in term ${term}`,
+      );
+    }
+    const restart = this.#restart;
+    if (restart !== null && term > restart.term && judge.nowMs - restart.atMs < shortestTimeoutMs) {
+      judge.object(
+        restart.rule,
+        `no election for at least 150 ms after ${restart.cause}`,
+        `${judge.id} began one after ${judge.nowMs - restart.atMs} ms`,
+      );
+    }
+    this.#voted(term, judge.id);
+    const voters = new Set([judge.id]);
+    this.campaigns.push({
+      term,
+      atMs: judge.nowMs,
+      voters,
+      wonMs: null,
+      ledMs: null,
+      endedMs: null,
+    });
+  }
+
+  #led({ term, leaderId }: BodyOf<'AppendEntries'>): void {
+    const judge = this.#judge;
+    const { id, nowMs } = judge;
+    const came = `${id} sent AppendEntries in term ${term}`;
+    const last = this.campaigns.at(-1);
+    const stepDown = (last?.ledMs ?? null) === null ? rules.stepDown : rules.leaderStepsDown;
+    if (last?.term !== term) {
+      const rule = last === undefined ? rules.winByMajority : stepDown;
+      judge.object(rule, `no AppendEntries in a term in which ${id} was no candidate`, came);
+      return;
+    }
+    if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > dueMs)) {
+      judge.object(
+        stepDown,
+        `a follower, because ${id} has heard of a later term or a leader`,
+        came,
+      );
+    }
+    if (last.wonMs === null) {
+      judge.object(
+        rules.winByMajority,
+        `no leader without ${judge.majority} of the ${judge.size} votes of term ${term}`,
+        `${came}, with only the votes of ${[...last.voters].join(' and ')}`,
+      );
+    }
+    if (leaderId !== id)
+      judge.object(rules.announceVictory, `the leaderId ${id}`, `it is ${leaderId}`);
+    last.ledMs ??= nowMs;
+  }
+}

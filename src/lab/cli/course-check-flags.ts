@@ -3,9 +3,11 @@
 import { UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
 import { shellWord } from '../../common/shell-word.ts';
+import { wholeCluster } from '../course/cluster/stage.ts';
 import { ownCommand } from '../course/files.ts';
 import type { Stage } from '../course/stage.ts';
 import { stages } from '../course/stages.ts';
+import { parseSeeds } from './seed-flags.ts';
 
 export interface CheckFlags {
   /** The program and its arguments. */
@@ -33,7 +35,7 @@ const options = {
 
 export function readCheckFlags(args: readonly string[]): CheckFlags {
   const { values, positionals: words } = parse(args);
-  const last = stages.length - 1;
+  const last = stages.at(-1)?.number ?? 0;
   const only = values.stage === undefined ? null : integerFlag('stage', values.stage, 0, last);
   const upTo =
     values['up-to'] === undefined ? null : integerFlag('up-to', values['up-to'], 0, last);
@@ -42,6 +44,13 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   }
   const isChosen = ({ number, isExtra }: Stage): boolean =>
     only !== null ? number === only : upTo !== null ? number <= upTo : values.extras || !isExtra;
+  const chosen = stages.filter(isChosen);
+  const hasSeeds = values.seed !== undefined || values.seeds !== undefined;
+  const seeded = wholeCluster(hasSeeds ? parseSeeds(values.seed, values.seeds) : undefined);
+  const usual = chosen.find(({ number }) => number === seeded.number);
+  if (hasSeeds && usual === undefined) {
+    throw new UsageError(`--seed and --seeds are for stage ${seeded.number}, which is left out`);
+  }
   const kept = (['seed', 'seeds', 'hang-timeout', 'diagram'] as const).flatMap((name) => {
     const value = values[name];
     return value === undefined ? [] : [`--${name} ${shellWord(value)}`];
@@ -49,7 +58,7 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
   const program = words.map(shellWord);
   return {
     words,
-    stages: stages.filter(isChosen),
+    stages: chosen.map((stage) => (stage === usual ? seeded : stage)),
     hints: integerFlag('hint', values.hint ?? '0', 0, 100),
     showsStderr: values.stderr,
     hangSeconds: integerFlag('hang-timeout', values['hang-timeout'] ?? '30', 1, 86_400),

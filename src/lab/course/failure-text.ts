@@ -70,14 +70,16 @@ export function wrap(text: string, columns: number, head = ''): string {
 
 function storyLines(story: readonly Happening[], columns: number): string[] {
   const shown = story.slice(-maxHappenings);
-  const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest}`);
-  const lines = shown.map((happening) => {
-    const time = `${Math.round(happening.atMs)} ms`.padStart(labelWidth - 2);
-    const who = happening.kind === 'message' ? route(happening.message).padEnd(10) : '';
-    return wrap(say(happening), columns, `${time}  ${who}`);
-  });
+  const lines = shown.map((happening) => happeningText(happening, columns));
   const earlier = story.length - shown.length;
   return earlier === 0 ? lines : [`(${earlier} earlier steps are in the diagram)`, ...lines];
+}
+
+export function happeningText(happening: Happening, columns: number): string {
+  const time = `${Math.round(happening.atMs)} ms`.padStart(labelWidth - 2);
+  const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest} `).padEnd(10);
+  const who = happening.kind === 'message' ? route(happening.message) : '';
+  return wrap(say(happening), columns, `${time}  ${who}`);
 }
 
 function say(happening: Happening): string {

@@ -54,7 +54,7 @@ async function greet(program: Program, id: string, msgId: number): Promise<Failu
 
 export const inputAndOutput: Stage = {
   number: 0,
-  title: 'input and output',
+  title: 'Input and output',
   page: '00-input-and-output.md',
   isExtra: false,
   check: async (program) => (await greet(program, 'n1', 1)) ?? greet(program, 'n3', 7),

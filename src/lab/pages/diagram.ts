@@ -17,25 +17,44 @@ export interface Diagram {
   readonly events: Iterable<TraceEvent>;
   /** Other pages of the same run. */
   readonly links: readonly { readonly label: string; readonly href: string }[];
+  /** Makes it the diagram of a short story, whose step n is at n ms. */
+  readonly story?: Story;
 }
 
-export function renderDiagram({ title, header, events, links }: Diagram): string {
+export interface Story {
+  /** Shown above the diagram. */
+  readonly facts: readonly (readonly [name: string, text: string])[];
+  /** Shown below it, numbered from 1. */
+  readonly steps: readonly string[];
+}
+
+export function renderDiagram({ title, header, events, links, story }: Diagram): string {
   const data = diagramData(header, events);
   return renderPage({
     title,
     style: diagramStyle,
     script: new URL('./browser/diagram.js', import.meta.url),
-    data,
+    data: story === undefined ? data : { ...data, isInSteps: true },
     body: [
       navigation(links),
       `<h1>${escapeHtml(title)}</h1>`,
-      summary(data),
-      notice(data.leftOut),
-      controls,
-      stage,
-      table,
+      ...(story === undefined
+        ? [summary(data), notice(data.leftOut), controls, stage, table]
+        : [facts(story), stage, steps(story), `<div hidden>${controls}${table}</div>`]),
     ].join('\n'),
   });
+}
+
+function facts(story: Story): string {
+  const rows = story.facts.map(
+    ([name, text]) => `<p class="fact"><span>${escapeHtml(name)}</span>${escapeHtml(text)}</p>`,
+  );
+  return `<div class="story">${rows.join('')}</div>`;
+}
+
+function steps(story: Story): string {
+  const rows = story.steps.map((step) => `<li>${escapeHtml(step)}</li>`);
+  return `<h2>The steps</h2><ol class="story">${rows.join('')}</ol>`;
 }
 
 function navigation(links: Diagram['links']): string {

@@ -8,8 +8,10 @@ export function sayMessage(model: Model, message: number): string {
   const field = (...path: string[]): unknown => model.field(message, ...path);
   switch (type) {
     case 'preVoteRequest':
+    case 'PreVote':
       return `pre-vote? t${field('term')}`;
     case 'voteRequest':
+    case 'RequestVote':
       return `vote? t${field('term')}`;
     case 'preVoteResponse':
       return field('granted') === true ? 'pre-vote: yes' : 'pre-vote: no';
@@ -45,6 +47,25 @@ export function sayMessage(model: Model, message: number): string {
       return 'forwarded?';
     case 'forwardResponse':
       return 'answer';
+    default:
+      return sayOfCourse(type, field);
+  }
+}
+
+/** The messages of docs/course/wire.md that are not named above. */
+function sayOfCourse(type: string, field: (name: string) => unknown): string {
+  const yesOrNo = (name: string): string => (field(name) === true ? 'yes' : 'no');
+  switch (type) {
+    case 'RequestVoteResult':
+    case 'PreVoteResult':
+      return `${yesOrNo('voteGranted')} t${field('term')}`;
+    case 'AppendEntries': {
+      const entries = field('entries');
+      const isEmpty = Array.isArray(entries) && entries.length === 0;
+      return `${isEmpty ? 'heartbeat' : sayAppend(field('prevLogIndex'), entries)} t${field('term')}`;
+    }
+    case 'AppendEntriesResult':
+      return `${yesOrNo('success')} t${field('term')}`;
     default:
       return type;
   }

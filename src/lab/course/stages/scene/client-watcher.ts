@@ -14,6 +14,8 @@ export interface Call {
   readonly after: number;
   /** The copies that the node has sent to peers. */
   readonly forwards: Message[];
+  /** How many of them a played leader has handled. */
+  served: number;
   answer: Body | null;
 }
 
@@ -36,7 +38,7 @@ export class ClientWatcher {
       (call) => !isRefused(call) || show(call.request.body) !== text,
     );
     this.#log.commands.add(text);
-    const call = { request, after: this.acknowledged, forwards: [], answer: null };
+    const call = { request, after: this.acknowledged, forwards: [], served: 0, answer: null };
     this.#calls.push(call);
     return call;
   }

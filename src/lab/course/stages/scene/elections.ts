@@ -7,7 +7,7 @@ import { type BodyOf, is, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { answerTo, type Scene } from './scene.ts';
 import type { Campaign } from './term-watcher.ts';
-import { dueMs, longestTimeoutMs } from './timing.ts';
+import { dueMs, heartbeatMs, longestTimeoutMs } from './timing.ts';
 
 type Vote = BodyOf<'RequestVoteResult'>;
 
@@ -137,4 +137,32 @@ export async function elect(
       );
     }
   }
+}
+
+/** Does something every 50 ms, until the condition holds or any election timeout has passed. */
+export async function repeat(
+  scene: Scene,
+  act: () => Promise<unknown>,
+  holds: () => boolean = () => false,
+): Promise<boolean> {
+  for (const endMs = scene.nowMs + longestTimeoutMs; !holds() && scene.nowMs < endMs; ) {
+    const nextMs = scene.nowMs + heartbeatMs;
+    await act();
+    await scene.until(holds, nextMs - scene.nowMs);
+  }
+  return holds();
+}
+
+/** The node must begin an election, or a pre-vote, although it keeps getting a request to refuse. */
+export async function campaignsDespite(scene: Scene, ask: () => Promise<unknown>): Promise<void> {
+  const startMs = scene.nowMs;
+  const { last } = scene.peer(2);
+  const hasTried = (): boolean =>
+    ['RequestVote', 'PreVote'].some((type) => (last.get(type)?.atMs ?? 0) > startMs);
+  if (await repeat(scene, ask, hasTried)) return;
+  scene.judge.fail(
+    rules.refusalKeepsTimer,
+    'an election after at most 2,000 ms, in which no leader was heard and no vote was granted',
+    'none began, while the refused request came every 50 ms',
+  );
 }

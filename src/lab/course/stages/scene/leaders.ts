@@ -6,8 +6,7 @@ import { hasMovedOn, noAnswer } from './elections.ts';
 import { type BodyOf, type Entry, hasEntry, is, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
-
-const heartbeatMs = 50;
+import { heartbeatMs } from './timing.ts';
 
 /** The peer becomes the leader of a new term, with this log. The node does not know it yet. */
 export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {

@@ -15,3 +15,6 @@ export const longestTimeoutMs = 2250;
 export function patienceMs(steps: number): number {
   return longestTimeoutMs + 2 * dueMs * steps;
 }
+
+/** How often a played leader or candidate sends. */
+export const heartbeatMs = 50;

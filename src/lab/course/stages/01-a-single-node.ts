@@ -1,0 +1,44 @@
+/** Stage 1: the state machine, in a cluster of one. */
+
+import type { Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { expectResult } from './scene/followers.ts';
+import type { Body } from './scene/messages.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+import { cas, read, resultOf, show, write } from './scene/store.ts';
+import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+
+const commands = [
+  [read(1), cas(1, 0, 2), read(1)],
+  [write(1, 3), read(1), write(1, 4), read(1)],
+  [cas(1, 4, 5), read(1), cas(1, 4, 6), read(1)],
+  [write(2, 7), read(1), read(2)],
+  [write(0, 0), read(0), cas(0, 1, 2), cas(0, 0, 1), read(0)],
+  [write('name', ''), read('name'), cas('name', '', 'Ada'), read('name')],
+];
+
+async function servesClients(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node. Clients send it one request after the other.');
+  await scene.pass(longestTimeoutMs);
+  const done: { command: Body }[] = [];
+  for (const command of commands.flat()) {
+    const client = `c${1 + (done.length % 2)}`;
+    const answer = show(await expectResult(scene, command, rules.answerClients, client));
+    const result = show(resultOf(command, done));
+    if (answer !== result) {
+      scene.judge.fail(
+        rules.keyValueStore,
+        `${result} for ${show(command)}`,
+        `${client} got ${answer}`,
+      );
+    }
+    done.push({ command });
+  }
+  await scene.pass(dueMs);
+}
+
+export const singleNode: Stage = stageOf(
+  { number: 1, title: 'A single node', page: '01-a-single-node.md', isExtra: false },
+  [{ nodes: 1, cases: [servesClients] }],
+);

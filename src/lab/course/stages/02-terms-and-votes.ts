@@ -1,0 +1,47 @@
+/** Stage 2: the node as a voter. All logs are empty. */
+
+import type { Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { askForVote, expectVote, noAnswer, rivalCampaigns } from './scene/elections.ts';
+import type { Peer } from './scene/peer.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+
+async function votesOnce(scene: Scene): Promise<void> {
+  scene.situation('n2 and n3 campaign in the same term. n2 asks first.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const term = await rivalCampaigns(scene, n2, rules.grantVote);
+  await expectRefusal(scene, n3, term);
+  scene.say('n2 has not got the answer, and asks again. So does n3.');
+  await expectVote(scene, n2, term, rules.repeatVote);
+  await expectRefusal(scene, n3, term);
+}
+
+async function votesInEachTerm(scene: Scene): Promise<void> {
+  scene.situation('n1 has voted for n2, but nobody has won. New elections follow.');
+  scene.say(`n1 has voted for n2 in term ${scene.term}.`);
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await expectRefusal(scene, n2, await rivalCampaigns(scene, n3, rules.newTermNewVote));
+  await expectRefusal(scene, n2, await rivalCampaigns(scene, n3, rules.newTermNewVote));
+}
+
+async function refusesEarlierTerms(scene: Scene): Promise<void> {
+  scene.situation('Requests of an earlier election arrive late.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
+  await expectRefusal(scene, n2, term - 1);
+  await expectRefusal(scene, n3, term - 1);
+  scene.say(`The late requests must have changed nothing in term ${term}.`);
+  await expectRefusal(scene, n3, term);
+  await expectVote(scene, n2, term, rules.repeatVote);
+}
+
+/** The watchers object to a vote, so only the answer is left to ask for. */
+async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
+  if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
+}
+
+export const termsAndVotes: Stage = stageOf(
+  { number: 2, title: 'Terms and votes', page: '02-terms-and-votes.md', isExtra: false },
+  [{ nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms] }],
+);

@@ -1,0 +1,99 @@
+/** Stage 5: logs that only grow. No entry conflicts with another. */
+
+import type { Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { elect, repeat } from './scene/elections.ts';
+import { expectCopies, heal, holdResults, propose, releaseResults } from './scene/followers.ts';
+import { append, crown, giveLog, probe } from './scene/leaders.ts';
+import { logOf } from './scene/messages.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+import { cas, write } from './scene/store.ts';
+import { dueMs } from './scene/timing.ts';
+
+async function storesEntries(scene: Scene): Promise<void> {
+  scene.situation('n2 leads, and sends n1 its log in pieces. Heartbeats ask what n1 has.');
+  const n2 = crown(scene, scene.peer(2), logOf([1, 1, 2, 2, 2]));
+  n2.add(null);
+  await append(scene, n2, 0, 1);
+  await probe(scene, n2, 1);
+  await append(scene, n2, 1, 4);
+  await probe(scene, n2, 4);
+  await probe(scene, n2, 2);
+}
+
+async function refusesGaps(scene: Scene): Promise<void> {
+  scene.situation('A request of the leader n2 is lost, and later ones arrive.');
+  const n2 = scene.peer(2);
+  // A node that cuts its log at a heartbeat has a mistake of the next stage.
+  await append(scene, n2, 2, 4);
+  await append(scene, n2, 5, 6);
+  await probe(scene, n2, 5);
+  await probe(scene, n2, 6);
+  scene.say('n2 needs a long time to find the place where the logs agree.');
+  await repeat(scene, () => probe(scene, n2, 6));
+}
+
+async function storesOnce(scene: Scene): Promise<void> {
+  scene.situation('A request of the leader n2 arrives twice, and the next one overlaps it.');
+  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  const end = n2.log.length;
+  for (const value of [1, 2, 3, 4]) n2.add(write(1, value));
+  await append(scene, n2, end, end + 2);
+  scene.judge.suspect(rules.storeOnce, rules.consistencyCheck);
+  await append(scene, n2, end, end + 2);
+  await probe(scene, n2, end + 3);
+  await append(scene, n2, end + 1, end + 3);
+  await probe(scene, n2, end + 4);
+  await probe(scene, n2, end + 3);
+}
+
+async function comparesTerms(scene: Scene): Promise<void> {
+  scene.situation('The new leader n3 has entries of other terms at the indexes that n1 has.');
+  const term = scene.term + 1;
+  const n3 = crown(scene, scene.peer(3), logOf([1, 1, 1, term, term, term]));
+  await append(scene, n3, 5, 6);
+  await probe(scene, n3, 4);
+  scene.say('The term at index 3 differs, too, and this time that of n1 is the later one.');
+  await probe(scene, n3, 3);
+}
+
+async function replicates(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and clients send commands. All followers have its log so far.');
+  const log = logOf([1, 1, 2]);
+  await giveLog(scene, scene.peer(2), log);
+  scene.peer(3).log = [...log];
+  await elect(scene);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.replicateCommands);
+  const commands = [cas(1, 1, 2), write(2, 3), write(1, 4)];
+  for (const [at, command] of commands.entries()) await scene.call(command, `c${at + 2}`);
+  for (const command of commands) await expectCopies(scene, command, rules.replicateCommands);
+}
+
+async function sendsAgain(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. A request with an entry for n3 gets lost.');
+  const n3 = scene.peer(3);
+  await holdResults(scene, [n3]);
+  await propose(scene, write(1, 5));
+  await scene.pass(dueMs);
+  await releaseResults(scene, [n3]);
+  heal(scene, [n3]);
+  await expectCopies(scene, write(1, 5), rules.resendLostEntries, [n3]);
+}
+
+async function replicatesFirstEntry(scene: Scene): Promise<void> {
+  scene.situation('n1 leads a new cluster, and a client sends the very first command.');
+  await elect(scene);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.replicateCommands);
+}
+
+export const appending: Stage = stageOf(
+  { number: 5, title: 'Appending', page: '05-appending.md', isExtra: false },
+  [
+    { nodes: 3, cases: [storesEntries, refusesGaps, storesOnce, comparesTerms] },
+    { nodes: 3, cases: [replicatesFirstEntry] },
+    { nodes: 3, cases: [replicates, sendsAgain] },
+  ],
+);

@@ -1,0 +1,162 @@
+/** Stage 6: logs that differ, with Figure 7 from both sides. */
+
+import type { Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { askForVote, elect } from './scene/elections.ts';
+import { cut, expectCopies, heal, propose, releaseResults, settle } from './scene/followers.ts';
+import { append, crown, giveLog, probe } from './scene/leaders.ts';
+import { logOf } from './scene/messages.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+import { write } from './scene/store.ts';
+import { dueMs } from './scene/timing.ts';
+
+const leaderOfFigure7 = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
+const followersOfFigure7 = Object.entries({
+  a: [1, 1, 1, 4, 4, 5, 5, 6, 6],
+  b: [1, 1, 1, 4],
+  c: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
+  d: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
+  e: [1, 1, 1, 4, 4, 4, 4],
+  f: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
+});
+
+async function deletesSuffix(scene: Scene): Promise<void> {
+  scene.situation('n1 has entries of a deposed leader. The new leader n3 has another entry 2.');
+  const old = logOf([1, 1, 1, 1]);
+  await giveLog(scene, scene.peer(2), old);
+  const n3 = crown(scene, scene.peer(3), logOf([1, 2]));
+  scene.judge.suspect(rules.deleteConflicts, rules.storeEntries, rules.consistencyCheck);
+  await append(scene, n3, 1);
+  await probe(scene, n3, 2);
+  scene.say('To see whether the old entries are gone, the grader elects a node that has them.');
+  const n2 = crown(scene, scene.peer(2), old);
+  await probe(scene, n2, 4);
+  await probe(scene, n2, 3);
+}
+
+async function keepsWhatAgrees(scene: Scene): Promise<void> {
+  const n2 = scene.peer(2);
+  const requests = [
+    ['An earlier, shorter request of the leader arrives late.', 1, 2],
+    ['An earlier heartbeat of the leader arrives late.', 2, 2],
+    ['The very first request of the leader arrives late.', 0, 1],
+    ['A request arrives too early, and n1 has to refuse it.', 5, 6],
+  ] as const;
+  for (const [situation, after, upTo] of requests) {
+    scene.situation(situation);
+    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
+    const term = scene.term + 1;
+    await giveLog(scene, n2, logOf([term, term, term, term]));
+    await probe(scene, n2, 4);
+    n2.log = logOf([term, term, term, term, term, term]);
+    scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+    await append(scene, n2, after, upTo);
+    await probe(scene, n2, 4);
+  }
+}
+
+async function ignoresDeposedLeader(scene: Scene): Promise<void> {
+  scene.situation('The deposed leader n2 sends entries that conflict with those of the leader n3.');
+  const term = scene.term + 1;
+  const n3 = await giveLog(scene, scene.peer(3), logOf([term, term]));
+  scene.judge.suspect(rules.refuseStaleLeader, rules.storeEntries);
+  await append(scene, scene.peer(2), 0, 2);
+  await probe(scene, n3);
+}
+
+async function isRepaired(scene: Scene): Promise<void> {
+  for (const [name, terms] of followersOfFigure7) {
+    // Higher terms let one process play all six.
+    const base = 10 * Math.ceil((scene.term + 1) / 10);
+    const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
+    scene.situation(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);
+    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
+    await giveLog(scene, scene.peer(2), logOf(raised(terms)));
+    const leader = crown(scene, scene.peer(3), logOf(raised([...leaderOfFigure7, 8])));
+    let after = leaderOfFigure7.length;
+    while (after > 0 && !(await probe(scene, leader, after))) after--;
+    // The request begins with an entry that agrees, as after a leader's long step back.
+    await append(scene, leader, Math.max(after - 1, 0));
+    await probe(scene, leader);
+    leader.add(write(1, base));
+    await probe(scene, leader);
+  }
+}
+
+async function repairs(scene: Scene): Promise<void> {
+  scene.situation('n1 is the leader of Figure 7, and n2 to n7 are its followers (a) to (f).');
+  await giveLog(scene, scene.peer(2), logOf(leaderOfFigure7));
+  for (const [at, [, terms]] of followersOfFigure7.entries()) scene.peer(at + 2).log = logOf(terms);
+  await askForVote(scene, scene.peer(5), 7);
+  await elect(
+    scene,
+    [2, 3, 6, 7].map((number) => scene.peer(number)),
+  );
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.backUp);
+}
+
+async function repairsFromTheStart(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads. n3 has an empty log, and the log of n4 differs from the first entry on.',
+  );
+  const log = logOf([2, 2, 3, 3, 3]);
+  await giveLog(scene, scene.peer(2), log);
+  scene.peer(4).log = logOf([1, 1, 1, 1, 1, 1, 1]);
+  scene.peer(5).log = [...log];
+  await elect(scene);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.backUp);
+}
+
+async function leadsAgain(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 has led before. Another leader has shortened its log, and now it wins again.',
+  );
+  const [n2, n3, n4] = [scene.peer(2), scene.peer(3), scene.peer(4)];
+  await settle(scene);
+  const log = scene.log.known;
+  cut(scene, scene.peers.slice(1));
+  for (const value of [2, 3, 4, 5]) await scene.call(write(1, value));
+  await scene.pass(dueMs);
+  cut(scene, [n2]);
+  scene.story.rewind(0);
+  await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  heal(scene);
+  await elect(scene, [n3, n4]);
+  await propose(scene, write(1, 6));
+  await expectCopies(scene, write(1, 6), rules.backUp);
+}
+
+async function survivesLateResults(scene: Scene): Promise<void> {
+  scene.situation('n1 repairs the log of n3, whose results arrive twice, and again much later.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await giveLog(scene, n2, logOf([1, 1, 2]));
+  scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog);
+  n3.copies = 2;
+  n3.isSlow = true;
+  await elect(scene, [n2]);
+  await scene.until(() => n3.held.length > 0, dueMs);
+  const late = [...n3.held];
+  await releaseResults(scene, [n3]);
+  late.push(...n3.held);
+  n3.isSlow = false;
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.surviveLateResults, [n3]);
+  scene.say('The first refusals of n3 arrive again.');
+  await scene.deliver(...late, ...late, ...late, ...late, ...late, ...late);
+  await propose(scene, write(1, 2));
+  await expectCopies(scene, write(1, 2), rules.surviveLateResults, [n3]);
+  await scene.pass(dueMs);
+}
+
+export const repairingLogs: Stage = stageOf(
+  { number: 6, title: 'Repairing logs', page: '06-repairing-logs.md', isExtra: false },
+  [
+    { nodes: 3, cases: [deletesSuffix, keepsWhatAgrees, ignoresDeposedLeader, isRepaired] },
+    { nodes: 7, cases: [repairs] },
+    { nodes: 5, cases: [repairsFromTheStart, leadsAgain] },
+    { nodes: 3, cases: [survivesLateResults] },
+  ],
+);

@@ -1,0 +1,107 @@
+/** Stage 10: reads. The watchers know what each may return, however the node finds it out. */
+
+import type { Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { elect } from './scene/elections.ts';
+import { cut, expectResult, holdResults, releaseResults, settle } from './scene/followers.ts';
+import { expectRelayed } from './scene/forwarding.ts';
+import { append, commit, crown, giveLog } from './scene/leaders.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+import { cas, read, show, write } from './scene/store.ts';
+import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+
+async function answersReads(scene: Scene): Promise<void> {
+  scene.situation('n1 has just won, and n3 is down. The first request is a read.');
+  await elect(scene);
+  cut(scene, [scene.peer(3)]);
+  await expectResult(scene, read(1), rules.answerReads);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await expectResult(scene, read(1), rules.answerReads, 'c2');
+  await expectResult(scene, read(1), rules.serveForwarded, 'n2');
+}
+
+async function hidesUncommitted(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. A write is not yet committed when a read comes.');
+  scene.peer(2).link = 'only heartbeats';
+  scene.say('Only heartbeats reach n2.');
+  await scene.call(write(1, 2));
+  await scene.call(read(1), 'c2');
+  await scene.pass(2 * dueMs);
+}
+
+async function followerForwards(scene: Scene): Promise<void> {
+  scene.situation('n1 follows n2, which has committed writes that n1 has not got yet.');
+  const n2 = crown(scene, scene.peer(2), []);
+  n2.add(write(1, 1));
+  commit(scene, n2);
+  await append(scene, n2, 0);
+  scene.judge.suspect(rules.noFollowerReads, rules.confirmLeadership);
+  for (const key of [1, 2]) {
+    n2.add(write(key, 2));
+    commit(scene, n2);
+    scene.say(`n2 and n3 commit ${show(write(key, 2))}, and its client gets write_ok.`);
+    await expectRelayed(scene, n2, read(key));
+  }
+}
+
+async function newLeaderWaits(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const value of [3, 4]) {
+    scene.situation(
+      'n2 has committed a write with the help of n1, and crashed before n1 learned that. n1 wins.',
+    );
+    const log = scene.log.known;
+    await giveLog(scene, n2, [...log, { term: scene.term + 1, command: write(1, value) }]);
+    commit(scene, n2);
+    cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
+    // First n3 refuses, because it is behind. Then it agrees, but gets no entries.
+    if (value === 4) n3.log = [...n2.log];
+    n3.link = value === 4 ? 'only heartbeats' : 'up';
+    await elect(scene, [n3]);
+    scene.judge.suspect(rules.newLeaderReads, rules.confirmLeadership);
+    await scene.call(read(1));
+    await scene.pass(2 * dueMs);
+    if (value === 3) await expectResult(scene, write(2, 3), rules.advanceCommit);
+  }
+}
+
+async function deposedLeaderIsSilent(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads 5 nodes, and is cut off with n2. The other three elect n3, which commits writes.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const others = scene.peers.slice(1);
+  await elect(scene);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await expectResult(scene, read(1), rules.answerReads);
+  await settle(scene);
+  scene.story.rewind(0);
+  scene.say('n1 has committed write(1, 1).');
+  n2.copies = 2;
+  await holdResults(scene, others);
+  // The shortest election timeout, and so the end of any lease.
+  await scene.pass(150);
+  scene.story.rewind(2);
+  crown(scene, n3, n3.log).add(write(1, 2));
+  n3.link = 'down';
+  n3.add(write(2, 2));
+  commit(scene, n3);
+  scene.say('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
+  scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
+  for (const command of [read(1), read(2), cas(1, 2, 3)]) await scene.call(command, 'c2');
+  await scene.pass(dueMs);
+  await releaseResults(scene, others);
+  await scene.call(read(1), 'c3');
+  await scene.pass(longestTimeoutMs);
+}
+
+export const reads: Stage = stageOf(
+  { number: 10, title: 'Reads', page: '10-reads.md', isExtra: false },
+  [
+    { nodes: 3, cases: [answersReads, hidesUncommitted] },
+    { nodes: 3, cases: [followerForwards] },
+    { nodes: 3, cases: [newLeaderWaits] },
+    { nodes: 5, cases: [deposedLeaderIsSilent] },
+  ],
+);

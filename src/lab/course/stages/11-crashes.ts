@@ -1,0 +1,205 @@
+/** Stage 11: the node is killed right after a promise, and must keep it. */
+
+import type { Message } from '../program.ts';
+import type { Rule, Stage } from '../stage.ts';
+import * as rules from './rules/index.ts';
+import { askForVote, elect, nodeCampaigns, rivalCampaigns } from './scene/elections.ts';
+import { cut, expectResult } from './scene/followers.ts';
+import { append, appendEntries, commit, crown, giveLog, probe } from './scene/leaders.ts';
+import { logOf } from './scene/messages.ts';
+import type { Peer } from './scene/peer.ts';
+import type { Scene } from './scene/scene.ts';
+import { stageOf } from './scene/stage-of.ts';
+import { cas, read, show, write } from './scene/store.ts';
+import { longestTimeoutMs } from './scene/timing.ts';
+
+const ofTerm = [
+  rules.termsNeverDecrease,
+  rules.refuseStaleTerm,
+  rules.refuseStaleLeader,
+  rules.campaignInNewTerm,
+];
+const ofVote = [rules.oneVotePerTerm, rules.voteForYourself];
+const ofLog = [
+  rules.storeEntries,
+  rules.consistencyCheck,
+  rules.advertiseLastEntry,
+  rules.describeOwnLog,
+  rules.leaderAppendOnly,
+];
+
+const isSave = ({ dest }: Message): boolean => dest === 'disk';
+
+/** Restarts the node. What it has forgotten now is the fault of its saving. */
+async function restart(scene: Scene): Promise<void> {
+  await scene.restart();
+  const cause = (rule: Rule): Rule => (scene.savedTooLate ? rules.saveBeforeSending : rule);
+  scene.judge.suspect(cause(rules.saveTerm), ...ofTerm);
+  scene.judge.suspect(cause(rules.saveVote), ...ofVote);
+  scene.judge.suspect(cause(rules.saveLog), ...ofLog);
+  const late = scene.savedTooLate ? ' The crash has cut off a later save.' : '';
+  scene.say(
+    `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
+  );
+}
+
+/** Asks twice, because a node may ignore candidates for the length of a lease after a start. */
+async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
+  await askForVote(scene, peer, term);
+  await scene.pass(150);
+  await askForVote(scene, peer, term);
+}
+
+async function keepsTerm(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes after it has answered a leader. Then a deposed leader is heard.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  n2.term = 2;
+  n3.term = 3;
+  scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
+  await probe(scene, n3);
+  await restart(scene);
+  await probe(scene, n2);
+}
+
+async function keepsVote(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation(
+    'n1 crashes after it has voted for n2, and once more. Then n3 asks in the same term.',
+  );
+  scene.crashAfter(({ body }) => body['voteGranted'] === true);
+  const term = await rivalCampaigns(scene, n2, rules.grantVote);
+  await restart(scene);
+  await probe(scene, n3);
+  await askForVote(scene, n3, term);
+  await restart(scene);
+  await probe(scene, n3);
+  await tempt(scene, n3, term);
+}
+
+async function keepsOwnVote(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes after its first RequestVote. Then n3 asks in the same term.');
+  const { campaigns } = scene.terms;
+  const count = campaigns.length;
+  scene.crashAfter(() => campaigns.length > count);
+  await scene.until(() => campaigns.length > count, longestTimeoutMs);
+  const { term } = scene;
+  await restart(scene);
+  await askForVote(scene, scene.peer(3), term - 1);
+  await tempt(scene, scene.peer(3), term);
+}
+
+async function savesVoteWithTerm(scene: Scene): Promise<void> {
+  scene.situation('n1 has voted for n2. It crashes at its first save for a later election.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
+  scene.crashAfter(isSave);
+  await askForVote(scene, n3, term + 2);
+  await restart(scene);
+  scene.judge.suspect(rules.saveTogether, ...ofTerm, ...ofVote);
+  await tempt(scene, n3, term);
+}
+
+async function keepsEntries(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes after it has acknowledged entries.');
+  const n2 = crown(scene, scene.peer(2), logOf([1, 1, 1]));
+  await append(scene, n2, 0, 1);
+  scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
+  await append(scene, n2, 1);
+  await restart(scene);
+  await probe(scene, n2);
+}
+
+async function keepsReplacement(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes at its first save for a request that replaces its last entries.');
+  const n3 = crown(scene, scene.peer(3), logOf([1, 1, scene.term + 1]));
+  await probe(scene, n3, 2);
+  scene.crashAfter(isSave);
+  await scene.ask(n3, appendEntries(n3, 0, 3));
+  await restart(scene);
+  scene.judge.suspect(rules.saveTogether, rules.storeEntries);
+  await probe(scene, n3, 2);
+  await append(scene, n3, 2);
+
+  scene.situation('n1 crashes after it has replaced its last entry. The log is as long as before.');
+  const n2 = crown(scene, scene.peer(2), logOf([1, 1, scene.term + 1]));
+  await probe(scene, n2, 2);
+  scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
+  await append(scene, n2, 2);
+  await restart(scene);
+  await probe(scene, n2);
+}
+
+async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
+  scene.situation('n1 refuses n3 because of its log, votes for n2 in the same term, and crashes.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await nodeCampaigns(scene);
+  n3.log = [];
+  const term = await rivalCampaigns(scene, n3);
+  scene.crashAfter(({ body }) => body['voteGranted'] === true);
+  await askForVote(scene, n2, term);
+  await restart(scene);
+  scene.say('To see whether n1 knows its vote, the grader gives n3 a good log.');
+  n3.log = [...n2.log];
+  await tempt(scene, n3, term);
+}
+
+async function leaderKeepsEntries(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, commits a write with n2 alone, and crashes after it has answered.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await giveLog(scene, n2, logOf([1]));
+  await elect(scene);
+  cut(scene, [n3]);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  scene.story.rewind(2);
+  scene.crashAfter(({ body }) => body.type === 'cas_ok');
+  await expectResult(scene, cas(1, 1, 2), rules.advanceCommit);
+  await restart(scene);
+  await probe(scene, crown(scene, n2, n2.log), scene.log.committed.length);
+}
+
+async function rebuildsItsMap(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 restarts with a log whose last entry is not committed, and is replaced. Then it leads.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const log = [...n2.log];
+  n2.add(write(2, 3));
+  commit(scene, n2, scene.log.committed.length);
+  await append(scene, n2, scene.log.committed.length);
+  await restart(scene);
+  await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(3, 4) }]);
+  await elect(scene);
+  scene.judge.suspect(
+    rules.rebuildState,
+    rules.applyInOrder,
+    rules.answerAfterCommit,
+    rules.confirmLeadership,
+    rules.readCommittedOnly,
+    rules.commitOwnTerm,
+    rules.commitByMajority,
+  );
+  for (const key of [1, 2, 3, 101]) await expectResult(scene, read(key), rules.rebuildState);
+}
+
+async function singleNodeKeepsWrites(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node, and crashes after it has answered a write.');
+  await scene.pass(longestTimeoutMs);
+  scene.crashAfter(({ body }) => body.type === 'write_ok');
+  await expectResult(scene, write(1, 1), rules.answerClients);
+  await restart(scene);
+  await scene.pass(longestTimeoutMs);
+  const answer = await expectResult(scene, read(1), rules.rebuildState);
+  if (answer['value'] === 1) return;
+  const rule = scene.savedTooLate ? rules.saveBeforeSending : rules.saveLog;
+  scene.judge.fail(rule, 'read_ok with the value 1', `c1 got ${show(answer)}`);
+}
+
+export const crashes: Stage = stageOf(
+  { number: 11, title: 'Crashes and what must be on disk', page: '11-crashes.md', isExtra: false },
+  [
+    { nodes: 3, cases: [keepsTerm, keepsVote, keepsOwnVote, savesVoteWithTerm] },
+    { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsVoteOfKnownTerm] },
+    { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
+    { nodes: 1, cases: [singleNodeKeepsWrites] },
+  ],
+);

@@ -1,0 +1,70 @@
+/** What checks do with the requests that the node forwards to a played leader. */
+
+import type { Message } from '../../program.ts';
+import * as rules from '../rules/index.ts';
+import type { Call } from './client-watcher.ts';
+import { commit, keepLeading, probe } from './leaders.ts';
+import type { Body } from './messages.ts';
+import type { Peer } from './peer.ts';
+import { answerTo, type Scene } from './scene.ts';
+import { indexOf, meaningOf, resultOf, show } from './store.ts';
+import { dueMs } from './timing.ts';
+
+export async function expectForward(scene: Scene, leader: Peer, call: Call): Promise<void> {
+  await scene.until(() => call.forwards.length > 0 || call.answer !== null, dueMs);
+  const dest = call.forwards[0]?.dest;
+  if (dest === leader.name) return;
+  const answer = call.answer === null ? 'nothing came' : `the client got ${show(call.answer)}`;
+  scene.judge.fail(
+    rules.forwardToLeader,
+    `${show(call.request.body)} for the leader ${leader.name}`,
+    dest === undefined ? answer : `it went to ${dest}`,
+  );
+}
+
+/**
+ * The leader commits a call, if the node has forwarded it.
+ *
+ * @returns its answers to the node, for the check to deliver
+ */
+export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
+  const command = call.request.body;
+  const answers: Message[] = [];
+  for (const copy of call.forwards.slice(call.served)) {
+    call.served += 1;
+    if (command.type !== 'read' && indexOf(command, leader.log) > 0) {
+      const came = `${scene.judge.id} forwarded it to ${copy.dest}, whose log already has it`;
+      scene.judge.fail(rules.submitOnce, `${show(command)} once in the log`, came);
+    }
+    const result = resultOf(command, leader.log);
+    leader.add(copy.body);
+    commit(scene, leader);
+    scene.say(`${leader.name} commits ${show(command)}, with the result ${show(result)}.`);
+    // A copy that names the client as its sender is answered directly.
+    if (copy.src === scene.judge.id) answers.push(answerTo(copy, result));
+    else call.answer = result;
+  }
+  return answers;
+}
+
+/** The client must get the answer that the leader has given. The watchers compare the two. */
+export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promise<void> {
+  await keepLeading(scene, leader, dueMs, () => call.answer !== null);
+  if (call.answer !== null && meaningOf(call.answer) === 'result') return;
+  const { src, body } = call.request;
+  scene.judge.fail(
+    rules.relayAnswers,
+    `the answer of ${leader.name} to ${show(body)} for ${src}`,
+    call.answer === null ? 'none came' : `it got ${show(call.answer)}`,
+  );
+}
+
+/** A client sends a command to the node, which must get the result from the leader. */
+export async function expectRelayed(scene: Scene, leader: Peer, command: Body): Promise<void> {
+  // A heartbeat keeps the node from timing out, and tells it nothing of the latest entries.
+  await probe(scene, leader, scene.log.agreesUpTo(leader.log));
+  const call = await scene.call(command);
+  await expectForward(scene, leader, call);
+  await scene.deliver(...serve(scene, leader, call));
+  await expectRelay(scene, leader, call);
+}

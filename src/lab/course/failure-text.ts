@@ -91,9 +91,9 @@ function say(happening: Happening): string {
       return sayBody(message.body) + fate;
     }
     case 'crash':
-      return `${happening.node} crashes.`;
+      return `the grader crashes ${happening.node}`;
     case 'restart':
-      return `${happening.node} starts again, with what it has saved.`;
+      return `${happening.node} starts again, with what it has saved`;
     case 'remark':
       return happening.text;
   }

@@ -1,0 +1,106 @@
+/** `raftwright course`, as a learner runs it. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { launchOf } from '../../../src/lab/course/launch.ts';
+import { deepUnless } from '../../deep.ts';
+import { temporaryDirectory } from '../../package/packed.ts';
+import { Child, hangMs, repositoryFile, run } from '../../process.ts';
+
+const bin = repositoryFile('bin/raftwright');
+const patient = ['--hang-timeout', `${hangMs / 1000}`];
+const course = (...args: string[]) => run(bin, ['course', ...args]);
+
+for (const [language, tool] of [
+  ['javascript', 'node'],
+  ['typescript', 'node'],
+  ['python', 'python3'],
+  ['go', 'go'],
+] as const) {
+  const isMissing = spawnSync(tool, ['--version']).error !== undefined;
+  const options = isMissing ? { skip: `${tool} is missing` } : deepUnless(language !== 'go');
+  test(`the skeleton for ${language} passes stage 0, and fails the next`, options, async () => {
+    const root = temporaryDirectory();
+    writeFileSync(join(root, 'package.json'), '{"type":"commonjs"}');
+    const [directory, diagram] = [join(root, 'my raft'), join(root, 'diagram.html')];
+    const started = await course('start', directory, '--language', language);
+    assert.match(started.stdout, /Stage 1: A single node/);
+    const flags = ['--hint', '--diagram', diagram, ...patient];
+    const { status, stdout } = await course('check', directory, ...flags);
+    assert.equal(status, 1);
+    assert.match(stdout, /^Stage {2}0 .* passed .*\nStage .* FAILED\n\nRule/);
+    assert.match(stdout, /^Hint 1\//m);
+    assert.doesNotMatch(stdout, /^Hint 2\//m);
+    const pages = [...stdout.matchAll(/^(?:Task|Guide) +([^#\n]+)/gm)];
+    assert.deepEqual(
+      pages.map(([, path = '']) => existsSync(path)),
+      [true, true],
+    );
+    assert.match(readFileSync(diagram, 'utf8'), /The steps/);
+  });
+}
+
+test('start overwrites nothing, and points to the page for other languages', async () => {
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, 'wire.py'), 'mine');
+  const refused = await course('start', directory, '--language', 'Python');
+  assert.equal(refused.status, 254);
+  assert.equal(readFileSync(join(directory, 'wire.py'), 'utf8'), 'mine');
+  assert.equal(existsSync(join(directory, 'node.py')), false);
+  assert.match((await course('start', directory, '-l', 'rust')).stderr, /other-languages\.md/);
+});
+
+test('a command with arguments is a program, and passing stages exit with 0', async () => {
+  const node = repositoryFile('course/skeletons/javascript/node.mjs');
+  const checked = await course(
+    'check',
+    '--up-to',
+    '0',
+    ...patient,
+    '--',
+    'node',
+    '--no-warnings',
+    node,
+  );
+  assert.equal(checked.status, 0);
+});
+
+test('a file that cannot be started is explained', () => {
+  const directory = temporaryDirectory();
+  for (const [name, text, mode, said] of [
+    ['plain', '#!/bin/sh\n', 0o644, /chmod \+x/],
+    ['bare', 'echo\n', 0o755, /does not begin with "#!"/],
+    ['windows', '#!/bin/sh\r\n', 0o755, /as on Windows/],
+    ['marked', '\uFEFF#!/bin/sh\n', 0o755, /byte order mark/],
+    ['foreign', '#!/usr/bin/env no-such-language\n', 0o755, /not in PATH/],
+    ['source.rs', 'fn main() {}', 0o644, /Compile it/],
+    ['broken.ts', 'let = = 1', 0o644, /does not compile/],
+  ] as const) {
+    writeFileSync(join(directory, name), text, { mode });
+    assert.throws(() => launchOf([join(directory, name)], directory), said);
+  }
+  assert.throws(() => launchOf([directory], directory), /has no node\.py/);
+});
+
+test('Ctrl-C ends the program and its children', { skip: !existsSync('/proc/self') }, async () => {
+  const script = 'sleep 9999 & echo $! >&2; wait';
+  const check = new Child(bin, [
+    'course',
+    'check',
+    '--stderr',
+    ...patient,
+    '--',
+    'sh',
+    '-c',
+    script,
+  ]);
+  await check.until(({ stderr }) => /n1\| \d+\n/.test(stderr));
+  const [, pid] = /n1\| (\d+)/.exec(check.stderr) ?? [];
+  check.process.kill('SIGINT');
+  assert.equal((await check.ended).signal, 'SIGINT');
+  // It is gone, or a zombie.
+  while (/\) [^Z]/.test((await run('cat', [`/proc/${pid}/stat`])).stdout));
+});

@@ -1,0 +1,98 @@
+/** Whatever the learner's program does, its process ends with a message that names the cause. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ChildProcess } from '../../../src/lab/course/child-process.ts';
+import type { Message, Program } from '../../../src/lab/course/program.ts';
+import { realTimeMistake } from '../../../src/lab/course/real-time.ts';
+import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
+
+const init: Message = {
+  src: 'c0',
+  dest: 'n1',
+  body: { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] },
+};
+const tick: Message = { src: 'clock', dest: 'n1', body: { type: 'tick', now: 10 } };
+const save = '{"src":"n1","dest":"disk","body":{"type":"save","state":{}}}';
+const syncOk = (id: number): string =>
+  `{"src":"n1","dest":"grader","body":{"type":"sync_ok","in_reply_to":${id}}}`;
+
+function start(script: string) {
+  const clock = new VirtualClock();
+  const slow: string[] = [];
+  const node = new ChildProcess({
+    command: { file: '/bin/sh', args: ['-c', script] },
+    clock,
+    hangSeconds: 30,
+    onSlow: (name) => slow.push(name),
+    onStderr: null,
+  });
+  return { node, clock, slow };
+}
+
+test('messages are pipelined, and each gets its own output, however slowly', async () => {
+  const reads = 'read a; read b; read c; read d';
+  const { node, clock, slow } = start(
+    `${reads}; echo '${syncOk(1)}'; echo '${save}'; echo '${syncOk(2)}'; read e`,
+  );
+  const delivered = node.deliver([init, tick]);
+  while (clock.runNext(30_000));
+  assert.deepEqual(await delivered, [[], [JSON.parse(save)]]);
+  assert.deepEqual(slow, ['n1']);
+  await node.stop();
+});
+
+const atOnce: readonly (readonly [string, string, RegExp])[] = [
+  ['a crash', 'echo boom >&2; exit 3', /status 3[\s\S]*stderr:\n {2}boom/],
+  ['a crash that leaves a child with its pipes', 'sleep 9999 & exit 1', /status 1/],
+  ['a flood of messages', `yes '${save}'`, /more than 10000 messages/],
+  ['a flood of stderr', 'yes >&2', /32 MB on stderr/],
+  ['an endless line', 'cat /dev/zero', /a newline after at most 4 MB/],
+  ['garbage', String.raw`printf '\377\376\n'; read a`, /not UTF-8/],
+  ['a wrong sync_ok', `echo '${syncOk(2)}'`, /one sync_ok for each sync/],
+];
+
+for (const [name, script, said] of atOnce) {
+  test(`${name} is named without a wait`, async () => {
+    await assert.rejects(start(script).node.deliver([init]), said);
+  });
+}
+
+test('a message after sync_ok is taken for one of a timer or thread', async () => {
+  const { node } = start(`read a; printf '%s\\n' '${syncOk(1)}' '${save}'; cat >/dev/null`);
+  await node.deliver([init]);
+  await assert.rejects(node.deliver([tick]), /time-is-a-message/);
+});
+
+const hangs: readonly (readonly [string, string, number, RegExp])[] = [
+  ['output that is not flushed', `cat >/dev/null; echo '${syncOk(1)}'`, 31, /is not flushed/],
+  ['a missing newline', `printf '{}'; cat >/dev/null`, 31, /without a newline/],
+  ['a sync without an answer', 'cat >/dev/null', 31, /does not answer sync/],
+  ['a busy loop', 'while :; do :; done', 34, /endless loop/],
+];
+
+for (const [name, script, seconds, said] of hangs) {
+  test(`${name} is named after the time for a hang`, async () => {
+    const { node, clock } = start(script);
+    const delivered = node.deliver([init]);
+    while (clock.runNext(seconds * 1000));
+    await assert.rejects(delivered, said);
+  });
+}
+
+test('a node that reads a real clock is told from one that does nothing', async () => {
+  const judge = async (readsClock: boolean) => {
+    const clock = new VirtualClock();
+    const program: Program = {
+      start: () => ({
+        deliver: async () => [readsClock && clock.now() > 500 ? [init] : []],
+        stop: async () => {},
+      }),
+    };
+    const found = realTimeMistake(program, [init, tick], clock);
+    await clock.advance(2000);
+    return (await found)?.rule.name;
+  };
+  assert.equal(await judge(true), 'time-is-a-message');
+  assert.equal(await judge(false), undefined);
+});

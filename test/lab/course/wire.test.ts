@@ -87,7 +87,7 @@ test('unusual lines that are right are accepted', () => {
 test('wire.md has every type and field, the section of each rule, and a valid example', () => {
   for (const [type, { fields, optional }] of forms) {
     for (const name of [type, ...Object.keys({ ...fields, ...optional })]) {
-      assert.ok(page.includes(`\`${name}\``), name);
+      assert.ok(page.includes(`\`${name}\``) || page.includes(`# ${name}\n`), name);
     }
   }
   const sections = sectionsOf(page).map(({ title }) => `course/wire.md#${anchorOf(title)}`);

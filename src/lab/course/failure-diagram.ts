@@ -5,7 +5,7 @@
 
 import { type TraceEvent, traceFormat, traceVersion } from '../../observe/trace/format.ts';
 import { renderDiagram } from '../pages/diagram.ts';
-import { happeningText } from './failure-text.ts';
+import { describe } from './failure-text.ts';
 import type { Message } from './program.ts';
 import type { Failure, Happening, Stage } from './stage.ts';
 
@@ -36,7 +36,7 @@ export function failureDiagram(stage: Stage, { story, mistake, situation }: Fail
         ['Came', came],
         ['Harm', rule.harm],
       ],
-      steps: story.map((it) => happeningText(it, Number.POSITIVE_INFINITY).trim()),
+      steps: story.map(describe),
     },
   });
 }

@@ -70,16 +70,18 @@ export function wrap(text: string, columns: number, head = ''): string {
 
 function storyLines(story: readonly Happening[], columns: number): string[] {
   const shown = story.slice(-maxHappenings);
-  const lines = shown.map((happening) => happeningText(happening, columns));
+  const lines = shown.map(describe).map(([time, route, what]) => {
+    const who = route === '' ? '' : `${route} `.padEnd(10);
+    return wrap(what, columns, `${time.padStart(labelWidth - 2)}  ${who}`);
+  });
   const earlier = story.length - shown.length;
   return earlier === 0 ? lines : [`(${earlier} earlier steps are in the diagram)`, ...lines];
 }
 
-export function happeningText(happening: Happening, columns: number): string {
-  const time = `${Math.round(happening.atMs)} ms`.padStart(labelWidth - 2);
-  const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest} `).padEnd(10);
+export function describe(happening: Happening): [time: string, route: string, what: string] {
+  const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest}`);
   const who = happening.kind === 'message' ? route(happening.message) : '';
-  return wrap(say(happening), columns, `${time}  ${who}`);
+  return [`${Math.round(happening.atMs)} ms`, who, say(happening)];
 }
 
 function say(happening: Happening): string {
@@ -107,7 +109,9 @@ function sayBody({ type, msg_id, in_reply_to, ...fields }: Message['body']): str
   const words = Object.entries(fields)
     .filter(([name]) => name !== 'candidateId' && name !== 'leaderId')
     .map(([name, value]) => `${name}=${name === 'entries' ? sayEntries(value) : sayValue(value)}`);
-  const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${id}`] : [];
+  // The skeletons count from a random million.
+  const digits = `${id}`.replace(/^\d{4,}(\d{3})$/, '…$1');
+  const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${digits}`] : [];
   return escapeControls(excerpt([type, ...number, ...words].join(' '), 500));
 }
 

@@ -129,7 +129,9 @@ function compileTypeScript(path: string, scratch: string): Launch {
   const directory = shellWord(dirname(path));
   const own = {
     bin: shellWord(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
-    beforeBench: `First compile it; for the skeleton: (cd ${directory} && npm install && npm run build)`,
+    beforeBench: existsSync(join(dirname(path), 'package.json'))
+      ? `First compile it: (cd ${directory} && npm install && npm run build)`
+      : 'First compile it to one executable file, as the package.json of the skeleton does.',
   };
   const esbuild = esbuildFor(path);
   if (esbuild === null) {

@@ -24,8 +24,8 @@ export interface Diagram {
 export interface Story {
   /** Shown above the diagram. */
   readonly facts: readonly (readonly [name: string, text: string])[];
-  /** Shown below it, numbered from 1. */
-  readonly steps: readonly string[];
+  /** Shown below it as the rows of a table, numbered from 1. */
+  readonly steps: readonly (readonly string[])[];
 }
 
 export function renderDiagram({ title, header, events, links, story }: Diagram): string {
@@ -40,7 +40,10 @@ export function renderDiagram({ title, header, events, links, story }: Diagram):
       `<h1>${escapeHtml(title)}</h1>`,
       ...(story === undefined
         ? [summary(data), notice(data.leftOut), controls, stage, table]
-        : [facts(story), stage, steps(story), `<div hidden>${controls}${table}</div>`]),
+        : [
+            `<div class="story">${facts(story)}${stage}${steps(story)}</div>`,
+            `<div hidden>${controls}${table}</div>`,
+          ]),
     ].join('\n'),
   });
 }
@@ -49,12 +52,18 @@ function facts(story: Story): string {
   const rows = story.facts.map(
     ([name, text]) => `<p class="fact"><span>${escapeHtml(name)}</span>${escapeHtml(text)}</p>`,
   );
-  return `<div class="story">${rows.join('')}</div>`;
+  return rows.join('');
 }
 
 function steps(story: Story): string {
-  const rows = story.steps.map((step) => `<li>${escapeHtml(step)}</li>`);
-  return `<h2>The steps</h2><ol class="story">${rows.join('')}</ol>`;
+  const cell = (text: string): string => `<td>${escapeHtml(text)}</td>`;
+  const rows = story.steps.map(
+    (step, at) => `<tr><th>${at + 1}</th>${step.map(cell).join('')}</tr>`,
+  );
+  return `<p class="soft">Each column is one step. The red line is the moment of the failure, × a lost
+message or a crash, and t4 the sender's term 4. A lane has the role that the node's last message has
+shown. Drag to see earlier steps, and click an arrow for its message.</p>
+<h2>The steps</h2><table class="events">${rows.join('')}</table>`;
 }
 
 function navigation(links: Diagram['links']): string {

@@ -216,7 +216,7 @@ export class Application {
     const election = firstElection(model);
     const isChosen = Object.values(place).some((part) => part !== null);
     // A story ends with what matters, and its arrows need room for their names.
-    const steps = Math.max(6, Math.floor(innerWidth / 80));
+    const steps = Math.max(5, Math.floor(this.#scene.layout.width / 64));
     if (model.isInSteps && !isChosen) return view.centre(model.endMs, steps);
     if (isChosen || election === null) return this.#follow(place);
     const { fromMs, toMs } = election;

@@ -255,23 +255,28 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
     const [dx, dy] = [x2 - x1, y2 - y1];
     const length = Math.hypot(dx, dy);
     const isSteep = dx < 0.22 * Math.abs(dy);
-    if (isSteep || length < half * 2 + 24) continue;
+    const fits =
+      !isSteep && length >= half * 2 + 24 && half * (Math.abs(dy) / length) <= layout.gap * 0.45;
+    // A story has one arrow in each step, so it has room for level texts of several lines.
+    if (!fits && !model.isInSteps) continue;
     // In the gap beside the sender's lane, since what crosses other lanes is behind them.
     const part = Math.min(0.42, (layout.gap * 0.5) / Math.abs(dy || 1));
-    if (half * (Math.abs(dy) / length) > layout.gap * 0.45) continue;
     const [x, y] = [x1 + dx * part, y1 + dy * part];
     if (x < layout.left + 8 || x > layout.width - 8) continue;
     if (taken.some((other) => isNear(other, x, y, half))) continue;
     taken.push({ x, y, half });
     context.save();
     context.translate(x, y);
-    context.rotate(Math.atan2(dy, dx));
-    context.lineWidth = 3;
+    if (!model.isInSteps) context.rotate(Math.atan2(dy, dx));
+    context.lineWidth = model.isInSteps ? 5 : 3;
     context.lineJoin = 'round';
     context.strokeStyle = palette.of('--paper');
-    context.strokeText(text, 0, -3);
     context.fillStyle = palette.of(groups[model.messages.group[message] ?? 0]?.colour ?? '--ink');
-    context.fillText(text, 0, -3);
+    const lines = model.isInSteps ? text.split(', ') : [text];
+    const yOf = (line: number): number =>
+      model.isInSteps ? 10 + 12 * line - 6 * lines.length : -3;
+    for (const [line, words] of lines.entries()) context.strokeText(words, 0, yOf(line));
+    for (const [line, words] of lines.entries()) context.fillText(words, 0, yOf(line));
     context.restore();
   }
 }

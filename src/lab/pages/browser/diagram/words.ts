@@ -62,7 +62,8 @@ function sayOfCourse(type: string, field: (name: string) => unknown): string {
     case 'AppendEntries': {
       const entries = field('entries');
       const isEmpty = Array.isArray(entries) && entries.length === 0;
-      return `${isEmpty ? 'heartbeat' : sayAppend(field('prevLogIndex'), entries)} t${field('term')}`;
+      const what = isEmpty ? 'heartbeat' : sayAppend(field('prevLogIndex'), entries);
+      return `${what}, t${field('term')}, commit ${field('leaderCommit')}`;
     }
     case 'AppendEntriesResult':
       return `${yesOrNo('success')} t${field('term')}`;

@@ -29,8 +29,10 @@ const megabyte = 1024 * 1024;
 const maxLineBytes = 4 * megabyte;
 /** For one message of input. */
 const maxLines = 10_000;
-/** For one delivery, on stdout and on stderr each. */
-const maxBytes = 32 * megabyte;
+/** For the life of a process, because a stage may keep all that a node sends and saves. */
+const maxStdoutBytes = 128 * megabyte;
+/** For one delivery. */
+const maxStderrBytes = 32 * megabyte;
 const keptStderrBytes = 4096;
 const slowSeconds = 3;
 /** For the last output of a process that has ended, or whose input was closed. */
@@ -115,7 +117,6 @@ export class ChildProcess implements NodeProcess {
       const sync = { src: 'grader', dest: message.dest, body };
       text += `${JSON.stringify(message)}\n${JSON.stringify(sync)}\n`;
     }
-    this.#stdoutBytes = 0;
     this.#stderrBytes = 0;
     this.#child.stdin.write(text);
     return new Promise((resolve, reject) => {
@@ -170,15 +171,17 @@ export class ChildProcess implements NodeProcess {
     this.#stdoutBytes += chunk.length;
     this.#lines.push(chunk);
     if (this.#lineBytes > maxLineBytes) this.#failLongLine(this.#lines.unfinished);
-    else if (this.#stdoutBytes > maxBytes) this.#failFlood(`${maxBytes / megabyte} MB on stdout`);
+    else if (this.#stdoutBytes > maxStdoutBytes) {
+      this.#failFlood(`${maxStdoutBytes / megabyte} MB on stdout since its start`);
+    }
   }
 
   #takeStderr(chunk: Buffer): void {
     const text = chunk.subarray(-keptStderrBytes).toString();
     this.#lastStderr = (this.#lastStderr + text).slice(-keptStderrBytes);
     this.#stderrBytes += chunk.length;
-    if (this.#stderrBytes <= maxBytes) return;
-    this.#failFlood(`${maxBytes / megabyte} MB on stderr`, this.#stderr);
+    if (this.#stderrBytes <= maxStderrBytes) return;
+    this.#failFlood(`${maxStderrBytes / megabyte} MB on stderr`, this.#stderr);
   }
 
   #takeLine(line: Line): void {

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { launchOf } from '../../../src/lab/course/launch.ts';
-import { deepUnless } from '../../deep.ts';
+import { deep, deepUnless } from '../../deep.ts';
 import { temporaryDirectory } from '../../package/packed.ts';
 import { Child, hangMs, repositoryFile, run } from '../../process.ts';
 
@@ -83,7 +83,31 @@ test('a file that cannot be started is explained', () => {
     assert.throws(() => launchOf([join(directory, name)], directory), said);
   }
   assert.throws(() => launchOf([directory], directory), /has no node\.py/);
+  assert.throws(() => launchOf([join(directory, 'missing.py')], directory), /does not exist/);
 });
+
+test('the short Raft passes all stages as real processes', deep, async () => {
+  const raft = repositoryFile('bin/short-raft');
+  const { status, stdout } = await course('check', raft, '--seeds', '21..22', ...patient);
+  assert.match(stdout, /Stages 0 to 12 pass/);
+  assert.equal(status, 0);
+});
+
+for (const [pipe, end] of [
+  ['stdout', '; cat >/dev/null'],
+  ['stderr', ' >&2'],
+]) {
+  test(`escapes and markup on ${pipe} stay text`, async () => {
+    const diagram = join(temporaryDirectory(), 'diagram.html');
+    const script = join(temporaryDirectory(), 'my node');
+    writeFileSync(script, `#!/bin/sh\necho '\u001b[2J<img src=x>'${end}\n`, { mode: 0o755 });
+    const flags = ['--stderr', '--diagram', diagram, ...patient];
+    const { stdout, stderr } = await course('check', script, ...flags);
+    assert.ok(stdout.includes('\\u001b[2J<img src=x>'), stdout);
+    assert.ok(!(stdout + stderr).includes('\u001b'));
+    assert.match(readFileSync(diagram, 'utf8'), /&lt;img src=x/);
+  });
+}
 
 test('Ctrl-C ends the program and its children', { skip: !existsSync('/proc/self') }, async () => {
   const script = 'sleep 9999 & echo $! >&2; wait';

@@ -58,6 +58,15 @@ for (const [name, script, said] of atOnce) {
   });
 }
 
+test('large messages add up to a flood', async () => {
+  const { node } = start(
+    `big=$(printf '%1000000s'); i=0; while read a; read b; do echo "$big"'${save}'; echo '${syncOk(0).replace('0', `'$((i+=1))'`)}'; done`,
+  );
+  await assert.rejects(async () => {
+    for (let count = 0; count < 200; count++) await node.deliver([count === 0 ? init : tick]);
+  }, /128 MB on stdout/);
+});
+
 test('a message after sync_ok is taken for one of a timer or thread', async () => {
   const { node } = start(`read a; printf '%s\\n' '${syncOk(1)}' '${save}'; cat >/dev/null`);
   await node.deliver([init]);

@@ -92,7 +92,8 @@ export class Scene {
       if (!(mistake instanceof Mistake)) throw mistake;
       const { about } = this.judge;
       const others = this.peers.map(({ name }) => name).filter((name) => name !== (about ?? name));
-      return { situation: this.#situation, mistake, story: this.story.tell(others) };
+      const situation = `Your node is ${this.#setting.id ?? 'n1'}. ${this.#situation}`;
+      return { situation, mistake, story: this.story.tell(others) };
     } finally {
       await this.#process?.stop();
     }

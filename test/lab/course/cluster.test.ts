@@ -1,33 +1,11 @@
-/** Stage 12 accepts correct programs of different designs, and explains wrong ones. */
+/** Stage 12 explains wrong programs. stages.test.ts has the correct ones. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wholeCluster } from '../../../src/lab/course/cluster/stage.ts';
-import { isDeep } from '../../deep.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 
 const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
-
-const oneEntryWithEachHeartbeat: Replacement[] = [
-  ['maxEntriesPerMessage = 64', 'maxEntriesPerMessage = 1'],
-  ['heartbeatMs = 50', 'heartbeatMs = 100'],
-  ['this.broadcast();\n      this.advance', 'this.advance'],
-  ['if (result.matchIndex < this.log.length) this.sendAppendEntries(peer);', ''],
-  ['nextIndex - 1);\n      this.sendAppendEntries(peer);', 'nextIndex - 1);'],
-];
-
-const correct: Record<string, Replacement[]> = {
-  'the short Raft': [],
-  'the slowest Raft': [[timeout, '1900 + 100 * this.wire.random()'], ...oneEntryWithEachHeartbeat],
-  'a hasty Raft': [[timeout, '150 + 20 * this.wire.random()'], ...oneEntryWithEachHeartbeat],
-};
-
-for (const [name, replacements] of Object.entries(correct)) {
-  test(`${name} passes`, async () => {
-    const stage = wholeCluster({ from: 1, to: isDeep ? 200 : 6 });
-    assert.equal(await stage.check(shortRaft(replacements)), null);
-  });
-}
 
 const voteAgain: Replacement = ['!isFree || ', ''];
 
@@ -35,11 +13,13 @@ const wrong: [rule: string, mistake: Replacement][] = [
   ['no-second-vote', ['this.wire.save({ votedFor: this.votedFor });', '']],
   ['term-never-falls', ['currentTerm: this.currentTerm, votedFor', 'votedFor']],
   ['election-safety', ['count > (this.wire.peers.length + 1) / 2', 'count >= 2']],
+  ['log-matching', ['this.log.push(entry);', 'this.log.push({ ...entry, command: null });']],
   ['committed-on-a-majority', ['set(peer, result.matchIndex)', 'set(peer, this.log.length)']],
   ['leader-completeness', [' || !(isLater || isAsLong)', '']],
   ['answer-fits-request', ['client?.term === term', 'client']],
   ['linearizability', ['store.set(key, command.to);', '']],
   ['progress', ['this.nextIndex.set(peer, nextIndex - 1);', 'return;']],
+  ['no-message-storm', ['if (result.success &&', 'this.broadcast(); if (result.success &&']],
   ['keep-running', ['this.log.length = index - 1;', 'this.log.length = index - 2;']],
 ];
 

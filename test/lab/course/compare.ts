@@ -8,19 +8,17 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { buildSync } from 'esbuild';
 import { exitStatus } from '../../../src/cli/exit-status.ts';
 import { integerFlag } from '../../../src/cli/flags.ts';
 import { inParallel } from '../../museum/parallel.ts';
 import { repositoryFile } from '../../process.ts';
-import { type Replacement, shortRaftSource } from './short-raft.ts';
+import { mistakes as allMistakes } from './mistakes/index.ts';
+import type { ClassicMistake } from './mistakes/mistake.ts';
+import { shortRaftSource } from './short-raft.ts';
 
-interface Variant {
-  readonly name: string;
-  readonly replacements: readonly Replacement[];
-}
+type Variant = Pick<ClassicMistake, 'name' | 'replacements'>;
 
 const { values } = parseArgs({
   options: {
@@ -28,8 +26,6 @@ const { values } = parseArgs({
     jobs: { type: 'string', default: '4' },
     /** A regular expression for the names of mistakes. */
     only: { type: 'string', default: '' },
-    /** The module that exports `mistakes`. */
-    list: { type: 'string', default: repositoryFile('dist/test/lab/course/mistakes/index.js') },
   },
 });
 
@@ -53,8 +49,7 @@ async function bench({ replacements }: Variant): Promise<string> {
   }
 }
 
-const list: { mistakes: readonly Variant[] } = await import(pathToFileURL(values.list).href);
-const mistakes = list.mistakes.filter(({ name }) => new RegExp(values.only).test(name));
+const mistakes = allMistakes.filter(({ name }) => new RegExp(values.only).test(name));
 const control: Variant = { name: 'the short Raft, unchanged', replacements: [] };
 const verdicts = new Map<Variant, string>();
 console.log(`raftwright test ${flags}`);

@@ -41,13 +41,40 @@ export function programOf(source: string): Program {
   new Function('require', 'module', code)(() => ({ run: (it: Create) => creates.push(it) }), {});
   const [create] = creates;
   if (create === undefined) throw new Error('the program does not call `run`');
+  return programFrom(create);
+}
+
+/** A program from what it would give to the skeleton's `run`. */
+export function programFrom(create: Create): Program {
   return { start: () => start(create) };
+}
+
+/** The program with other random numbers. Round 0 changes nothing. */
+export function reseeded(program: Program, round: number): Program {
+  const change = ({ body, ...envelope }: Message): Message => ({
+    ...envelope,
+    body:
+      body.type === 'init'
+        ? { ...body, seed: (Number(body['seed']) + round * 7919) % 2 ** 31 }
+        : body,
+  });
+  return {
+    start() {
+      const process = program.start();
+      return { ...process, deliver: (messages) => process.deliver(messages.map(change)) };
+    },
+  };
 }
 
 function start(create: Create): NodeProcess {
   const check = new WireCheck();
   const lines: string[] = [];
-  const receive = connect(create, (line) => lines.push(line));
+  // `emit` writes a whole envelope, which the skeleton cannot.
+  const emit = (message: Message): number => lines.push(JSON.stringify(message));
+  const receive = connect(
+    (wire) => create(Object.assign(wire, { emit })),
+    (line) => lines.push(line),
+  );
   const handle = (message: Message): Message[] => {
     check.told(message);
     try {

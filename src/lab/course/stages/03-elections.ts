@@ -177,7 +177,7 @@ export const elections: Stage = stageOf(
         wins,
       ],
     },
-    { nodes: 4, cases: [ignoringLeaders, needsMajority, wins] },
     { nodes: 5, cases: [ignoringLeaders, needsMajority, countsVotersOnce, forgetsOldVotes, wins] },
+    { nodes: 4, cases: [ignoringLeaders, needsMajority, wins] },
   ],
 );

@@ -5,7 +5,7 @@ import * as rules from './rules/index.ts';
 import { elect, repeat } from './scene/elections.ts';
 import { expectCopies, heal, holdResults, propose, releaseResults } from './scene/followers.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
-import { logOf } from './scene/messages.ts';
+import { logOf, showLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, write } from './scene/store.ts';
@@ -19,33 +19,31 @@ async function storesEntries(scene: Scene): Promise<void> {
   await probe(scene, n2, 1);
   await append(scene, n2, 1, 4);
   await probe(scene, n2, 4);
-  await probe(scene, n2, 2);
 }
 
 async function refusesGaps(scene: Scene): Promise<void> {
   scene.situation('A request of the leader n2 is lost, and later ones arrive.');
   const n2 = scene.peer(2);
-  // A node that cuts its log at a heartbeat has a mistake of the next stage.
-  await append(scene, n2, 2, 4);
   await append(scene, n2, 5, 6);
   await probe(scene, n2, 5);
   await probe(scene, n2, 6);
   scene.say('n2 needs a long time to find the place where the logs agree.');
   await repeat(scene, () => probe(scene, n2, 6));
+  await probe(scene, n2, 2);
 }
 
 async function storesOnce(scene: Scene): Promise<void> {
-  scene.situation('A request of the leader n2 arrives twice, and the next one overlaps it.');
-  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
-  const end = n2.log.length;
-  for (const value of [1, 2, 3, 4]) n2.add(write(1, value));
-  await append(scene, n2, end, end + 2);
+  scene.situation('A request of the leader n2 overlaps an earlier one. The next arrives twice.');
+  const n2 = scene.peer(2);
+  for (const value of [1, 2, 3]) n2.add(write(1, value));
+  scene.say(`The log of n1 is ${showLog(scene.log.entries)}.`);
+  await append(scene, n2, 2, 6);
   scene.judge.suspect(rules.storeOnce, rules.consistencyCheck);
-  await append(scene, n2, end, end + 2);
-  await probe(scene, n2, end + 3);
-  await append(scene, n2, end + 1, end + 3);
-  await probe(scene, n2, end + 4);
-  await probe(scene, n2, end + 3);
+  await probe(scene, n2, 7);
+  await append(scene, n2, 6, 8);
+  await append(scene, n2, 6, 8);
+  await probe(scene, n2, 9);
+  await probe(scene, n2, 8);
 }
 
 async function comparesTerms(scene: Scene): Promise<void> {

@@ -1,6 +1,7 @@
 /** Stage 6: logs that differ, with Figure 7 from both sides. */
 
 import type { Stage } from '../stage.ts';
+import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { askForVote, elect } from './scene/elections.ts';
 import { cut, expectCopies, heal, propose, releaseResults, settle } from './scene/followers.ts';
@@ -86,6 +87,7 @@ async function isRepaired(scene: Scene): Promise<void> {
 
 async function repairs(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader of Figure 7, and n2 to n7 are its followers (a) to (f).');
+  scene.judge.suspect(rules.backUp, indexFromOne);
   await giveLog(scene, scene.peer(2), logOf(leaderOfFigure7));
   for (const [at, [, terms]] of followersOfFigure7.entries()) scene.peer(at + 2).log = logOf(terms);
   await askForVote(scene, scene.peer(5), 7);
@@ -101,6 +103,7 @@ async function repairsFromTheStart(scene: Scene): Promise<void> {
   scene.situation(
     'n1 leads. n3 has an empty log, and the log of n4 differs from the first entry on.',
   );
+  scene.judge.suspect(rules.backUp, indexFromOne);
   const log = logOf([2, 2, 3, 3, 3]);
   await giveLog(scene, scene.peer(2), log);
   scene.peer(4).log = logOf([1, 1, 1, 1, 1, 1, 1]);
@@ -133,7 +136,7 @@ async function survivesLateResults(scene: Scene): Promise<void> {
   scene.situation('n1 repairs the log of n3, whose results arrive twice, and again much later.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, logOf([1, 1, 2]));
-  scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog);
+  scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog, indexFromOne);
   n3.copies = 2;
   n3.isSlow = true;
   await elect(scene, [n2]);

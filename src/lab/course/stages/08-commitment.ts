@@ -23,7 +23,10 @@ async function commitsWithMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
   const n2 = scene.peer(2);
+  // With 3 nodes it has shown that it waits for a result.
+  if (size > 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   await elect(scene);
+  await settle(scene);
   cut(scene, scene.peers.slice(majority - 1));
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   const index = indexOf(write(1, 1), scene.log.committed);
@@ -54,6 +57,7 @@ async function waitsForMajority(scene: Scene): Promise<void> {
   scene.situation(
     `n1 leads a cluster of ${size}, and its next entry stays one copy short of a majority.`,
   );
+  if (size > 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   for (const peer of scene.peers) peer.copies = 2;
   cut(scene, scene.peers.slice(majority - 2));
   await scene.call(write(1, 7));
@@ -199,10 +203,11 @@ async function followerWaits(scene: Scene): Promise<void> {
 export const commitment: Stage = stageOf(
   { number: 8, title: 'Commitment', page: '08-commitment.md', isExtra: false },
   [
+    { nodes: 3, cases: [commitsWithMajority] },
+    { nodes: 3, cases: [countsWhatWasSent] },
     { nodes: 3, cases: [commitsWithMajority, appliesInOrder, waitsForMajority] },
     { nodes: 4, cases: [commitsWithMajority, waitsForMajority] },
     { nodes: 5, cases: [commitsWithMajority, waitsForMajority] },
-    { nodes: 3, cases: [countsWhatWasSent] },
     { nodes: 3, cases: [commitsOlderEntries] },
     { nodes: 5, cases: [forgetsEarlierTerms] },
     { nodes: 5, cases: [figure8] },

@@ -57,10 +57,11 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
     // First n3 refuses, because it is behind. Then it agrees, but gets no entries.
     if (value === 4) n3.log = [...n2.log];
-    n3.link = value === 4 ? 'only heartbeats' : 'up';
+    n3.link = 'only votes';
     await elect(scene, [n3]);
     scene.judge.suspect(rules.newLeaderReads, rules.confirmLeadership);
     await scene.call(read(1));
+    n3.link = value === 4 ? 'only heartbeats' : 'up';
     await scene.pass(2 * dueMs);
     if (value === 3) await expectResult(scene, write(2, 3), rules.advanceCommit);
   }
@@ -89,7 +90,7 @@ async function deposedLeaderIsSilent(scene: Scene): Promise<void> {
   commit(scene, n3);
   scene.say('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
   scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
-  for (const command of [read(1), read(2), cas(1, 2, 3)]) await scene.call(command, 'c2');
+  for (const command of [read(2), read(1), cas(1, 2, 3)]) await scene.call(command, 'c2');
   await scene.pass(dueMs);
   await releaseResults(scene, others);
   await scene.call(read(1), 'c3');

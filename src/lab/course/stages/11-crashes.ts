@@ -168,9 +168,9 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
   await append(scene, n2, scene.log.committed.length);
   await restart(scene);
   await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(3, 4) }]);
-  await elect(scene);
   scene.judge.suspect(
     rules.rebuildState,
+    rules.followerCommit,
     rules.applyInOrder,
     rules.answerAfterCommit,
     rules.confirmLeadership,
@@ -178,6 +178,7 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
     rules.commitOwnTerm,
     rules.commitByMajority,
   );
+  await elect(scene);
   for (const key of [1, 2, 3, 101]) await expectResult(scene, read(key), rules.rebuildState);
 }
 

@@ -116,14 +116,15 @@ export async function elect(
 ): Promise<Campaign> {
   const { judge, story, terms } = scene;
   const start = story.length;
-  for (const voter of voters) voter.votes = true;
+  // A candidate that repeats its requests must not win the election of an earlier case.
+  for (const voter of voters) voter.votesAfterTerm = terms.shown;
   // A slow node may time out before it has counted the votes, so it gets several elections.
   for (let tries = 1; ; tries++) {
     story.rewind(start);
     const campaign = await nodeCampaigns(scene);
     await scene.until(() => campaign.ledMs !== null, 2 * dueMs);
     if (campaign.ledMs !== null) {
-      for (const voter of voters) voter.votes = false;
+      for (const voter of voters) voter.votesAfterTerm = Number.POSITIVE_INFINITY;
       story.rewind(start);
       const log = scene.log.entries.length > 0 ? ` Its log is ${showLog(scene.log.entries)}.` : '';
       scene.say(`${judge.id} has won the election of term ${campaign.term}.${log}`);

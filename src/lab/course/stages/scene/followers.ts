@@ -100,6 +100,7 @@ export async function expectCopies(
 export async function settle(scene: Scene): Promise<void> {
   const start = scene.story.length;
   await scene.pass(2 * dueMs);
+  await scene.drain();
   scene.story.rewind(start);
 }
 

@@ -169,8 +169,12 @@ export class LogWatcher {
     const judge = this.#judge;
     const expected = `a leaderCommit of at most ${this.agreesUpTo(this.committed)}`;
     const came = `${judge.id} sent leaderCommit ${index}`;
-    if (this.storedOn(judge.majority) >= index) {
-      const reason = `no entry of term ${this.#terms.shown} is on a majority`;
+    const { shown } = this.#terms;
+    if (this.#acknowledged.term !== shown && (this.entries[index - 1]?.term ?? shown) < shown) {
+      const reason = `no leader has told ${judge.id} that its entry ${index} is committed`;
+      judge.object(rules.followerCommit, `${expected}, because ${reason}`, came);
+    } else if (this.storedOn(judge.majority) >= index) {
+      const reason = `no entry of term ${shown} is on a majority`;
       judge.object(rules.commitOwnTerm, `${expected}, because ${reason}`, came);
     } else {
       const reason = `fewer than ${judge.majority} of the ${judge.size} nodes are known to have entry ${index}`;

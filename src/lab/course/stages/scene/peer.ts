@@ -19,9 +19,9 @@ export class Peer {
   /** What it has committed as a leader. */
   commitIndex = 0;
   /** Which of the node's messages arrive. */
-  link: 'up' | 'down' | 'only heartbeats' = 'up';
-  /** Whether it grants every vote. Otherwise the check answers `RequestVote`, or nobody does. */
-  votes = false;
+  link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
+  /** It grants every vote in later terms. In others, the check answers `RequestVote`, or nobody does. */
+  votesAfterTerm: number = Number.POSITIVE_INFINITY;
   /** Whether its results go to `held`, until the check delivers them. */
   isSlow = false;
   /** How often each of its results arrives. */
@@ -37,6 +37,7 @@ export class Peer {
   }
 
   hears(message: Message): boolean {
+    if (this.link === 'only votes') return message.body.type !== 'AppendEntries';
     return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
   }
 
@@ -50,7 +51,7 @@ export class Peer {
     if (is(request, 'PreVote')) {
       return { type: 'PreVoteResult', term: request.term, voteGranted: true };
     }
-    if (!is(request, 'RequestVote') || !this.votes) return null;
+    if (!is(request, 'RequestVote') || request.term <= this.votesAfterTerm) return null;
     this.term = Math.max(this.term, request.term);
     return { type: 'RequestVoteResult', term: this.term, voteGranted: request.term === this.term };
   }

@@ -154,6 +154,11 @@ export class Scene {
     }
   }
 
+  /** Delivers the answers that are under way, so that none arrives after the next step. */
+  async drain(): Promise<void> {
+    await this.deliver(...this.#underWay.splice(0));
+  }
+
   /** Kills the node right after the first line that fits. What it writes later is lost. */
   crashAfter(fits: (message: Message) => boolean): void {
     this.#crashesAfter = fits;
@@ -202,6 +207,7 @@ export class Scene {
       return await this.#process.deliver(messages);
     } catch (error) {
       for (const message of messages) this.#tell(message, true);
+      if (error instanceof Mistake) this.judge.fail(error.rule, error.expected, error.came);
       throw error;
     }
   }

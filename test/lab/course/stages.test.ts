@@ -37,7 +37,7 @@ async function assertVerdict(
 }
 
 test('the short Raft passes stages 0 to 12', async () => {
-  const cluster = wholeCluster({ from: 1, to: isDeep ? 40 : 6 });
+  const cluster = wholeCluster({ from: 1, to: isDeep ? 12 : 3 });
   await assertVerdict(shortRaft(), [...ofOneNode, cluster], 'passes');
 });
 

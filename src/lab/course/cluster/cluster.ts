@@ -47,6 +47,9 @@ const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturba
 const maxLines = 200_000;
 const maxCharacters = 100_000_000;
 
+/** Messages that multiply reach this limit long before those of the run. */
+const maxLinesPerTick = 2000;
+
 /** The start of a process takes about as long as this many lines. */
 const workPerStart = 300;
 
@@ -67,6 +70,7 @@ export class Cluster {
   #trap: { readonly line: string; readonly downMs: number } | null = null;
   #weather: Weather = 'calm';
   #lines = 0;
+  #linesInTick = 0;
   #characters = 0;
 
   constructor(program: Program, nodeCount: number, seed: number) {
@@ -184,6 +188,7 @@ export class Cluster {
 
   async #step(): Promise<void> {
     const untilMs = this.nowMs + tickMs;
+    this.#linesInTick = 0;
     while (this.#clock.runNext(untilMs));
     const awake = this.#members.filter((member) => member.asleepUntilMs <= untilMs);
     const turns = await Promise.allSettled(awake.map((member) => this.#turn(member)));
@@ -238,9 +243,10 @@ export class Cluster {
   #count(message: Message): void {
     this.#lines += 1;
     this.#characters += JSON.stringify(message).length;
-    if (this.#lines <= maxLines && this.#characters <= maxCharacters) return;
+    const isCalm = ++this.#linesInTick <= maxLinesPerTick;
+    if (isCalm && this.#lines <= maxLines && this.#characters <= maxCharacters) return;
     const expected = 'a few messages for each heartbeat and each request';
-    const came = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms`;
+    const came = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms, ${this.#linesInTick} of them in the last tick`;
     const evidence = this.journal.lines(() => true).slice(-10);
     throw new Breach(new Mistake(rules.storm, expected, came), evidence);
   }

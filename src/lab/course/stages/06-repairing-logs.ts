@@ -147,6 +147,7 @@ async function survivesLateResults(scene: Scene): Promise<void> {
   n3.isSlow = false;
   await propose(scene, write(1, 1));
   await expectCopies(scene, write(1, 1), rules.surviveLateResults, [n3]);
+  await settle(scene);
   scene.say('The first refusals of n3 arrive again.');
   await scene.deliver(...late, ...late, ...late, ...late, ...late, ...late);
   await propose(scene, write(1, 2));

@@ -69,7 +69,7 @@ export const describeOwnLog: StageRule = {
 
 export const leaderAppendOnly: StageRule = {
   name: 'leader-append-only',
-  stage: 5,
+  stage: 6,
   text: 'A leader never changes or deletes an entry of its log, and sends each as it was stored.',
   harm: 'One index and term stand for two commands, so the consistency check misses a difference, and the nodes diverge.',
   paper: '§5.3',

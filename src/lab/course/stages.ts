@@ -14,6 +14,8 @@ import { commitment } from './stages/08-commitment.ts';
 import { clientsAndForwarding } from './stages/09-clients-and-forwarding.ts';
 import { reads } from './stages/10-reads.ts';
 import { crashes } from './stages/11-crashes.ts';
+import { snapshots } from './stages/13-snapshots.ts';
+import { preVote } from './stages/14-pre-vote.ts';
 
 export const stages: readonly Stage[] = [
   inputAndOutput,
@@ -29,4 +31,6 @@ export const stages: readonly Stage[] = [
   reads,
   crashes,
   wholeCluster(),
+  snapshots,
+  preVote,
 ];

@@ -1,0 +1,156 @@
+/** The rules of snapshots and pre-vote: extras 13 and 14. */
+
+import type { StageRule } from './rule.ts';
+
+export const takeSnapshot: StageRule = {
+  name: 'take-snapshot',
+  stage: 13,
+  text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',
+  harm: 'The log fills the disk. A snapshot with a wrong index loses writes, or has uncommitted ones.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#taking-one',
+  hints: [
+    'Handle the message `compact` from `disk`.',
+    'The map is the state at `lastApplied`, and the log may be longer.',
+  ],
+};
+
+export const sendSnapshot: StageRule = {
+  name: 'send-snapshot',
+  stage: 13,
+  text: 'A leader sends InstallSnapshot to a follower that needs a deleted entry, until a result comes. Then it sends the entries behind it.',
+  harm: 'The follower never catches up, so one more failure stops the cluster.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#sending-one',
+  hints: [
+    'Compare `nextIndex` with the index of your snapshot before each request.',
+    'What do `matchIndex` and `nextIndex` become when the result arrives?',
+  ],
+};
+
+export const installSnapshot: StageRule = {
+  name: 'install-snapshot',
+  stage: 13,
+  text: "A follower replaces its map and its log by the current leader's snapshot, and answers.",
+  harm: 'The follower lacks writes, or has some that were never committed. Clients see that when it leads.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: [
+    'Treat the term as that of an AppendEntries.',
+    'Set the map, `commitIndex` and `lastApplied`. Entries behind a conflict must go.',
+  ],
+};
+
+export const keepLaterEntries: StageRule = {
+  name: 'keep-later-entries',
+  stage: 13,
+  text: 'A follower keeps the entries behind a snapshot whose last entry it has, and a late message takes nothing back.',
+  harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: [
+    'The network may deliver a request late, or twice.',
+    'Compare `lastIncludedIndex` with `commitIndex`, and then with your log. An AppendEntries may begin inside your snapshot.',
+  ],
+};
+
+export const indexesGoOn: StageRule = {
+  name: 'indexes-go-on',
+  stage: 13,
+  text: 'Indexes go on counting behind a snapshot. Its index and term stand in for the last deleted entry.',
+  harm: 'A node with an old log wins an election, or entries land at a wrong index. Writes get lost.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#a-state-instead-of-a-history',
+  hints: [
+    'Find every use of the length of the log, and of a position in it.',
+    'The log may be empty now, although its last index and term are not 0.',
+  ],
+};
+
+export const saveSnapshot: StageRule = {
+  name: 'save-snapshot',
+  stage: 13,
+  text: 'A node saves a snapshot with the shortened log before it answers, and begins there after a restart.',
+  harm: 'The writes in the snapshot are lost in a crash.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#taking-one',
+  hints: [
+    'Put the map, its index and term, and the log into one `save`.',
+    'After a restart, the map, `commitIndex` and `lastApplied` begin at the snapshot.',
+  ],
+};
+
+export const askBeforeCampaigning: StageRule = {
+  name: 'ask-before-campaigning',
+  stage: 14,
+  text: 'When its timer runs out, a node keeps its term, and sends every peer a PreVote for the next term.',
+  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'Send PreVote where you began an election, also when an election times out.',
+    'It has the fields of RequestVote, with `currentTerm` + 1 as its term.',
+  ],
+};
+
+export const countPreVotes: StageRule = {
+  name: 'count-pre-votes',
+  stage: 14,
+  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard a leader since. A pre-vote is no vote.',
+  harm: 'A minority deposes a healthy leader, or no leader is elected.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'Keep a set of the nodes that have granted, apart from your votes.',
+    'Forget the set when you hear a leader, or when your term changes.',
+  ],
+};
+
+export const learnTermFromRefusal: StageRule = {
+  name: 'learn-term-from-refusal',
+  stage: 14,
+  text: 'A node adopts a later term from a refused pre-vote.',
+  harm: 'The only node that could win asks for a term that is over, and clients wait for ever.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: ['Only a result that grants has a term that nobody adopts.'],
+};
+
+export const grantPreVote: StageRule = {
+  name: 'grant-pre-vote',
+  stage: 14,
+  text: 'A node without a leader grants every pre-vote for a later term and an up-to-date log, and no other. A grant has the term of the request.',
+  harm: 'No leader is elected, or a node that cannot win raises the term.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'Compare the logs as in stage 7.',
+    '`votedFor` does not matter here: several nodes may get a pre-vote.',
+  ],
+};
+
+export const protectTheLeader: StageRule = {
+  name: 'protect-the-leader',
+  stage: 14,
+  text: 'A node refuses a pre-vote while it leads, or has just heard a leader.',
+  harm: 'One node with a bad link deposes a healthy leader again and again.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'Remember when you last heard a leader.',
+    'A leader hears no leader, so it needs a condition of its own.',
+  ],
+};
+
+export const preVoteChangesNothing: StageRule = {
+  name: 'pre-vote-changes-nothing',
+  stage: 14,
+  text: 'A PreVote changes neither the term, nor the vote, nor the timer of its receiver.',
+  harm: 'The question alone deposes a leader, or delays an election.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'Look at the code that adopts a higher term from every message.',
+    'Do not share the part of RequestVote that gives the vote.',
+  ],
+};

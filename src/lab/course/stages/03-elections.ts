@@ -40,7 +40,7 @@ async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   const varies = (): boolean => new Set(timeouts.slice(1)).size > 1;
   while (timeouts.length < 6 || !varies()) {
     if (timeouts.length === maxElections) {
-      const came = `${maxElections - 1} elections in a row came after ${timeouts.at(-1)} ms`;
+      const came = `${maxElections - 1} elections in a row each began ${timeouts.at(-1)} ms after the one before`;
       scene.judge.fail(rules.randomTimeouts, 'timeouts that differ', came, 'n2');
     }
     timeouts.push(await nextTimeoutMs(scene));

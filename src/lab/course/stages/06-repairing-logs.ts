@@ -53,6 +53,7 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
     n2.log = logOf([term, term, term, term, term, term]);
     scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, after, upTo);
+    scene.say('A heartbeat shows whether n1 still has entry 4.');
     await probe(scene, n2, 4);
   }
 }

@@ -167,8 +167,7 @@ async function followerWaits(scene: Scene): Promise<void> {
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, logOf([1, 1, 1]));
-  crown(scene, n3, logOf([1, 2, 2, 2]));
-  n3.add(null);
+  crown(scene, n3, [...logOf([1, 2, 2, 2]), { term: 2, command: null }]);
   n2.log = [...n3.log];
   commit(scene, n3);
   scene.judge.suspect(

@@ -11,7 +11,7 @@ import type { Body, Entry } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
-import { cas, indexOf, write } from './scene/store.ts';
+import { cas, indexOf, show, write } from './scene/store.ts';
 import { dueMs, longestTimeoutMs } from './scene/timing.ts';
 
 async function hasNoLeader(scene: Scene): Promise<void> {
@@ -119,6 +119,7 @@ async function entryComesBack(scene: Scene): Promise<void> {
   await keepLeading(scene, n3, 2 * dueMs);
   scene.say('n3 crashes. Only n1 has got its entry.');
   crown(scene, n2, n2.log).add(write(2, 5));
+  scene.say(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
   commit(scene, n2);
   await keepLeading(scene, n2, 2 * dueMs);
   serve(scene, n2, call);

@@ -77,13 +77,12 @@ async function deposedLeaderIsSilent(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads);
   await settle(scene);
-  scene.story.rewind(0);
-  scene.say('n1 has committed write(1, 1).');
   n2.copies = 2;
   await holdResults(scene, others);
   // The shortest election timeout, and so the end of any lease.
   await scene.pass(150);
-  scene.story.rewind(2);
+  scene.story.rewind(0);
+  scene.say('n1 has committed write(1, 1). For 150 ms, it has reached only n2.');
   crown(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';
   n3.add(write(2, 2));

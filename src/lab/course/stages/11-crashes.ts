@@ -63,9 +63,7 @@ async function keepsTerm(scene: Scene): Promise<void> {
 
 async function keepsVote(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation(
-    'n1 crashes after it has voted for n2, and once more. Then n3 asks in the same term.',
-  );
+  scene.situation('n1 votes for n2 and crashes. After each restart, n3 asks in the same term.');
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await restart(scene);

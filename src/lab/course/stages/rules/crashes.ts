@@ -45,7 +45,7 @@ export const saveBeforeSending: StageRule = {
   name: 'save-before-sending',
   stage: 11,
   text: 'A node saves a change before it sends a message that depends on it.',
-  harm: 'A crash between the two makes the node break a promise: it votes twice, or loses an acknowledged write.',
+  harm: 'A crash between the message and the save makes the node break a promise: it votes twice, or loses an acknowledged write.',
   paper: '§5.2',
   guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
   hints: [

@@ -103,7 +103,7 @@ export class ClientWatcher {
     } else if (command.type === 'read' || answer.type === 'error') {
       this.#observed(call, answer, came);
     } else {
-      const expected = `no ${answer.type} for ${show(command)}, which is not committed`;
+      const expected = `no ${answer.type} for ${show(command)} before ${this.#judge.majority} of the ${this.#judge.size} nodes are known to have it`;
       this.#judge.object(rules.answerAfterCommit, expected, came);
     }
   }

@@ -127,7 +127,9 @@ export async function elect(
       for (const voter of voters) voter.votesAfterTerm = Number.POSITIVE_INFINITY;
       story.rewind(start);
       const log = scene.log.entries.length > 0 ? ` Its log is ${showLog(scene.log.entries)}.` : '';
-      scene.say(`${judge.id} has won the election of term ${campaign.term}.${log}`);
+      scene.say(
+        `${judge.id} has won the election of term ${campaign.term}, and sends AppendEntries.${log}`,
+      );
       return campaign;
     }
     if (terms.campaigns.at(-1) === campaign || tries === 20) {

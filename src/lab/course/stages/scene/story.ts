@@ -57,8 +57,9 @@ export class Story {
   tell(others: readonly string[]): Happening[] {
     const matters = ({ src, dest }: Message): boolean =>
       !others.includes(src) && !others.includes(dest);
+    // The end is told even if it is routine: a request, and its answer.
     const kept = this.#lines
-      .filter(({ isRoutine }, at) => !isRoutine || at === this.#lines.length - 1)
+      .filter(({ isRoutine }, at) => !isRoutine || at >= this.#lines.length - 2)
       .map(({ happening }) => happening)
       .filter((happening) => happening.kind !== 'message' || matters(happening.message));
     const messages = kept.filter(({ kind }) => kind === 'message');

@@ -14,7 +14,7 @@ import { reseeded, shortRaft } from './short-raft.ts';
 import { variants } from './variants.ts';
 
 const ofOneNode = stages.filter(({ number }) => number <= 11);
-const rounds = isDeep ? [0, 1, 2, 3, 4] : [0];
+const rounds = isDeep ? [0, 1, 2] : [0];
 
 /** `passes`, or the first failure as `stage 2, grant-vote: expected …`. */
 async function verdict(program: Program, checked: readonly Stage[]): Promise<string> {

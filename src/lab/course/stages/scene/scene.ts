@@ -25,8 +25,6 @@ export interface Setting {
   readonly nodes: number;
   /** The name of the learner's node, if not n1. */
   readonly id?: string;
-  /** Further fields of `init`. */
-  readonly init?: object;
 }
 
 export class Scene {
@@ -175,7 +173,7 @@ export class Scene {
 
   async #start(): Promise<void> {
     const { id } = this.judge;
-    const { stage, nodes, init } = this.#setting;
+    const { stage, nodes } = this.#setting;
     this.#process = this.program.start();
     this.#isUp = true;
     this.#startMs = this.nowMs;
@@ -189,7 +187,6 @@ export class Scene {
       virtual_time: true,
       seed: Math.imul(number, 0x9e3779b1) >>> 1,
       saved: this.saved,
-      ...init,
     };
     await this.deliver({ src: 'c0', dest: id, body });
   }

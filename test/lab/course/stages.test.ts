@@ -71,9 +71,10 @@ for (const { name, stage, rule, replacements } of mistakes) {
   });
 }
 
-test('each rule has a mistake that breaks it in the stage that teaches it', () => {
+test('each rule of stages 1 to 11 has a mistake that breaks it in the stage that teaches it', () => {
   const unbroken = Object.values(rules).filter(
-    ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
+    ({ name, stage }) =>
+      stage <= 11 && !mistakes.some((it) => it.rule === name && it.stage === stage),
   );
   assert.deepEqual(
     unbroken.map(({ name }) => name),

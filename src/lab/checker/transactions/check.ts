@@ -101,11 +101,7 @@ function judge(
   findings: Findings,
   models: readonly ModelName[],
 ): TransactionsResult {
-  if (
-    !Array.isArray(models) ||
-    models.length === 0 ||
-    !models.every((it) => modelNames.includes(it))
-  ) {
+  if (!Array.isArray(models) || !models.every((it) => modelNames.includes(it))) {
     throw new TypeError(`the models are an array of some of these: ${modelNames.join(', ')}`);
   }
   const ruledOut = new Set(models.flatMap((it) => [...ruledOutBy(it)]));

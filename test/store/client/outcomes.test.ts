@@ -29,6 +29,29 @@ async function startFailing(t: TestContext, error: () => GrpcError): Promise<str
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+// It counts the timers of the process, so it runs first: the servers of other tests have timers too.
+test('a closed client leaves no timer, also while it waits to try again', async (t) => {
+  let attempts = 0;
+  const refuse = (): GrpcError => {
+    attempts++;
+    return apiError('noLeader');
+  };
+  const endpoints = [await startFailing(t, refuse)];
+  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const before = timers();
+  const store = connect({ endpoints, timeoutMs: 120_000 });
+  const calls = [store.put('k', 'v'), store.lock('k')];
+  while (attempts < 10) await setImmediate();
+  store.close();
+  const ended = Promise.allSettled(calls);
+  for (let turn = 0; turn < 3; turn++) await setImmediate();
+  assert.equal(timers(), before);
+  assert.deepEqual(
+    (await ended).map(({ status }) => status),
+    ['rejected', 'rejected'],
+  );
+});
+
 const exhausted = (text: string): GrpcError => new GrpcError(codes.resourceExhausted, text);
 
 test('a write may have happened, unless its error comes before any change', async (t) => {
@@ -79,26 +102,4 @@ test('a put that etcd stores although it is full may have happened', needsEtcd, 
     assert.ok(error instanceof StoreError && /space exceeded/.test(error.message), `${error}`);
     assert.ok(error.mayHaveHappened || (await store.count(key)) === 0, key);
   }
-});
-
-test('a closed client leaves no timer, also while it waits to try again', async (t) => {
-  let attempts = 0;
-  const refuse = (): GrpcError => {
-    attempts++;
-    return apiError('noLeader');
-  };
-  const endpoints = [await startFailing(t, refuse)];
-  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
-  const before = timers();
-  const store = connect({ endpoints, timeoutMs: 120_000 });
-  const calls = [store.put('k', 'v'), store.lock('k')];
-  while (attempts < 10) await setImmediate();
-  store.close();
-  const ended = Promise.allSettled(calls);
-  for (let turn = 0; turn < 3; turn++) await setImmediate();
-  assert.equal(timers(), before);
-  assert.deepEqual(
-    (await ended).map(({ status }) => status),
-    ['rejected', 'rejected'],
-  );
 });

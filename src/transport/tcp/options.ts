@@ -1,6 +1,6 @@
 /** The options of a network over TCP. */
 
-import type { ConnectionOptions, DetailedPeerCertificate, TlsOptions } from 'node:tls';
+import type { DetailedPeerCertificate, PeerCertificate, TlsOptions } from 'node:tls';
 import type { OptionKinds } from '../../common/options.ts';
 
 /** The options of `TcpNetwork`. */
@@ -40,7 +40,7 @@ export interface TcpNetworkOptions {
     /** What this node shows when it calls another one. Default: `key` and `cert`. */
     readonly asCaller?: Pick<TlsOptions, 'key' | 'cert'>;
     /** Checks the certificate of a node that was called, as in node:tls. Default: no check. */
-    readonly checkServerIdentity?: ConnectionOptions['checkServerIdentity'];
+    readonly checkServerIdentity?: (host: string, shown: PeerCertificate) => Error | undefined;
     /**
      * Checks a caller's certificate after its authority. Resolves to null, or to the fault, such as
      * "is revoked", which the caller is told.

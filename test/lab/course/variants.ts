@@ -173,6 +173,13 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       'if ((this.termAt(prevLogIndex) ?? prevLogTerm) !== prevLogTerm) { this.log.length = prevLogIndex - 1; this.wire.save({ log: this.log }); } if (this.termAt(prevLogIndex) !== prevLogTerm) return { ...result, success: false };',
     ],
   ],
+  'a follower answers a request below its commit index with that index': [
+    ...noOp,
+    [
+      '// 2. Refuse unless',
+      'if (prevLogIndex < this.commitIndex) return { ...result, success: true, matchIndex: this.commitIndex };\n// 2. Refuse unless',
+    ],
+  ],
   'an entry on all nodes is committed, whatever its term': [
     [
       'if (this.termAt(index) !== this.currentTerm) return;',

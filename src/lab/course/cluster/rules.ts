@@ -122,7 +122,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
     guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
     hints: [
       'The last messages show where the cluster is stuck. Is there a leader, and do its followers accept its requests?',
-      'Terms that keep rising: draw a new timeout for each election, and do not restart the timer for a vote that you refuse.',
+      'Terms that keep rising: draw a new timeout for each election, from a range of at least 100 ms, and do not restart the timer for a vote that you refuse.',
       'The same refusal again and again: nextIndex must fall until the logs agree. Silence: a lost request must be sent again.',
       'A healthy leader but no answer: the node must forward to the leader of the current term, and apply all that is committed.',
     ],

@@ -16,6 +16,9 @@ const commands = [
   [write(2, 7), read(1), read(2)],
   [write(0, 0), read(0), cas(0, 1, 2), cas(0, 0, 1), read(0)],
   [write('name', ''), read('name'), cas('name', '', 'Ada'), read('name')],
+  [read('1'), read('age'), cas('name', 'Bob', 'Eve'), cas(1, '5', 6), read(1)],
+  [write(3, [1, 2]), cas(3, [1, 3], 4), cas(3, [1, 2], false), read(3)],
+  [cas(4, null, 1), write(4, null), read(4)],
 ];
 
 async function servesClients(scene: Scene): Promise<void> {

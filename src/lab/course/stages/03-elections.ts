@@ -6,6 +6,7 @@ import {
   askForVote,
   campaignsDespite,
   elect,
+  expectVote,
   nodeCampaigns,
   repeat,
   rivalCampaigns,
@@ -100,6 +101,7 @@ async function yieldsToLaterTerms(scene: Scene): Promise<void> {
     const expected = `term ${term + 5}, which the refusal of n2 had`;
     scene.judge.fail(rules.stepDown, expected, `n1 answered with term ${answer.term}`);
   }
+  await expectVote(scene, n2, term + 5, rules.newTermNewVote);
 
   scene.situation('n1 campaigns, and votes for n2 in a later term. Then a vote for n1 arrives.');
   await nodeCampaigns(scene);
@@ -154,6 +156,11 @@ async function wins(scene: Scene): Promise<void> {
   );
 }
 
+async function keepsVoteAsLeader(scene: Scene): Promise<void> {
+  scene.situation('n1 has won. The request of n2, which has campaigned in the same term, arrives.');
+  await askForVote(scene, scene.peer(2), scene.term);
+}
+
 async function ignoringLeaders(scene: Scene): Promise<void> {
   for (const peer of scene.peers) {
     peer.answer = (request) => (is(request, 'AppendEntries') ? null : peer.usualAnswer(request));
@@ -175,6 +182,7 @@ export const elections: Stage = stageOf(
         needsMajority,
         yieldsToLaterTerms,
         wins,
+        keepsVoteAsLeader,
       ],
     },
     { nodes: 5, cases: [ignoringLeaders, needsMajority, countsVotersOnce, forgetsOldVotes, wins] },

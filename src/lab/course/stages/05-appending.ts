@@ -9,7 +9,10 @@ import { logOf, showLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, write } from './scene/store.ts';
-import { dueMs } from './scene/timing.ts';
+import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+
+/** In 100 ms, to one follower. A leader that sends at every tick stays far below. */
+const maxIdleRequests = 100;
 
 async function storesEntries(scene: Scene): Promise<void> {
   scene.situation('n2 leads, and sends n1 its log in pieces. Heartbeats ask what n1 has.');
@@ -46,6 +49,11 @@ async function storesOnce(scene: Scene): Promise<void> {
   await probe(scene, n2, 8);
 }
 
+async function hearsBusyLeader(scene: Scene): Promise<void> {
+  scene.situation('The results of n1 get lost, so every request of the leader n2 has entries.');
+  await repeat(scene, () => append(scene, scene.peer(2), 6, 8));
+}
+
 async function comparesTerms(scene: Scene): Promise<void> {
   scene.situation('The new leader n3 has entries of other terms at the indexes that n1 has.');
   const term = scene.term + 1;
@@ -59,6 +67,7 @@ async function comparesTerms(scene: Scene): Promise<void> {
 async function replicates(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and clients send commands. All followers have its log so far.');
   const log = logOf([1, 1, 2]);
+  scene.peer(2).term = 3;
   await giveLog(scene, scene.peer(2), log);
   scene.peer(3).log = [...log];
   await elect(scene);
@@ -87,11 +96,25 @@ async function replicatesFirstEntry(scene: Scene): Promise<void> {
   await expectCopies(scene, write(1, 1), rules.replicateCommands);
 }
 
+async function restsWhenIdle(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. Its followers have its whole log, and no client sends anything.');
+  await scene.pass(longestTimeoutMs);
+  scene.story.rewind(0);
+  let count = 0;
+  scene.onSent = ({ dest }) => {
+    if (dest === 'n2') count += 1;
+  };
+  await scene.pass(100);
+  if (count <= maxIdleRequests) return;
+  const came = `${count} requests came in 100 ms, after 2 s without a client`;
+  scene.judge.fail(rules.restWhenIdle, 'a few heartbeats for n2', came, 'n2');
+}
+
 export const appending: Stage = stageOf(
   { number: 5, title: 'Appending', page: '05-appending.md', isExtra: false },
   [
-    { nodes: 3, cases: [storesEntries, refusesGaps, storesOnce, comparesTerms] },
-    { nodes: 3, cases: [replicatesFirstEntry] },
+    { nodes: 3, cases: [storesEntries, refusesGaps, storesOnce, hearsBusyLeader, comparesTerms] },
+    { nodes: 3, cases: [replicatesFirstEntry, restsWhenIdle] },
     { nodes: 3, cases: [replicates, sendsAgain] },
   ],
 );

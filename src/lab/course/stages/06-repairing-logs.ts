@@ -36,6 +36,25 @@ async function deletesSuffix(scene: Scene): Promise<void> {
   await probe(scene, n2, 3);
 }
 
+async function comparesOnlyTerms(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const term = scene.term + 1;
+  const log = logOf([term, term]);
+  await giveLog(scene, n2, log);
+  const conflicts = [
+    ['a later', n3, log.map((entry, at) => ({ ...entry, term: term + at }))],
+    ['an earlier', n2, log],
+  ] as const;
+  for (const [which, leader, entries] of conflicts) {
+    scene.situation(
+      `Entry 2 of a new leader has the same command as that of n1, but ${which} term.`,
+    );
+    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
+    await append(scene, crown(scene, leader, entries), 1);
+    await probe(scene, leader);
+  }
+}
+
 async function keepsWhatAgrees(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   const requests = [
@@ -156,12 +175,22 @@ async function survivesLateResults(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
 }
 
+async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
+  scene.situation('n1 appends an entry, and is deposed at once by n3, which has got that entry.');
+  await propose(scene, write(1, 3));
+  scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+  await probe(scene, crown(scene, scene.peer(3), scene.log.known));
+}
+
 export const repairingLogs: Stage = stageOf(
   { number: 6, title: 'Repairing logs', page: '06-repairing-logs.md', isExtra: false },
   [
-    { nodes: 3, cases: [deletesSuffix, keepsWhatAgrees, ignoresDeposedLeader, isRepaired] },
+    {
+      nodes: 3,
+      cases: [deletesSuffix, comparesOnlyTerms, keepsWhatAgrees, ignoresDeposedLeader, isRepaired],
+    },
     { nodes: 7, cases: [repairs] },
     { nodes: 5, cases: [repairsFromTheStart, leadsAgain] },
-    { nodes: 3, cases: [survivesLateResults] },
+    { nodes: 3, cases: [survivesLateResults, keepsLogWhenDeposed] },
   ],
 );

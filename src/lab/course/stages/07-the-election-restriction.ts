@@ -18,7 +18,16 @@ import { stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
 
 const own = [1, 1, 3, 3];
-const better = [own, [1, 1, 3, 3, 3], [1, 1, 4, 4], [1, 1, 4, 4, 4], [1, 4]];
+/** The last two would be worse if numbers were compared as texts. */
+const better = [
+  own,
+  [1, 1, 3, 3, 3],
+  [1, 1, 4, 4],
+  [1, 1, 4, 4, 4],
+  [1, 4],
+  [1, 10],
+  [...own, 3, 3, 3, 3, 3, 3],
+];
 const worse = [[1, 1, 3], [1, 1, 2, 2], [1, 1, 2, 2, 2, 2], [1, 1], []];
 
 async function comparesLogs(scene: Scene): Promise<void> {

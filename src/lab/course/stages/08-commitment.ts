@@ -37,7 +37,7 @@ async function commitsWithMajority(scene: Scene): Promise<void> {
 
 async function appliesInOrder(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads. Several clients send commands, and only the last result of n2 arrives.',
+    'n1 leads. Several clients send commands with the same msg_id, and only the last result of n2 arrives.',
   );
   const n2 = scene.peer(2);
   n2.isSlow = true;
@@ -168,6 +168,7 @@ async function followerWaits(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, logOf([1, 1, 1]));
   crown(scene, n3, [...logOf([1, 2, 2, 2]), { term: 2, command: null }]);
+  n3.add(cas(204, 4, 5));
   n2.log = [...n3.log];
   commit(scene, n3);
   scene.judge.suspect(
@@ -192,7 +193,7 @@ async function followerWaits(scene: Scene): Promise<void> {
     cas(102, 2, 0),
     cas(103, 3, 0),
     cas(202, 2, 0),
-    cas(204, 4, 0),
+    cas(204, 5, 0),
     cas(101, 1, 0),
   ]) {
     await expectResult(scene, command, rules.advanceCommit);

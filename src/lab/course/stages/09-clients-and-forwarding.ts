@@ -4,12 +4,12 @@ import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import type { Call } from './scene/client-watcher.ts';
 import { elect } from './scene/elections.ts';
-import { cut, expectResult, heal, settle } from './scene/followers.ts';
+import { cut, expectResult, expectResults, heal, settle } from './scene/followers.ts';
 import { expectForward, expectRelay, expectRelayed, serve } from './scene/forwarding.ts';
 import { commit, crown, giveLog, keepLeading } from './scene/leaders.ts';
 import type { Body, Entry } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
-import type { Scene } from './scene/scene.ts';
+import { answerTo, type Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, indexOf, show, write } from './scene/store.ts';
 import { dueMs, longestTimeoutMs } from './scene/timing.ts';
@@ -24,6 +24,7 @@ async function hasNoLeader(scene: Scene): Promise<void> {
     const expected = 'error 11 for the client, or its request for n2';
     scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
   }
+  await keepLeading(scene, n2, dueMs);
   await scene.deliver(...serve(scene, n2, call));
 }
 
@@ -45,6 +46,18 @@ async function keepsClientsApart(scene: Scene): Promise<void> {
   for (const call of calls) await expectForward(scene, n2, call);
   await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)).reverse());
   for (const call of calls) await expectRelay(scene, n2, call);
+}
+
+async function relaysDoubt(scene: Scene): Promise<void> {
+  scene.situation('The leader n2 answers a forwarded write with error 13, and then commits it.');
+  const n2 = scene.peer(2);
+  const call = await scene.call(write(1, 4));
+  await expectForward(scene, n2, call);
+  const doubt = { type: 'error', code: 13, text: 'unknown' };
+  const copies = call.forwards.filter(({ src }) => src === scene.judge.id);
+  await scene.deliver(...copies.map((copy) => answerTo(copy, doubt)));
+  await keepLeading(scene, n2, dueMs);
+  serve(scene, n2, call);
 }
 
 async function followsNewLeader(scene: Scene): Promise<void> {
@@ -71,7 +84,8 @@ async function forwardsOnce(scene: Scene): Promise<void> {
 async function servesFollowers(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and n2 forwards the requests of its clients.');
   await expectResult(scene, write(1, 7), rules.serveForwarded, 'n2');
-  await expectResult(scene, cas(1, 0, 8), rules.serveForwarded, 'n2');
+  const calls = [await scene.call(cas(1, 0, 8), 'n2'), await scene.call(write(2, 9), 'n2')];
+  await expectResults(scene, calls, rules.serveForwarded);
 }
 
 /** n1 leads, and appends a write that only these peers get. Returns the log before it. */
@@ -125,6 +139,40 @@ async function entryComesBack(scene: Scene): Promise<void> {
   serve(scene, n2, call);
 }
 
+async function leadsAgain(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed while clients wait, and loses their entries. Then it leads again.',
+  );
+  const [, log] = await appendAlone(scene, write(1, 1), []);
+  for (const value of [2, 3]) await scene.call(write(1, value), `c${value}`);
+  await scene.pass(dueMs);
+  await giveLog(scene, scene.peer(3), [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  heal(scene);
+  await elect(scene);
+  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  for (const value of [2, 3]) await expectResult(scene, write(2, value), rules.advanceCommit, 'c4');
+}
+
+async function losesToItsTwin(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed while a cas waits. At its index, the new leader commits an equal cas of another client.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await settle(scene);
+  const log = scene.log.known;
+  cut(scene, scene.peers);
+  // The watchers know a call by its command, so they must not see this one.
+  const body = { ...cas(2, 3, 4), msg_id: 1 };
+  scene.log.commands.add(show(body));
+  await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
+  await scene.until(() => indexOf(body, scene.log.entries) > 0, dueMs);
+  crown(scene, n3, log).add(body);
+  commit(scene, n3);
+  if (!(await keepLeading(scene, n3, 2 * dueMs, () => n2.last.has('cas_ok')))) return;
+  const expected = `no cas_ok for n2, because only the ${show(body)} of the other client has succeeded`;
+  scene.judge.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
+}
+
 export const clientsAndForwarding: Stage = stageOf(
   {
     number: 9,
@@ -139,11 +187,13 @@ export const clientsAndForwarding: Stage = stageOf(
         hasNoLeader,
         forwards,
         keepsClientsApart,
+        relaysDoubt,
         followsNewLeader,
         forwardsOnce,
         servesFollowers,
       ],
     },
     { nodes: 5, cases: [losesItsEntry, entryComesBack] },
+    { nodes: 3, cases: [leadsAgain, losesToItsTwin] },
   ],
 );

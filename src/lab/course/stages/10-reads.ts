@@ -5,7 +5,8 @@ import * as rules from './rules/index.ts';
 import { elect } from './scene/elections.ts';
 import { cut, expectResult, holdResults, releaseResults, settle } from './scene/followers.ts';
 import { expectRelayed } from './scene/forwarding.ts';
-import { append, commit, crown, giveLog } from './scene/leaders.ts';
+import { append, commit, crown, giveLog, probe } from './scene/leaders.ts';
+import type { Body } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
@@ -47,7 +48,7 @@ async function followerForwards(scene: Scene): Promise<void> {
 
 async function newLeaderWaits(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  for (const value of [3, 4]) {
+  for (const value of [3, 4, 5]) {
     scene.situation(
       'n2 has committed a write with the help of n1, and crashed before n1 learned that. n1 wins.',
     );
@@ -55,46 +56,60 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     await giveLog(scene, n2, [...log, { term: scene.term + 1, command: write(1, value) }]);
     commit(scene, n2);
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
-    // First n3 refuses, because it is behind. Then it agrees, but gets no entries.
-    if (value === 4) n3.log = [...n2.log];
+    // n3 refuses because it is behind: first while n1 has committed nothing, then after it has.
+    // At last it agrees, but gets no entries.
+    if (value === 5) n3.log = [...n2.log];
     n3.link = 'only votes';
     await elect(scene, [n3]);
     scene.judge.suspect(rules.newLeaderReads, rules.confirmLeadership);
     await scene.call(read(1));
-    n3.link = value === 4 ? 'only heartbeats' : 'up';
+    n3.link = value === 5 ? 'only heartbeats' : 'up';
     await scene.pass(2 * dueMs);
-    if (value === 3) await expectResult(scene, write(2, 3), rules.advanceCommit);
+    if (value < 5) await expectResult(scene, write(2, value), rules.advanceCommit);
   }
 }
 
-async function deposedLeaderIsSilent(scene: Scene): Promise<void> {
+/**
+ * @param command what a client sends to the deposed leader
+ * @param pending a request that comes before it is cut off, and waits for the delayed results
+ */
+async function deposedLeaderIsSilent(scene: Scene, command: Body, pending?: Body): Promise<void> {
   scene.situation(
     'n1 leads 5 nodes, and is cut off with n2. The other three elect n3, which commits writes.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const others = scene.peers.slice(1);
   await elect(scene);
-  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await expectResult(scene, write(1, 0), rules.advanceCommit);
+  await expectResult(scene, cas(1, 0, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads);
   await settle(scene);
   n2.copies = 2;
+  for (const peer of others) peer.isSlow = true;
+  if (pending !== undefined) await scene.call(pending);
   await holdResults(scene, others);
   // The shortest election timeout, and so the end of any lease.
   await scene.pass(150);
   scene.story.rewind(0);
-  scene.say('n1 has committed write(1, 1). For 150 ms, it has reached only n2.');
+  scene.say('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
+  if (pending !== undefined) scene.say(`An earlier ${show(pending)} of c1 still waits.`);
   crown(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';
   n3.add(write(2, 2));
   commit(scene, n3);
   scene.say('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
   scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
-  for (const command of [read(2), read(1), cas(1, 2, 3)]) await scene.call(command, 'c2');
+  await scene.call(command, 'c2');
   await scene.pass(dueMs);
   await releaseResults(scene, others);
   await scene.call(read(1), 'c3');
-  await scene.pass(longestTimeoutMs);
+  await scene.pass(pending === undefined ? dueMs : longestTimeoutMs);
+  await probe(scene, n3, 0);
+  await scene.pass(dueMs);
 }
+
+/** Each comes first once, because a leader may take a shortcut only while nothing else waits. */
+const temptations = [read(2), read(1), cas(1, 2, 3), write(1, 1)];
 
 export const reads: Stage = stageOf(
   { number: 10, title: 'Reads', page: '10-reads.md', isExtra: false },
@@ -102,6 +117,10 @@ export const reads: Stage = stageOf(
     { nodes: 3, cases: [answersReads, hidesUncommitted] },
     { nodes: 3, cases: [followerForwards] },
     { nodes: 3, cases: [newLeaderWaits] },
-    { nodes: 5, cases: [deposedLeaderIsSilent] },
+    ...temptations.map((command) => ({
+      nodes: 5,
+      cases: [(scene: Scene) => deposedLeaderIsSilent(scene, command)],
+    })),
+    { nodes: 5, cases: [(scene) => deposedLeaderIsSilent(scene, read(2), read(3))] },
   ],
 );

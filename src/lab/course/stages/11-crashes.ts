@@ -5,13 +5,14 @@ import type { Rule, Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { askForVote, elect, nodeCampaigns, rivalCampaigns } from './scene/elections.ts';
 import { cut, expectResult } from './scene/followers.ts';
+import { expectForward, serve } from './scene/forwarding.ts';
 import { append, appendEntries, commit, crown, giveLog, probe } from './scene/leaders.ts';
 import { logOf } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
-import { longestTimeoutMs } from './scene/timing.ts';
+import { dueMs, longestTimeoutMs } from './scene/timing.ts';
 
 const ofTerm = [
   rules.termsNeverDecrease,
@@ -100,6 +101,7 @@ async function savesVoteWithTerm(scene: Scene): Promise<void> {
 async function keepsEntries(scene: Scene): Promise<void> {
   scene.situation('n1 crashes after it has acknowledged entries.');
   const n2 = crown(scene, scene.peer(2), logOf([1, 1, 1]));
+  n2.add(null);
   await append(scene, n2, 0, 1);
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
   await append(scene, n2, 1);
@@ -127,10 +129,21 @@ async function keepsReplacement(scene: Scene): Promise<void> {
   await probe(scene, n2);
 }
 
+async function keepsShorterLog(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes after it has replaced its last two entries with one.');
+  const n3 = crown(scene, scene.peer(3), logOf([1, scene.term + 1]));
+  await probe(scene, n3, 1);
+  scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
+  await append(scene, n3, 1);
+  await restart(scene);
+  await probe(scene, n3);
+  await nodeCampaigns(scene);
+}
+
 async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
   scene.situation('n1 refuses n3 because of its log, votes for n2 in the same term, and crashes.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await nodeCampaigns(scene);
+  n2.log = [...n3.log];
   n3.log = [];
   const term = await rivalCampaigns(scene, n3);
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
@@ -180,6 +193,20 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
   for (const key of [1, 2, 3, 101]) await expectResult(scene, read(key), rules.rebuildState);
 }
 
+async function ignoresOldAnswers(scene: Scene): Promise<void> {
+  scene.situation('n1 forwards a write and crashes. The answer reaches the new process.');
+  const n2 = await giveLog(scene, scene.peer(2), []);
+  const first = await scene.call(write(1, 1));
+  await expectForward(scene, n2, first);
+  const late = serve(scene, n2, first);
+  await restart(scene);
+  await probe(scene, n2, 0);
+  await expectForward(scene, n2, await scene.call(write(1, 2), 'c2'));
+  scene.judge.suspect(rules.freshMessageIds, rules.answerAfterCommit);
+  await scene.deliver(...late);
+  await scene.pass(dueMs);
+}
+
 async function singleNodeKeepsWrites(scene: Scene): Promise<void> {
   scene.situation('n1 is the only node, and crashes after it has answered a write.');
   await scene.pass(longestTimeoutMs);
@@ -197,8 +224,9 @@ export const crashes: Stage = stageOf(
   { number: 11, title: 'Crashes and what must be on disk', page: '11-crashes.md', isExtra: false },
   [
     { nodes: 3, cases: [keepsTerm, keepsVote, keepsOwnVote, savesVoteWithTerm] },
-    { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsVoteOfKnownTerm] },
+    { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsShorterLog, keepsVoteOfKnownTerm] },
     { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
+    { nodes: 3, cases: [ignoresOldAnswers] },
     { nodes: 1, cases: [singleNodeKeepsWrites] },
   ],
 );

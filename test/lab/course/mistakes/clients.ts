@@ -37,6 +37,29 @@ export const clients: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: '1 and "1" are the same key',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [['JSON.stringify(command.key)', 'String(command.key)']],
+  },
+  {
+    name: 'cas compares lists by identity',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [
+      [
+        'JSON.stringify(store.get(key)) !== JSON.stringify(command.from)',
+        'store.get(key) !== command.from',
+      ],
+    ],
+  },
+  {
+    name: 'null is taken for no value',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [['!store.has(key)', 'store.get(key) == null']],
+  },
+  {
     name: 'a write is answered when it is appended',
     stage: 8,
     rule: 'answer-after-commit',
@@ -162,6 +185,54 @@ export const clients: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a refused request is also kept for the next leader',
+    stage: 9,
+    rule: 'definite-means-never',
+    replacements: [
+      ["text: 'no leader is known' });", "text: 'no leader is known' }); this.kept = command;"],
+      [
+        'this.leaderId = leaderId;',
+        'this.leaderId = leaderId; if (this.kept) this.wire.send(leaderId, this.kept); this.kept = null;',
+      ],
+    ],
+  },
+  {
+    name: "the leader's error 13 is passed on as 11",
+    stage: 9,
+    rule: 'definite-means-never',
+    replacements: [
+      [
+        'this.wire.reply(request, body);',
+        'this.wire.reply(request, body.code === 13 ? { ...body, code: 11 } : body);',
+      ],
+    ],
+  },
+  {
+    name: 'only one request of each sender waits',
+    stage: 9,
+    rule: 'serve-forwarded',
+    replacements: [
+      [
+        'onCommand(request: Message, command: Command): void {',
+        'onCommand(request: Message, command: Command): void { for (const [index, it] of this.waiting) if (it.request.src === request.src) this.waiting.delete(index);',
+      ],
+    ],
+  },
+  {
+    name: 'a leader takes every entry for that of its client',
+    stage: 9,
+    rule: 'answer-own-entry',
+    replacements: [['client?.term === term', "client && this.role === 'leader'"]],
+  },
+  {
+    name: "an equal command is taken for the client's",
+    stage: 9,
+    rule: 'answer-own-entry',
+    replacements: [
+      ['client?.term === term', 'JSON.stringify(client?.request.body) === JSON.stringify(command)'],
+    ],
+  },
+  {
     name: 'a leader reads from its map',
     stage: 10,
     rule: 'confirm-leadership',
@@ -248,5 +319,54 @@ export const clients: readonly ClassicMistake[] = [
     stage: 10,
     rule: 'confirm-leadership',
     replacements: [...lease, ['this.sentAt.get(result.in_reply_to) + 140', 'this.now + 140']],
+  },
+  {
+    name: 'an idle leader fails a cas at once',
+    stage: 10,
+    rule: 'confirm-leadership',
+    replacements: [
+      [
+        'onCommand(request: Message, command: Command): void {',
+        "onCommand(request: Message, command: Command): void { if (command.type === 'cas' && this.role === 'leader' && this.lastApplied === this.log.length && apply(new Map(this.store), command).code === 22) return this.wire.reply(request, apply(this.store, command));",
+      ],
+    ],
+  },
+  {
+    name: 'a write that changes nothing is answered at once',
+    stage: 10,
+    rule: 'confirm-leadership',
+    replacements: [
+      [
+        'onCommand(request: Message, command: Command): void {',
+        "onCommand(request: Message, command: Command): void { if (command.type === 'write' && this.role === 'leader' && this.lastApplied === this.log.length && this.store.get(JSON.stringify(command.key)) === command.value) return this.wire.reply(request, { type: 'write_ok' });",
+      ],
+    ],
+  },
+  {
+    name: 'a read index waits for any committed entry',
+    stage: 10,
+    rule: 'new-leader-reads',
+    replacements: [
+      ...readIndex,
+      ['this.termAt(this.commitIndex) === this.currentTerm && ', 'this.commitIndex > 0 && '],
+    ],
+  },
+  {
+    name: 'a read shares the confirmation of an earlier one',
+    stage: 10,
+    rule: 'confirm-leadership',
+    replacements: [
+      ...readIndex,
+      ['after: this.lastSent', 'after: this.reads[0]?.after ?? this.lastSent'],
+    ],
+  },
+  {
+    name: 'a deposed leader answers its waiting reads',
+    stage: 10,
+    rule: 'confirm-leadership',
+    replacements: [
+      ...readIndex,
+      ["{ type: 'error', code: 11, text: 'not the leader' }", 'apply(this.store, request.body)'],
+    ],
   },
 ];

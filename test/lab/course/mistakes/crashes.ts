@@ -127,4 +127,38 @@ export const crashes: readonly ClassicMistake[] = [
       ],
     ],
   },
+  {
+    name: 'a log that has become shorter is not saved',
+    stage: 11,
+    rule: 'save-log',
+    replacements: [
+      ['for (const [offset, entry]', 'const { length } = this.log; for (const [offset, entry]'],
+      [
+        'if (entries.length > 0) this.wire.save({ log: this.log });',
+        'if (entries.length > 0 && this.log.length >= length) this.wire.save({ log: this.log });',
+      ],
+    ],
+  },
+  {
+    name: 'no-ops are not saved',
+    stage: 11,
+    rule: 'save-log',
+    replacements: [
+      [
+        'if (entries.length > 0) this.wire.save({ log: this.log });',
+        'if (entries.length > 0) this.wire.save({ log: this.log.filter((entry) => entry.command) });',
+      ],
+    ],
+  },
+  {
+    name: 'msg_ids begin at 1 after each restart',
+    stage: 11,
+    rule: 'fresh-message-ids',
+    replacements: [
+      [
+        'this.forwarded.set(this.wire.send(this.leaderId, command), request);',
+        'this.lastId = (this.lastId ?? 0) + 1; this.wire.emit({ src: this.wire.id, dest: this.leaderId, body: { ...command, msg_id: this.lastId } }); this.forwarded.set(this.lastId, request);',
+      ],
+    ],
+  },
 ];

@@ -226,6 +226,23 @@ export const elections: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a winner clears its vote',
+    stage: 3,
+    rule: 'vote-for-yourself',
+    replacements: [["this.role = 'leader';", "this.role = 'leader'; this.votedFor = null;"]],
+  },
+  {
+    name: 'a later term in a result keeps the vote',
+    stage: 3,
+    rule: 'new-term-new-vote',
+    replacements: [
+      [
+        "if ('term' in body && body.term > this.currentTerm) this.enterTerm(body.term);",
+        "if (body.term > this.currentTerm) { const { votedFor } = this; this.enterTerm(body.term); if (body.type.endsWith('Result')) this.votedFor = votedFor; }",
+      ],
+    ],
+  },
+  {
     name: 'a deposed leader restarts the timer',
     stage: 4,
     rule: 'refusal-keeps-timer',
@@ -328,6 +345,17 @@ export const elections: readonly ClassicMistake[] = [
       [
         "this.role = 'follower';\n    this.leaderId = null;",
         "if (this.role !== 'leader') this.role = 'follower'; this.leaderId = null;",
+      ],
+    ],
+  },
+  {
+    name: 'only requests without entries restart the timer',
+    stage: 5,
+    rule: 'heartbeat-restarts-timer',
+    replacements: [
+      [
+        'this.leaderId = leaderId;\n    this.resetElectionTimer();',
+        'this.leaderId = leaderId; if (entries.length === 0) this.resetElectionTimer();',
       ],
     ],
   },

@@ -91,6 +91,25 @@ export const logs: readonly ClassicMistake[] = [
     replacements: [['lastLogIndex: this.log.length,', 'lastLogIndex: this.commitIndex,']],
   },
   {
+    name: 'every success gets a new request',
+    stage: 5,
+    rule: 'rest-when-idle',
+    replacements: [
+      [
+        'if (result.success &&',
+        'if (result.success && result.matchIndex <= matchIndex) this.sendAppendEntries(peer); if (result.success &&',
+      ],
+    ],
+  },
+  {
+    name: 'lastLogTerm is the term before the election',
+    stage: 5,
+    rule: 'advertise-last-entry',
+    replacements: [
+      ['lastLogTerm: this.lastLogTerm(),', 'lastLogTerm: this.log.length && this.currentTerm - 1,'],
+    ],
+  },
+  {
     name: 'a conflicting entry is kept',
     stage: 6,
     rule: 'delete-conflicts',
@@ -184,6 +203,39 @@ export const logs: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'an equal command is no conflict',
+    stage: 6,
+    rule: 'delete-conflicts',
+    replacements: [
+      [
+        'if (this.termAt(index) === entry.term) continue;',
+        'if (JSON.stringify(this.log[index - 1]?.command) === JSON.stringify(entry.command)) continue;',
+      ],
+    ],
+  },
+  {
+    name: 'only a later term is a conflict',
+    stage: 6,
+    rule: 'delete-conflicts',
+    replacements: [
+      [
+        'if (this.termAt(index) === entry.term) continue;',
+        'if (this.termAt(index) >= entry.term) continue;',
+      ],
+    ],
+  },
+  {
+    name: 'a deposed leader deletes what it has not committed',
+    stage: 6,
+    rule: 'delete-only-conflicts',
+    replacements: [
+      [
+        'enterTerm(term: number): void {',
+        "enterTerm(term: number): void { if (this.role === 'leader') this.log.length = this.commitIndex;",
+      ],
+    ],
+  },
+  {
     name: 'any log gets the vote',
     stage: 7,
     rule: 'election-restriction',
@@ -235,6 +287,14 @@ export const logs: readonly ClassicMistake[] = [
     rule: 'refusal-keeps-timer',
     replacements: [
       ["if (this.role === 'leader') this.resetElectionTimer();", 'this.resetElectionTimer();'],
+    ],
+  },
+  {
+    name: 'terms are compared as texts',
+    stage: 7,
+    rule: 'vote-for-up-to-date',
+    replacements: [
+      ['lastLogTerm > this.lastLogTerm()', 'String(lastLogTerm) > String(this.lastLogTerm())'],
     ],
   },
   {
@@ -362,6 +422,17 @@ export const logs: readonly ClassicMistake[] = [
     rule: 'follower-commit',
     replacements: [
       ['this.commit(Math.min(leaderCommit, matchIndex));', 'this.commit(matchIndex);'],
+    ],
+  },
+  {
+    name: 'a follower applies no cas',
+    stage: 8,
+    rule: 'follower-commit',
+    replacements: [
+      [
+        'if (command === null) continue;',
+        "if (command === null || (command.type === 'cas' && !client)) continue;",
+      ],
     ],
   },
 ];

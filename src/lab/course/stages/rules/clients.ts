@@ -36,7 +36,8 @@ export const keyValueStore: StageRule = {
   paper: '§2',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
-    'Check first whether the key has a value. 0 is a value, and so is the empty string.',
+    'Check first whether the key has a value. 0, "", false and null are values.',
+    'Compare keys and values by content: 1 is not "1", and two lists with the same items are equal. Their JSON text does that.',
     'A `cas` that fails changes nothing. One that succeeds stores `to`.',
   ],
 };
@@ -103,6 +104,7 @@ export const serveForwarded: StageRule = {
   hints: [
     'A request of a client may come from a peer.',
     'Such a request has no term. Tell messages apart by their type, and not by their sender.',
+    'Several requests of one peer may wait at the same time.',
   ],
 };
 
@@ -128,7 +130,7 @@ export const answerOwnEntry: StageRule = {
   guide: 'guide/04-commitment.md#who-learns-of-it',
   hints: [
     'You were deposed while this client waited. Whose entry is at its index now?',
-    'Remember the term with each waiting request, and compare it with that of the entry that you apply.',
+    'Remember the term with each waiting request, and compare it with that of the entry that you apply. An equal command or `msg_id` proves nothing, and neither does your role.',
   ],
 };
 
@@ -142,6 +144,7 @@ export const definiteMeansNever: StageRule = {
   hints: [
     'Once a command has left your node, another leader may commit it, even if you have deleted your copy.',
     'When you are deposed, or a forwarded request times out, send error 13 or nothing.',
+    'Pass an error of the leader on with its code. Forget a request that you have refused.',
   ],
 };
 
@@ -206,7 +209,8 @@ export const confirmLeadership: StageRule = {
   guide: 'guide/05-reads.md#wrong-way-1-a-node-that-believes-it-leads-answers-at-once',
   hints: [
     'Nothing tells a leader that it was deposed. The simplest cure is to put reads through the log.',
-    'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key" and a failed `cas` must wait, too.',
+    'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key", a failed `cas` and a write that changes nothing must wait, too.',
+    'Each read needs its own confirmation, also if an earlier one still waits. When you step down, refuse those that wait.',
   ],
 };
 

@@ -36,7 +36,7 @@ export const saveLog: StageRule = {
   paper: '§5.3',
   guide: 'guide/08-durability.md#three-promises',
   hints: [
-    'Find every place that appends or deletes entries. A log can change without getting longer.',
+    'Find every place that appends or deletes entries. A log can change without getting longer, and it can get shorter. A no-op is an entry, too.',
     'A leader counts itself, so it saves its entry before it commits it. That holds in a cluster of one, too.',
   ],
 };
@@ -77,5 +77,18 @@ export const rebuildState: StageRule = {
   hints: [
     'The map is empty after a restart. What must `lastApplied` be then?',
     'Do not apply the saved log at `init`: its end may not be committed. Wait until you learn `commitIndex`.',
+  ],
+};
+
+export const freshMessageIds: StageRule = {
+  name: 'fresh-message-ids',
+  stage: 11,
+  text: 'A restarted node does not take an answer to the old process for an answer to its own request.',
+  harm: "A client gets the result of another client's request, and relies on a write that has not happened.",
+  paper: '§8',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'Compare the `msg_id`s of the two requests that your node has forwarded.',
+    'Begin your counter at `seed`, or at a large random number.',
   ],
 };

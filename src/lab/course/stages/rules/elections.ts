@@ -167,7 +167,7 @@ export const voteForYourself: StageRule = {
   guide: 'guide/02-terms-and-elections.md#why-there-is-only-one',
   hints: [
     'You count your own vote. Do you also record it?',
-    'Set `votedFor` after you have entered the new term, because entering a term clears it.',
+    'Set `votedFor` after you have entered the new term, because entering a term clears it. Keep it when you win.',
   ],
 };
 
@@ -256,6 +256,7 @@ export const refusalKeepsTimer: StageRule = {
   hints: [
     'List the places that restart your timer. Is one of them reached before you know whether you accept the message?',
     'A follower restarts it for a vote that it grants, and for the leader of its term. A later term alone is no reason.',
+    'A restart counts from `now`. If you add to the old deadline, many restarts push it far away.',
   ],
 };
 

@@ -93,6 +93,19 @@ export const resendLostEntries: StageRule = {
   ],
 };
 
+export const restWhenIdle: StageRule = {
+  name: 'rest-when-idle',
+  stage: 5,
+  text: 'A leader sends only heartbeats to a follower that has its whole log.',
+  harm: 'Each heartbeat starts an exchange that never ends. The messages pile up, until clients time out.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'What does your leader send when a result arrives?',
+    'After a success, send again at once only if this follower still lacks entries.',
+  ],
+};
+
 export const advertiseLastEntry: StageRule = {
   name: 'advertise-last-entry',
   stage: 5,
@@ -114,7 +127,7 @@ export const deleteConflicts: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
   hints: [
-    'Compare the term of each entry of the request with that of your entry at the same index.',
+    'Compare the term of each entry of the request with that of your entry at the same index. Any other term is a conflict, whatever the commands are.',
     'At the first difference, cut the log there. Overwriting is not enough: the old entries behind the new ones must go, too.',
   ],
 };
@@ -128,7 +141,7 @@ export const deleteOnlyConflicts: StageRule = {
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'A short request or a heartbeat may arrive after a longer one.',
-    'Do not cut the log at `prevLogIndex`, or at the end of the request. Cut only where two terms differ.',
+    'Do not cut the log at `prevLogIndex`, or at the end of the request. Cut only where two terms differ, and not when you step down.',
   ],
 };
 
@@ -155,6 +168,7 @@ export const backUp: StageRule = {
   hints: [
     'A refusal in your own term is about the log. What changes in your next request to this follower?',
     'Each follower has its own `nextIndex`. It must be able to reach 1, and go no lower.',
+    'If `matchIndex` is its lower limit: that is 0 each time you win, and only a success raises it.',
   ],
 };
 
@@ -193,7 +207,7 @@ export const voteForUpToDate: StageRule = {
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
     'A shorter log is more up to date if its last term is later. An equal log is good enough.',
-    'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`.',
+    'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`. Compare numbers, not texts.',
   ],
 };
 
@@ -269,6 +283,7 @@ export const advanceCommit: StageRule = {
   hints: [
     'Count yourself, and do not wait for all followers. An entry of an earlier term on the way is no reason to stop.',
     'After each success, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
+    'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
   ],
 };
 

@@ -84,7 +84,8 @@ export async function append(
       `it is ${result.matchIndex}`,
     );
   }
-  return result.success;
+  const rest = log.restAfter(request, result);
+  return rest === null ? result.success : append(scene, leader, rest, upTo);
 }
 
 /** A heartbeat, which asks whether the node has the leader's entry at this index. */

@@ -62,6 +62,19 @@ export class LogWatcher {
     return [...this.#acknowledged.by.values()].sort((a, b) => b - a)[count - 2] ?? 0;
   }
 
+  /**
+   * A follower may answer a request that begins among its committed entries with its commit index,
+   * and store nothing, as etcd's does. Returns that index if entries behind it are left to send.
+   */
+  restAfter(
+    { prevLogIndex, entries }: BodyOf<'AppendEntries'>,
+    { success, matchIndex }: BodyOf<'AppendEntriesResult'>,
+  ): number | null {
+    const index = matchIndex ?? 0;
+    const isInside = prevLogIndex < index && index < prevLogIndex + entries.length;
+    return success && isInside && index <= this.agreesUpTo(this.committed) ? index : null;
+  }
+
   received({ src, body }: Message): void {
     if (!is(body, 'AppendEntriesResult') || !body.success) return;
     const { term } = body;
@@ -79,7 +92,9 @@ export class LogWatcher {
     const request = asked?.body;
     if (is(body, 'AppendEntriesResult') && body.success && is(request, 'AppendEntries')) {
       const { prevLogIndex, prevLogTerm } = request;
-      if (hasEntry(this.entries, prevLogIndex, prevLogTerm)) storeEntries(this.entries, request);
+      const end = this.restAfter(request, body) ?? Number.POSITIVE_INFINITY;
+      const taken = { ...request, entries: request.entries.slice(0, end - prevLogIndex) };
+      if (hasEntry(this.entries, prevLogIndex, prevLogTerm)) storeEntries(this.entries, taken);
     }
     if (is(body, 'RequestVoteResult') && body.voteGranted && is(request, 'RequestVote')) {
       this.#voted(request);

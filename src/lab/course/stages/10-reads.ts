@@ -52,8 +52,12 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     scene.situation(
       'n2 has committed a write with the help of n1, and crashed before n1 learned that. n1 wins.',
     );
-    const log = scene.log.known;
-    await giveLog(scene, n2, [...log, { term: scene.term + 1, command: write(1, value) }]);
+    // The no-ops delay a node that applies one entry at a time.
+    const entries = [null, null, write(1, value)].map((command) => ({
+      term: scene.term + 1,
+      command,
+    }));
+    await giveLog(scene, n2, [...scene.log.known, ...entries]);
     commit(scene, n2);
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
     // n3 refuses because it is behind: first while n1 has committed nothing, then after it has.

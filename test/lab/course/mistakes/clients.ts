@@ -352,6 +352,19 @@ export const clients: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a read does not wait until the committed entries are applied',
+    stage: 10,
+    rule: 'new-leader-reads',
+    replacements: [
+      ...readIndex,
+      [
+        'this.log.slice(this.lastApplied, this.commitIndex)',
+        'this.log.slice(this.lastApplied, this.commitIndex).slice(0, 1)',
+      ],
+      ['onTick(now: number): void {', 'onTick(now: number): void { this.commit(0);'],
+    ],
+  },
+  {
     name: 'a read shares the confirmation of an earlier one',
     stage: 10,
     rule: 'confirm-leadership',

@@ -223,6 +223,6 @@ export const newLeaderReads: StageRule = {
   guide: 'guide/05-reads.md#wrong-way-2-a-new-leader-answers-at-once',
   hints: [
     'You have every committed entry. Do you know which of your entries are committed?',
-    'Put reads through the log, or keep them until your no-op is committed and applied.',
+    'Put reads through the log, or keep them until your no-op is committed, and all up to it is applied.',
   ],
 };

@@ -25,7 +25,7 @@ const longestMs = 2 ** 31 - 1;
 export const realClock: Clock = {
   now: () => performance.now(),
   after(ms, action) {
-    const timer = setTimeout(action, Math.min(ms, longestMs));
+    const timer = setTimeout(action, Math.min(Math.max(0, ms), longestMs));
     return () => clearTimeout(timer);
   },
   every(ms, action) {

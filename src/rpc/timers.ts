@@ -8,7 +8,7 @@ const longestMs = 2 ** 31 - 1;
  * cancels it.
  */
 export function after(ms: number, action: () => void): () => void {
-  const timer = setTimeout(action, Math.min(ms, longestMs));
+  const timer = setTimeout(action, Math.min(Math.max(0, ms), longestMs));
   return () => clearTimeout(timer);
 }
 

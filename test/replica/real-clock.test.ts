@@ -11,3 +11,9 @@ test('an interval that is too long for a timer of Node.js does not fire at once'
   cancel();
   assert.equal(calls, 0);
 });
+
+test('a time that is over becomes 0, because Node.js prints a warning for a negative one', (context) => {
+  const { mock } = context.mock.method(globalThis, 'setTimeout');
+  realClock.after(-0.4, () => {})();
+  assert.equal(mock.calls[0]?.arguments[1], 0);
+});

@@ -8,3 +8,9 @@ test('a time that is too long for a timer does not end at once', (context) => {
   const times = mock.calls.map(({ arguments: [, ms] }) => ms);
   assert.deepEqual(times, Array(3).fill(2 ** 31 - 1));
 });
+
+test('a time that is over becomes 0, because Node.js prints a warning for a negative one', (context) => {
+  const { mock } = context.mock.method(globalThis, 'setTimeout');
+  after(-0.4, () => {})();
+  assert.equal(mock.calls[0]?.arguments[1], 0);
+});

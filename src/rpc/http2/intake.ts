@@ -1,6 +1,8 @@
 /** Decides when a connection reads on from the other side. */
 
 import type { Socket } from 'node:net';
+// Not the global one, because the fake timers of a program's test would hold all data back.
+import { setImmediate } from 'node:timers';
 import { maxTurnBytes } from './limits.ts';
 
 export class Intake {

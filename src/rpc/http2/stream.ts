@@ -1,5 +1,7 @@
 /** One stream of a connection: a request and its answer. */
 
+// Not the global one, because the fake timers of a program's test would hold all data back.
+import { setImmediate } from 'node:timers';
 import { giveBack } from '../blocks.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Headers } from './header-table.ts';

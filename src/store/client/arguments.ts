@@ -153,3 +153,11 @@ export function signalOf(form: Form, { signal }: Fields): AbortSignal | undefine
   if (isSignal(signal)) return signal;
   throw notA(form, 'signal', 'an AbortSignal, such as controller.signal', signal);
 }
+
+/** Refuses a loop without `await`. `Array.from` would otherwise return an empty array. */
+export function onlyAsync<Items extends object>(form: Form, items: Items): Items {
+  const value = (): never => {
+    throw misuse(form, 'read the result with for await (const item of …)');
+  };
+  return Object.defineProperty(items, Symbol.iterator, { value });
+}

@@ -33,10 +33,14 @@ export const text: Codec<string> = {
 /** Values are bytes. */
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
-/** Values are stored as JSON. It is not checked whether what was stored has the type. */
-export function json<Value>(): Codec<Value>;
-export function json<Value>(extra?: unknown): Codec<Value> {
-  if (extra !== undefined) {
+/**
+ * Values are stored as JSON. It is not checked whether what was stored has the type.
+ *
+ * @throws TypeError when it gets an argument
+ */
+export function json<Value>(): Codec<Value> {
+  // biome-ignore lint/complexity/noArguments: it shows an extra argument, which the type does not allow
+  if (arguments[0] !== undefined) {
     throw misuse(forms.json, 'it takes no argument. Your own codec is { encode, decode }');
   }
   return {
@@ -52,10 +56,15 @@ function toJson(value: unknown): string {
     throw noJson(value);
   if (!written.includes('{}')) return written;
   return JSON.stringify(value, (_, part: unknown) => {
-    if (isPromise(part) || isMap(part) || isSet(part)) throw noJson(part);
+    if (isPromise(part) || isMap(part) || isSet(part) || isOpaque(part)) throw noJson(part);
     return part;
   });
 }
+
+/** Whether JSON sees nothing of its content, as with an Error, a RegExp or a generator. */
+const isOpaque = (part: unknown): boolean =>
+  /Error|RegExp|ArrayBuffer|Generator|Iterator/.test(Object.prototype.toString.call(part)) &&
+  Object.keys(part as object).length === 0;
 
 const noJson = (value: unknown): TypeError => new TypeError(`JSON cannot hold ${described(value)}`);
 

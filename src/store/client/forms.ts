@@ -15,7 +15,19 @@ const timeout: Hint = [
 ];
 const codec: Hint = [['codec', 'json', 'encoding'], 'use store.withCodec(codec)'];
 const order: Hint = [
-  ['sort', 'sortOrder', 'sortTarget', 'order', 'reverse', 'descending', 'offset', 'skip'],
+  [
+    'sort',
+    'sortOrder',
+    'sortTarget',
+    'order',
+    'reverse',
+    'descending',
+    'offset',
+    'skip',
+    'after',
+    'startAfter',
+    'cursor',
+  ],
   'entries come in the order of their keys, and { from, to } chooses where they begin',
 ];
 const filter: Hint = [

@@ -24,6 +24,7 @@ import {
   keyOf,
   lastArgument,
   notA,
+  onlyAsync,
   optionsAt,
   signalOf,
 } from './arguments.ts';
@@ -137,7 +138,10 @@ export class StoreClient<Value> {
         }
       }
     }
-    return withRevision(entries(), () => revision);
+    return onlyAsync(
+      forms.range,
+      withRevision(entries(), () => revision),
+    );
   }
 
   /** The number of keys. */
@@ -183,6 +187,8 @@ export class StoreClient<Value> {
   /**
    * Reads, decides and writes as if nobody else did anything meanwhile. If somebody has changed a key
    * that `work` has read, `work` is called again, so it should change nothing else.
+   *
+   * @throws TypeError when `work` is no function
    */
   async transaction<Result>(
     work: (transaction: Transaction<Value>) => Promise<Result> | Result,
@@ -229,7 +235,7 @@ export class StoreClient<Value> {
     const form = forms.watch;
     const options = optionsAt(form, arguments, 1);
     const from = integerOf(form, 'from', options['from'] ?? 0, 0);
-    return this.#watch(keysOf(form, keys), from, signalOf(form, options));
+    return onlyAsync(form, this.#watch(keysOf(form, keys), from, signalOf(form, options)));
   }
 
   #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
@@ -267,11 +273,12 @@ export class StoreClient<Value> {
   follow(keys: Keys): AsyncGenerator<ReadonlyMap<string, Value>, void> {
     const span = keysOf(forms.follow, keys);
     const signal = signalOf(forms.follow, optionsAt(forms.follow, arguments, 1));
-    return follow(
+    const states = follow(
       () => this.#watch(span, 0, signal),
       (revision) => this.#range(span, { ...newest, revision, signal }),
       signal,
     );
+    return onlyAsync(forms.follow, states);
   }
 
   /** Grants a lease, which renews itself until it is released. */
@@ -354,6 +361,8 @@ export class StoreClient<Value> {
       return Object.assign(hold, { fencingToken });
     } catch (error) {
       await hold.release();
+      // Closing also ends the lease, which is not the cause.
+      if (error === hold.signal.reason) this.#channel.closed.throwIfAborted();
       throw error;
     }
   }

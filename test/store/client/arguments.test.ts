@@ -47,6 +47,13 @@ test('a wrong argument is a TypeError that names the right form, and nothing is 
     [() => numbers.put('n', Number.NaN), /"n".*JSON cannot hold NaN/],
     [() => numbers.put('n', { old: promise }), /"n".*is an await missing/],
     [() => numbers.put('n', new Map([[1, 2]])), /"n".*instance of Map/],
+    [() => numbers.put('n', { error: new Error('lost') }), /"n".*instance of Error/],
+    [() => numbers.put('n', [/lost/]), /"n".*instance of RegExp/],
+    [() => numbers.put('n', client.range('k')), /"n".*JSON cannot hold/],
+    [() => Array.from(store.range('k')), /with for await/],
+    [() => Array.from(store.watch('k')), /with for await/],
+    [() => Array.from(store.follow('k')), /with for await/],
+    [() => store.range('k', { limit: 1, after: 'j' }), /where they begin/],
     [() => numbers.put('n', 1n), /"n".*BigInt/],
     [() => loose(client.withCodec(bytes)).put('n', new Uint16Array(1)), /"n".*Uint8Array/],
     [() => store.get({ prefix: 'k' }), /^get\(key.*must be a string/],
@@ -206,4 +213,16 @@ test('a signal stops a read', async () => {
   controller.abort(new Error('enough'));
   await assert.rejects(reading, /enough/);
   await assert.rejects(store.range('k', { signal: controller.signal }).next(), /enough/);
+});
+
+test('a lock that waits when its client is closed fails with the code for that', async () => {
+  using holder = open();
+  await using _held = await holder.lock('closing');
+  const store = open();
+  const refused = assert.rejects(store.lock('closing'), { code: 1 });
+  while ((await holder.count({ prefix: 'closing/' })) < 2);
+  // Each answer comes behind one for the lock, which then waits for its turn.
+  for (let call = 0; call < 3; call++) await store.get('closing');
+  store.close();
+  await refused;
 });

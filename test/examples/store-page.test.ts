@@ -8,7 +8,8 @@ import { codeOf, compile } from './page-code.ts';
 test('the code of the page compiles, and its two tests pass', { timeout: hangMs }, async () => {
   const [store, cluster, member] = codeOf('store-in-your-program');
   // The member needs three machines.
-  const program = `${store}${cluster}export async function member() {\n${member}}\n`;
+  const given = `import { once } from 'node:events';\ndeclare function bill(signal: AbortSignal): Promise<void>;\n`;
+  const program = `${given}${store}${cluster}export async function member() {\n${member}}\n`;
   const args = ['--test-reporter=tap', await compile('store', program)];
   const { status, stdout } = await run(process.execPath, args, { NODE_TEST_CONTEXT: '' });
   assert.match(stdout, /^# pass 2$/m);

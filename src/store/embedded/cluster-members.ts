@@ -36,17 +36,24 @@ export class ClusterMembers {
   #handleOf(member: LocalMember): ClusterMember {
     const { name, endpoint } = member;
     const thread = (): MemberThread => this.#threads.get(name) as MemberThread;
+    let endings = 0;
+    const end = (how: 'stop' | 'kill'): Promise<void> => {
+      endings++;
+      return thread()[how]();
+    };
     return {
       name,
       endpoint,
       get isRunning() {
         return !thread().hasEnded;
       },
-      stop: () => thread().stop(),
-      kill: () => thread().kill(),
+      stop: () => end('stop'),
+      kill: () => end('kill'),
       restart: async () => {
+        const endingsBefore = endings;
         await thread().stop();
         if (this.#hasEnded) throw new Error(`${name} cannot restart: its cluster has stopped`);
+        if (endings > endingsBefore) throw new Error(`${name} was stopped during its restart`);
         // Another call may have started it meanwhile.
         const started = thread().hasEnded ? this.#start(member) : thread();
         await started.listening;

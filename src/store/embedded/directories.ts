@@ -1,6 +1,6 @@
 /** The data directories of members in this process. Only their owner may read them: they have keys and password hashes. */
 
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createDirectory } from '../../storage/node-disk.ts';
@@ -12,6 +12,17 @@ export async function createPrivate(directory: string): Promise<void> {
     if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
   } catch {
     // A volume may belong to another user. If the directory cannot be used at all, the member says why.
+  }
+}
+
+/** Whether the directory is that of a store without `peers`. Only such a store publishes port 0 for its peers. */
+export function isOfLoneStore(directory: string): boolean {
+  try {
+    const { published } = JSON.parse(readFileSync(join(directory, 'members.json'), 'utf8'));
+    return published.peerURLs[0].endsWith(':0');
+  } catch {
+    // The directory is new, or the member says what is wrong with it.
+    return false;
   }
 }
 

@@ -3,6 +3,7 @@
 import { totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { messageOf } from '../../common/message-of.ts';
 import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
 import type { Codec, Credentials } from '../client/index.ts';
 import type { LogLevel } from './messages.ts';
@@ -116,6 +117,7 @@ const optionsByFlag: ReadonlyMap<string, string> = new Map([
 export const inTermsOfOptions = (message: string): string =>
   message
     .replace('--listen-peer-urls has', 'peers has')
+    .replace(/needs --(peer-)?cert-file and --(peer-)?key-file/, 'needs the option tls')
     .replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
 
 /**
@@ -209,7 +211,7 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
   return [...own, `--listen-peer-urls=${url}`, `--initial-cluster=${cluster}`];
 }
 
-function membersIn(peers: unknown): (readonly [name: string, address: string])[] {
+export function membersIn(peers: unknown): (readonly [name: string, address: string])[] {
   const pairs: readonly (readonly unknown[])[] =
     typeof peers === 'string'
       ? peers.split(',').map((pair) => pair.split('=').map((part) => part.trim()))
@@ -229,10 +231,21 @@ function membersIn(peers: unknown): (readonly [name: string, address: string])[]
 
 /** Passes the lines of a member's log on, as the options say. */
 export function logOf(
-  { log }: ClusterOptions<unknown>,
+  { log, listen }: StoreOptions<unknown>,
   member: string,
   isTemporary: boolean,
 ): (line: string) => void {
-  if (log) return (line) => log({ ...JSON.parse(line), member });
-  return isTemporary ? () => {} : (line) => console.error('%s', line);
+  let hasFailed = false;
+  return async (line) => {
+    // The default address is for the member's own client, which does not check the host.
+    if (!listen && /does not fit the advertised host.*--advertise-client-urls/.test(line)) return;
+    if (!log) return isTemporary ? undefined : console.error('%s', line);
+    try {
+      await log({ ...JSON.parse(line), member });
+    } catch (error) {
+      // No caller could catch it, so it would end the program.
+      if (!hasFailed) process.emitWarning(`log of ${member} has thrown: ${messageOf(error)}`);
+      hasFailed = true;
+    }
+  };
 }

@@ -1,8 +1,9 @@
 /** A member of the store inside this program. */
 
 import { onAbort } from '../../common/on-abort.ts';
+import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
-import { createPrivate, createTemporary, removeTemporary } from './directories.ts';
+import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from './directories.ts';
 import { MemberThread } from './member-thread.ts';
 import {
   addressFlags,
@@ -10,6 +11,7 @@ import {
   directoryOf,
   inTermsOfOptions,
   logOf,
+  membersIn,
   type StoreOptions,
   sharedFlags,
   storeOptionKinds,
@@ -46,10 +48,16 @@ export async function startStore<Value = string>(
 ): Promise<Store<Value>> {
   checkOptions('startStore', options, storeOptionKinds);
   const clientOf = ownClient('startStore', options);
-  const { name, peers, signal } = options;
+  const { name, peers } = options;
+  const signal = signalOf({ usage: 'startStore', names: [] }, { signal: options.signal });
   const kept = directoryOf(options);
   const isTemporary = kept === null;
   const flags = [...addressFlags(options), ...sharedFlags(options, isTemporary)];
+  if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
+    throw new Error(
+      `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`,
+    );
+  }
   if (!isTemporary) await createPrivate(kept);
   signal?.throwIfAborted();
   const directory = kept ?? createTemporary();

@@ -37,6 +37,9 @@ test('data survives the crash of all members, which restart one after the other'
   await assert.rejects(cluster.leader(), /no majority/);
   for (const member of cluster.members) await member.restart();
   assert.equal(await cluster.client.get('key'), 'kept');
+  const last = cluster.members[2] as ClusterMember;
+  await Promise.all([assert.rejects(last.restart(), /stopped during its restart/), last.kill()]);
+  assert.equal(last.isRunning, false);
   await cluster.stop();
   await assert.rejects((cluster.members[0] as ClusterMember).restart(), /cluster has stopped/);
 });

@@ -10,6 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
+import { isOfLoneStore } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs, repositoryFile, run } from '../../process.ts';
 import { foreign, own } from '../../transport/certificates.ts';
@@ -182,6 +183,8 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
     [{ ...member, peers: 'a=http://h:1', tls: files }, /must begin with https/],
     [{ tls: { cert: own.cert } }, /its options are certFile, keyFile, caFile/],
     [{ tls: { ...files, keyFile: own.key } }, /needs the paths of three files/],
+    [{ listen: 'https://127.0.0.1:0' }, /needs the option tls/],
+    [{ signal: new AbortController() }, /such as controller.signal/],
     [{ rootPassword: '' }, /must not be empty/],
     [{ flags: ['--data-dir=x'] }, /use the option directory/],
     [{ flags: ['--max-txn-ops', 5] }, /flags has texts/],
@@ -192,4 +195,51 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
     const starting = startStore(options as StoreOptions<string>);
     await assert.rejects(starting, { name: 'TypeError', message });
   }
+});
+
+test('a log that throws or rejects gives one warning, and the program goes on', async (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  const log = (): never => assert.fail('no disk');
+  for (const failing of [log, async () => log()]) {
+    await using store = await startStore({ ...patient, log: failing });
+    await store.client.put('k', 'v');
+  }
+  const warnings = mock.calls.map(({ arguments: [text] }) => text);
+  assert.deepEqual(warnings, Array(2).fill('log of default has thrown: no disk'));
+});
+
+test('a certificate need not name the default address for clients', async (t) => {
+  const directory = scratch(t);
+  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+  writeFileSync(certFile, own.cert);
+  writeFileSync(keyFile, own.key);
+  const isWarned = async (listen?: string): Promise<boolean> => {
+    const lines: LogLine[] = [];
+    const tls = { certFile, keyFile, caFile: certFile };
+    await (await startStore({ tls, listen, log: (line) => lines.push(line) })).stop();
+    return lines.some(({ remedy }) => /--advertise-client-urls/.test(`${remedy}`));
+  };
+  assert.deepEqual([await isWarned(), await isWarned('127.0.0.1:0')], [false, true]);
+});
+
+test("the client works under the fake timers of a program's test", async (t) => {
+  const stdout = await runProgram(
+    t,
+    `globalThis.setTimeout = globalThis.setImmediate = () => {};
+    const store = await startStore();
+    await store.client.put('k', 'v');
+    await (await store.client.lock('lock')).release();
+    console.log(await store.client.get('k'));
+    await store.stop();`,
+  );
+  assert.equal(stdout, 'v\n');
+});
+
+test('a store that has run without peers cannot lead alone beside them', async (t) => {
+  const options = { ...patient, name: 'a', directory: scratch(t) };
+  const alone = await startStore(options);
+  while (!isOfLoneStore(options.directory)) await alone.client.get('k');
+  await alone.stop();
+  const peers = await peersOf(['a', 'b', 'c']);
+  await assert.rejects(startStore({ ...options, peers }), /would lead alone/);
 });

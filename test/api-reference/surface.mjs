@@ -19,7 +19,7 @@ import { entries, root } from './entries.mjs';
 const vagueQuantity =
   /(?:timeout|interval|delay|duration|latency|age|size|weight|length|offset|rate|elapsed|spacing|period)$/i;
 const unit =
-  /\b(?:ms|milliseconds?|seconds?|nanoseconds?|microseconds?|bytes?|ticks?|characters?|bits?|entries|items?|messages?|a second|per second)\b/i;
+  /\b(?:ms|milliseconds?|seconds?|nanoseconds?|microseconds?|bytes?|ticks?|characters?|bits?|entries|items?|messages?|members|a second|per second)\b/i;
 const tellsOfFailure = /@throws|\bthrows?\b|\brejects?\b/i;
 
 const findings = [];

@@ -103,7 +103,11 @@ export interface Placement {
   readonly leaves: Contents;
 }
 
-/** Decides whether a history is linearizable, key by key. Deterministic. */
+/**
+ * Decides whether a history is linearizable, key by key. Deterministic.
+ *
+ * @throws TypeError when it is no history, or an option is wrong
+ */
 export function checkHistory(history: History, options: CheckOptions = {}): CheckResult {
   if (typeof history?.keys?.map !== 'function') {
     throw new TypeError(

@@ -95,6 +95,8 @@ export interface PlanChanges extends Partial<Omit<Plan, 'seed' | 'settings' | 'f
  * Draws a plan from a seed. The draws do not depend on the changes, so that a run can be varied
  * one number at a time. Only a large cluster, drawn or given, changes other numbers: it gets longer
  * times, fewer requests and a limited capacity.
+ *
+ * @throws TypeError when the seed is no number, or a change is unknown
  */
 export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   if (typeof seed !== 'number') throw new TypeError('drawPlan(seed, changes) needs a number first');

@@ -41,6 +41,9 @@ const designs: Record<string, Replacement[]> = {
 
 type Wrong = [rule: string, ...mistake: Replacement];
 
+/** From now on, the snapshot shows the live map. */
+const shareTheMap = "Object.defineProperty(this.snapshot, 'data', { get: () => [...this.store] })";
+
 const wrongSnapshots: Wrong[] = [
   [
     'take-snapshot',
@@ -50,15 +53,24 @@ const wrongSnapshots: Wrong[] = [
   ['send-snapshot', 'this.sentSnapshots.set(id, index)', 'null'],
   ['indexes-go-on', 'return this.termAt(this.log.length)', 'return this.log.at(-1)?.term ?? 0'],
   ['save-snapshot', 'this.store = new Map(this.snapshot.data);', ''],
-  ['install-snapshot', 'if (term < this.currentTerm) return;', ''],
+  ['refuse-stale-snapshot', 'if (term < this.currentTerm) return;', ''],
   [
     'install-snapshot',
     'this.restore(); // installed',
     'this.commitIndex = this.lastApplied = index;',
   ],
-  ['install-snapshot', 'if (this.termAt(index) !== lastIncludedTerm) this.log = [];', ''],
+  ['delete-conflicting-log', 'if (this.termAt(index) !== lastIncludedTerm) this.log = [];', ''],
   ['keep-later-entries', 'if (this.termAt(index) !== lastIncludedTerm) ', ''],
-  ['keep-later-entries', 'if (index <= this.commitIndex) return;', ''],
+  ['ignore-late-snapshot', 'if (index <= this.commitIndex) return;', ''],
+  [
+    'ignore-late-snapshot',
+    'index <= this.commitIndex) return;',
+    'index <= this.snapshot.index) return;',
+  ],
+  ['send-snapshot', 'this.sentSnapshots.get(body.in_reply_to)', 'this.log.length'],
+  ['copy-the-map', 'data: [...this.store] });', `data: [...this.store] }), ${shareTheMap};`],
+  ['copy-the-map', 'after a restart\nthis.restore();', `\nthis.restore(); ${shareTheMap};`],
+  ['copy-the-map', '// installed', `${shareTheMap};`],
 ];
 
 const wrongPreVotes: Wrong[] = [
@@ -74,6 +86,7 @@ const wrongPreVotes: Wrong[] = [
   ],
   ['count-pre-votes', "this.role !== 'asking' || ", ''],
   ['count-pre-votes', 'this.preVotes.add(voter)', 'this.preVotes.add({})'],
+  ['count-current-pre-votes', ' || term !== this.currentTerm + 1', ''],
   [
     'learn-term-from-refusal',
     '&& body.voteGranted) return this.onGrant(',

@@ -17,7 +17,7 @@ const rules = [
 
 const read = (path: string): string => readFileSync(repositoryFile(`docs/${path}`), 'utf8');
 
-for (const { number, page } of stages.filter(({ isExtra }) => !isExtra)) {
+for (const { number, page } of stages) {
   test(`${page} names the rules of its stage, and none of a later one`, () => {
     const text = read(`course/${page}`);
     const missing = rules.filter(

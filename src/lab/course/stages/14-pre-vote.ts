@@ -121,13 +121,25 @@ async function asksFirst(scene: Scene): Promise<void> {
     },
   );
 
-  scene.situation('The other nodes are in term 7, and refuse the pre-vote.');
+  scene.situation(
+    'The pre-votes for n1 are delayed. The other nodes enter term 7, and refuse the next ones.',
+  );
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
   for (const peer of peers) {
     peer.isSlow = false;
     refusePreVotes(peer, 7);
   }
   await scene.until(() => scene.terms.offered === 7, longestTimeoutMs);
   await expectPreVotes(scene, 8, rules.learnTermFromRefusal);
+  await expectNoElection(
+    scene,
+    rules.countCurrentPreVotes,
+    `the grants are for term ${n2.term + 1}, and n1 asks for term 8`,
+    async () => {
+      await releaseResults(scene, peers);
+      await scene.pass(dueMs);
+    },
+  );
 
   scene.situation('Of five nodes, only n2 grants the pre-vote. Its result arrives three times.');
   n2.answer = (request) => n2.usualAnswer(request);
@@ -176,6 +188,7 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   await campaignsDespite(scene, () => askForPreVote(scene, n3, next + 1));
 
   scene.situation('n1 leads. n3 asks for a pre-vote, with a good log.');
+  scene.judge.suspect(rules.countPreVotes, rules.winByMajority);
   for (const peer of scene.peers) peer.answer = (request) => peer.usualAnswer(request);
   const { term } = await elect(scene);
   await scene.pass(longestTimeoutMs);

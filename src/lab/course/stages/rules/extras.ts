@@ -15,6 +15,19 @@ export const takeSnapshot: StageRule = {
   ],
 };
 
+export const copyTheMap: StageRule = {
+  name: 'copy-the-map',
+  stage: 13,
+  text: 'A snapshot is the map as it was at its index. Entries that are applied later do not change it.',
+  harm: 'Whoever begins at the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#taking-one',
+  hints: [
+    'Are the map in your snapshot and the map to which you apply entries the same object?',
+    'Copy the map in three places: when you take a snapshot, when you install one, and after a restart.',
+  ],
+};
+
 export const sendSnapshot: StageRule = {
   name: 'send-snapshot',
   stage: 13,
@@ -36,8 +49,44 @@ export const installSnapshot: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'Treat the term as that of an AppendEntries.',
-    'Set the map, `commitIndex` and `lastApplied`. Entries behind a conflict must go.',
+    'Set the map, `commitIndex` and `lastApplied`, and send an InstallSnapshotResult.',
+    'The next AppendEntries has the index and term of the snapshot as `prevLogIndex` and `prevLogTerm`.',
+  ],
+};
+
+export const refuseStaleSnapshot: StageRule = {
+  name: 'refuse-stale-snapshot',
+  stage: 13,
+  text: 'A node answers an InstallSnapshot of an earlier term with its own term, and changes nothing.',
+  harm: 'A deposed leader deletes entries that the current leader has counted.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: ['Treat the term as that of an AppendEntries.'],
+};
+
+export const deleteConflictingLog: StageRule = {
+  name: 'delete-conflicting-log',
+  stage: 13,
+  text: "A follower deletes its whole log, unless that has the snapshot's last entry, with the same term.",
+  harm: 'Entries of a deposed leader stay behind the snapshot. When the node leads, it commits them.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: [
+    'Your log may be longer than the snapshot, and still conflict with it. What becomes of the entries behind it?',
+    'Compare `lastIncludedTerm` with the term of your entry at `lastIncludedIndex`, before you change either.',
+  ],
+};
+
+export const ignoreLateSnapshot: StageRule = {
+  name: 'ignore-late-snapshot',
+  stage: 13,
+  text: 'A snapshot whose last index a node has committed already changes nothing.',
+  harm: 'The map goes back in time, and lacks writes that clients have seen.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: [
+    'A snapshot may be later than your own, and still earlier than your map.',
+    'Compare `lastIncludedIndex` with `commitIndex` before you install it.',
   ],
 };
 
@@ -49,8 +98,8 @@ export const keepLaterEntries: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'The network may deliver a request late, or twice.',
-    'Compare `lastIncludedIndex` with `commitIndex`, and then with your log. An AppendEntries may begin inside your snapshot.',
+    'Your log may reach beyond a snapshot that arrives, and a late AppendEntries may begin inside your own.',
+    'Compare `lastIncludedIndex` with `commitIndex`, and then with your log. Skip the entries that your snapshot covers.',
   ],
 };
 
@@ -103,6 +152,19 @@ export const countPreVotes: StageRule = {
   hints: [
     'Keep a set of the nodes that have granted, apart from your votes.',
     'Forget the set when you hear a leader, or when your term changes.',
+  ],
+};
+
+export const countCurrentPreVotes: StageRule = {
+  name: 'count-current-pre-votes',
+  stage: 14,
+  text: 'A node counts only the grants for the term that it asks for now.',
+  harm: 'Old grants let a node raise its term, and depose a healthy leader.',
+  paper: null,
+  guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
+  hints: [
+    'A grant may arrive after your term has changed, and you have asked again.',
+    'Compare the term of a grant with `currentTerm` + 1.',
   ],
 };
 

@@ -16,7 +16,7 @@ import { inParallel } from '../../museum/parallel.ts';
 import { repositoryFile } from '../../process.ts';
 import { mistakes as allMistakes } from './mistakes/index.ts';
 import type { ClassicMistake } from './mistakes/mistake.ts';
-import { shortRaftSource } from './short-raft.ts';
+import { type Replacement, shortRaftSource } from './short-raft.ts';
 
 type Variant = Pick<ClassicMistake, 'name' | 'replacements'>;
 
@@ -31,12 +31,18 @@ const { values } = parseArgs({
 
 const flags = `-w lin-kv --node-count 5 --time-limit ${values.seconds} --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 5 --seed 1`;
 
+/** Gives a real process the `emit` that short-raft.ts gives to a program in the test's process. */
+const withEmit: Replacement = [
+  'new Raft(wire)',
+  'new Raft({ ...wire, emit: (message) => console.log(JSON.stringify(message)) })',
+];
+
 /** The bench's verdict, as a name of `exitStatus`. */
 async function bench({ replacements }: Variant): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'course-comparison-'));
   const outfile = join(directory, 'node.mjs');
   try {
-    const contents = `#!/usr/bin/env node\n${shortRaftSource(replacements)}`;
+    const contents = `#!/usr/bin/env node\n${shortRaftSource([...replacements, withEmit])}`;
     const stdin = { contents, loader: 'ts', resolveDir: repositoryFile('course') } as const;
     buildSync({ stdin, outfile, bundle: true, format: 'esm', platform: 'node', logLevel: 'error' });
     chmodSync(outfile, 0o755);

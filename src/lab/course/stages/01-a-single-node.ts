@@ -19,6 +19,7 @@ const commands = [
   [read('1'), read('age'), cas('name', 'Bob', 'Eve'), cas(1, '5', 6), read(1)],
   [write(3, [1, 2]), cas(3, [1, 3], 4), cas(3, [1, 2], false), read(3)],
   [cas(4, null, 1), write(4, null), read(4)],
+  [write(5, true), cas(5, 1, 2), write([5], 6), read([5]), read(5)],
 ];
 
 async function servesClients(scene: Scene): Promise<void> {

@@ -54,6 +54,20 @@ export const clients: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'keys that are lists are compared by identity',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [['JSON.stringify(command.key)', 'command.key']],
+  },
+  {
+    name: 'true equals 1, as in Python',
+    stage: 1,
+    rule: 'key-value-store',
+    replacements: [
+      ['JSON.stringify(store.get(key))', "JSON.stringify(store.get(key)).replace('true', '1')"],
+    ],
+  },
+  {
     name: 'null is taken for no value',
     stage: 1,
     rule: 'key-value-store',

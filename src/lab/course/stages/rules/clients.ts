@@ -37,7 +37,7 @@ export const keyValueStore: StageRule = {
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
     'Check first whether the key has a value. 0, "", false and null are values.',
-    'Compare keys and values by content: 1 is not "1", and two lists with the same items are equal. Their JSON text does that.',
+    'Compare keys and values by content: 1 is neither "1" nor true, and two lists with the same items are equal. Their JSON text does that.',
     'A `cas` that fails changes nothing. One that succeeds stores `to`.',
   ],
 };

@@ -4,6 +4,9 @@
  * would go round between them, and a peer would get several writes instead of one.
  */
 
+// Not the global one, because the fake timers of a program's test would hold all data back.
+import { setImmediate } from 'node:timers';
+
 type Action = () => void;
 
 class Stage {

@@ -39,8 +39,14 @@ export function createTemporary(): string {
 export function removeTemporary(directory: string): void {
   temporary.delete(directory);
   if (temporary.size === 0) process.off('exit', removeAll);
-  // At the exit, its member still runs, and may create a file.
-  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  // At the exit, its member still runs, and may create a file. `maxRetries` would not list the directory again.
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return rmSync(directory, { recursive: true, force: true });
+    } catch (error) {
+      if (attempt === 10) throw error;
+    }
+  }
 }
 
 function removeAll(): void {

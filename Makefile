@@ -98,7 +98,7 @@ museum: build ## put known bugs back in, one at a time, and see which nets catch
 course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
 	node dist/test/lab/course/compare.js $(ARGS)
 
-bench: build ## measure everything, some 25 minutes, and write docs/benchmarks.md; ARGS='core loop'
+bench: build ## measure everything, half an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
 	node dist/test/benchmarks/run.js $(ARGS)
 
 profile: build ## where a loaded cluster spends its time; ARGS='dist/test/benchmarks/core-child.js core 64' for a script

@@ -1,10 +1,10 @@
 /**
- * `make bench`: measures everything and writes docs/benchmarks.md. With names of benchmarks, prints
- * those and writes nothing.
+ * `make bench`: measures everything and writes docs/benchmarks.md. With names of benchmarks, measures
+ * those and replaces only their sections.
  */
 
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem, type } from 'node:os';
 import { availability } from './availability.ts';
 import type { Benchmark } from './benchmark.ts';
@@ -17,6 +17,7 @@ import { http } from './http.ts';
 import { latency } from './latency.ts';
 import { loop } from './loop.ts';
 import { nodes } from './nodes.ts';
+import { withSection } from './page.ts';
 import { rpc } from './rpc.ts';
 import { saturated } from './saturated.ts';
 import { scale } from './scale.ts';
@@ -43,16 +44,23 @@ const benchmarks: readonly Benchmark[] = [
   engine,
 ];
 
-function head(): string {
+const pageFile = 'docs/benchmarks.md';
+
+/** The commit and the machine, as a list. */
+function describeRun(): string {
   const [cpu] = cpus();
   const describe = ['describe', '--always', '--dirty', '--exclude', '*'];
   const commit = execFileSync('git', describe).toString().trim();
+  return `- Commit: ${commit}
+- Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}`;
+}
+
+function head(run: string): string {
   return `# Benchmarks
 
-\`make bench\` measured all figures of this page in one run:
+\`make bench\` measured the figures of this page in one run, unless a section names its own:
 
-- Commit: ${commit}
-- Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}
+${run}
 
 Machines differ, and the speed of a shared virtual machine can halve from one minute to the next. So compare each
 figure with the bound or the peer beside it. A *bound* is the best that any program could reach, or a bare program
@@ -69,16 +77,20 @@ if (unknown.length > 0) {
 }
 const print = (line: string): void => void process.stderr.write(`${line}\n`);
 // Before the measurements, because the working tree may change while they run.
-const sections: string[] = wanted.length === 0 ? [head()] : [];
+const run = describeRun();
+const isWhole = wanted.length === 0;
+const sections: string[] = [];
 for (const { name, title, measure } of benchmarks) {
-  if (wanted.length > 0 && !wanted.includes(name)) continue;
+  if (!isWhole && !wanted.includes(name)) continue;
   print(`--- ${name}`);
   const startMs = performance.now();
   const text = (await measure(print)).trim();
   print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);
-  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${text}\n`;
+  const ownRun = isWhole ? '' : `${run}\n\n`;
+  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${ownRun}${text}\n`;
   // At once, so that it is not lost if a later benchmark fails.
   process.stdout.write(`${section}\n`);
   sections.push(section);
 }
-if (wanted.length === 0) writeFileSync('docs/benchmarks.md', sections.join('\n'));
+const page = isWhole ? head(run) : readFileSync(pageFile, 'utf8');
+writeFileSync(pageFile, sections.reduce(withSection, page));

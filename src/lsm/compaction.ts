@@ -7,6 +7,7 @@
  */
 
 import type { Disk } from '../storage/disk.ts';
+import { compareBytes } from './bytes.ts';
 import type { Cursor } from './cursor.ts';
 import type { GetBlock } from './run.ts';
 import type { Table } from './table.ts';
@@ -22,7 +23,10 @@ export interface TableOptions {
   readonly disk: Disk;
   /** A table ends when it has this many bytes. */
   readonly tableBytes: number;
-  readonly dropsDeletions: boolean;
+  /** Sorted keys. No table has entries up to one of them, and also behind it. */
+  readonly cuts: readonly Uint8Array[];
+  /** Whether an older table may have this key. If not, its tombstone has nothing to hide, and is dropped. */
+  mayHide(key: Uint8Array): boolean;
   createNumber(): number;
   /** The new tables have grown by so many bytes. */
   onWritten?(bytes: number): void;
@@ -40,18 +44,21 @@ export async function writeTables(
   source: Cursor,
   options: TableOptions,
 ): Promise<readonly TableInfo[]> {
-  const { disk, tableBytes, dropsDeletions, createNumber, pause } = options;
+  const { disk, tableBytes, cuts, mayHide, createNumber, pause } = options;
   const tables: TableInfo[] = [];
   let writer: TableWriter | null = null;
+  let cut: Uint8Array | undefined;
   try {
     await source.start();
     while (!source.isAtEnd) {
       writer ??= await TableWriter.create(disk, createNumber());
+      if (writer.isEmpty) cut = cuts.find((key) => !isBehind(source, key));
       const { size } = writer;
-      await addSome(source, writer, dropsDeletions);
+      await addSome(source, writer, cut, mayHide);
       options.onWritten?.(writer.size - size);
       await writer.write();
-      if (writer.size >= tableBytes) {
+      const isCut = !source.isAtEnd && isBehind(source, cut);
+      if (!writer.isEmpty && (isCut || writer.size >= tableBytes)) {
         tables.push(await writer.finish(pause));
         writer = null;
       }
@@ -83,16 +90,21 @@ export async function removeTables(disk: Disk, numbers: readonly number[]): Prom
 function addSome(
   source: Cursor,
   writer: TableWriter,
-  dropsDeletions: boolean,
+  cut: Uint8Array | undefined,
+  mayHide: TableOptions['mayHide'],
 ): Promise<void> | null {
-  for (let left = sliceBytes; left > 0 && !source.isAtEnd; ) {
+  for (let left = sliceBytes; left > 0 && !source.isAtEnd && !isBehind(source, cut); ) {
     left -= entryCost + source.keyEnd - source.keyStart + source.valueEnd - source.valueStart;
-    if (!(dropsDeletions && source.isDeletion)) writer.add(source);
+    const { isDeletion, key, keyStart, keyEnd } = source;
+    if (!isDeletion || mayHide(key.subarray(keyStart, keyEnd))) writer.add(source);
     const waiting = source.next();
     if (waiting !== null) return waiting;
   }
   return null;
 }
+
+const isBehind = ({ key, keyStart, keyEnd }: Cursor, cut: Uint8Array | undefined): boolean =>
+  cut !== undefined && compareBytes(key, keyStart, keyEnd, cut, 0, cut.length) > 0;
 
 /** Reads tables from their first block to the last. What is read once does not go to the cache. */
 export function readWhole(): GetBlock {

@@ -3,8 +3,18 @@
 import { readWhole, type TableOptions, writeTables } from './compaction.ts';
 import { everything } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
+import type { Levels } from './levels.ts';
 import { MergingCursor } from './merge.ts';
-import { type Compaction, levelsAfter, pickCompaction, type Shape, sorted } from './picking.ts';
+import {
+  type Compaction,
+  cutsFor,
+  levelsAfter,
+  type PurgePlace,
+  pickCompaction,
+  pickForPurge,
+  type Shape,
+  sorted,
+} from './picking.ts';
 import { RunCursor } from './run.ts';
 import type { TableInfo } from './table-format.ts';
 
@@ -12,10 +22,13 @@ import type { TableInfo } from './table-format.ts';
 const lagging = 4;
 const farBehind = 8;
 
+/** A new table overlaps about this many full tables of deeper levels, at most. */
+const overlappedTables = 8;
+
 export interface CompactorOptions {
   readonly levels: DurableLevels;
   readonly shape: Shape;
-  readonly tables: Omit<TableOptions, 'dropsDeletions'>;
+  readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** `isFarBehind` may have ended. */
   onProgress(): void;
   onFailure(error: unknown): void;
@@ -26,6 +39,8 @@ export class Compactor {
   #running: Promise<void> | null = null;
   /** How many bytes have to be merged to make up for recent writes. */
   #owedBytes = 0;
+  /** How far a purge has come; null if there is none. */
+  #purge: PurgePlace | null = null;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -66,24 +81,34 @@ export class Compactor {
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
 
+  /** Begins to merge all present tombstones with what they hide. */
+  purge(): void {
+    this.#purge = { level: 0, after: null };
+    this.start();
+  }
+
   /** Resolves when no compaction is under way. */
   async ended(): Promise<void> {
     while (this.#running !== null) await this.#running;
   }
 
   async #run(): Promise<void> {
-    const { levels, shape, onFailure } = this.#options;
     try {
-      for (;;) {
-        const compaction = pickCompaction(levels.current.tables, shape);
-        if (compaction === null) break;
-        await this.#compact(compaction);
-      }
+      for (let next = this.#pick(); next !== null; next = this.#pick()) await this.#compact(next);
     } catch (error) {
-      onFailure(error);
+      this.#options.onFailure(error);
     } finally {
       this.#running = null;
     }
+  }
+
+  #pick(): Compaction | null {
+    const { tables } = this.#options.levels.current;
+    const urgent = pickCompaction(tables, this.#options.shape);
+    if (urgent !== null || this.#purge === null) return urgent;
+    const step = pickForPurge(tables, this.#purge);
+    this.#purge = step?.next ?? null;
+    return step?.compaction ?? null;
   }
 
   async #compact(compaction: Compaction): Promise<void> {
@@ -94,15 +119,17 @@ export class Compactor {
     }
     const read = levels.current.retain();
     try {
-      const outputs = await this.#merge(compaction);
+      const outputs = await this.#merge(compaction, read);
       await levels.commit(outputs, (tables, added) => levelsAfter(tables, compaction, added));
     } finally {
       read.release();
     }
   }
 
-  #merge(compaction: Compaction): Promise<readonly TableInfo[]> {
-    const { inputs, target, overlapped, isDeepest } = compaction;
+  #merge(
+    { inputs, target, overlapped }: Compaction,
+    levels: Levels,
+  ): Promise<readonly TableInfo[]> {
     const getBlock = readWhole();
     const runs = [
       ...inputs.map((table) => [table]),
@@ -111,12 +138,13 @@ export class Compactor {
     const cursors = runs.map((run) => new RunCursor(run, everything, false, getBlock));
     const source = new MergingCursor(cursors, false);
     const { tables } = this.#options;
-    // In level 0, every table costs each read.
+    // In level 0, every table costs each read. So it is not cut.
     const tableBytes = target === 0 ? Number.POSITIVE_INFINITY : tables.tableBytes;
     return writeTables(source, {
       ...tables,
       tableBytes,
-      dropsDeletions: isDeepest,
+      cuts: cutsFor(levels.tables, target, overlappedTables * tableBytes),
+      mayHide: (key) => levels.mayHave(key, target + 1),
       onWritten: this.#noteMerged,
     });
   }

@@ -65,12 +65,17 @@ export class Engine {
       await pause();
       if (this.#isClosed || this.#isReplacing) throw this.#ending();
     };
-    const tables = { disk, createNumber: () => levels.createNumber(), pause: stoppable };
+    const tables = {
+      disk,
+      tableBytes,
+      createNumber: () => levels.createNumber(),
+      pause: stoppable,
+    };
     this.#flusher = new Flusher({ levels, tables, onFlushed: () => this.#onFlushed() });
     this.#compactor = new Compactor({
       levels,
       shape: shapeFor(options),
-      tables: { ...tables, tableBytes },
+      tables,
       onProgress: () => this.#room.check(),
       onFailure: (error) => void this.#fail(error),
     });
@@ -308,6 +313,18 @@ export class Engine {
     this.#compactor.start();
     await this.#compactor.ended();
     if (this.#failure !== null) throw this.#failure;
+  }
+
+  /**
+   * Gives back the space of all keys that were deleted before the call. Otherwise that happens only where a quarter of
+   * the entries is deleted. Views and snapshots keep their files until they are released.
+   *
+   * @throws EngineFault when the disk refuses it
+   */
+  async purge(): Promise<void> {
+    await this.flush();
+    this.#compactor.purge();
+    await this.compacted();
   }
 
   /**

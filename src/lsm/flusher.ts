@@ -1,10 +1,18 @@
-/** Writes full memtables, and changes that come sorted, to tables of level 0, the oldest first. */
+/**
+ * Writes full memtables, and changes that come sorted, to tables, the oldest first.
+ *
+ * Keys behind all earlier ones get a table of their own. It overlaps nothing, so it can skip level 0 and every merge.
+ * So keys that only grow, such as revisions, are written once.
+ */
 
+import { compareKeys } from './bytes.ts';
 import { type TableOptions, writeTables } from './compaction.ts';
 import { type Cursor, everything } from './cursor.ts';
-import type { DurableLevels, LevelsChange } from './durable-levels.ts';
+import type { DurableLevels } from './durable-levels.ts';
 import type { Position } from './manifest.ts';
 import type { Memtable } from './memtable.ts';
+import { levelsAfterFlush } from './picking.ts';
+import type { Table } from './table.ts';
 import { always } from './view.ts';
 
 interface Flush {
@@ -19,14 +27,10 @@ interface Flush {
 
 export interface FlusherOptions {
   readonly levels: DurableLevels;
-  readonly tables: Omit<TableOptions, 'dropsDeletions' | 'tableBytes'>;
+  readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** Called when a memtable is not needed any more. */
   onFlushed(): void;
 }
-
-/** A new table of level 0 comes before the others. */
-const addNewest: LevelsChange = (levels, added) =>
-  levels.map((level, at) => (at === 0 ? [...added, ...level] : level));
 
 export class Flusher {
   readonly #options: FlusherOptions;
@@ -92,9 +96,23 @@ export class Flusher {
 
   async #flushOne({ source, position }: Flush): Promise<void> {
     const { levels, tables } = this.#options;
-    // In the first table of all, tombstones have nothing to hide.
-    const dropsDeletions = levels.current.tables.every(({ length }) => length === 0);
-    const options = { ...tables, tableBytes: Number.POSITIVE_INFINITY, dropsDeletions };
-    await levels.commit(await writeTables(source(), options), addNewest, position);
+    const older = levels.current;
+    const { largest } = older;
+    const written = await writeTables(source(), {
+      ...tables,
+      tableBytes: Number.POSITIVE_INFINITY,
+      cuts: largest === null ? [] : [largest],
+      mayHide: (key) => older.mayHave(key, 0),
+    });
+    // A small table would never be merged with others in the deepest level.
+    const isAppended = ({ info }: Table): boolean =>
+      largest !== null &&
+      compareKeys(info.smallest, largest) > 0 &&
+      8 * info.bytes >= tables.tableBytes;
+    await levels.commit(
+      written,
+      (all, added) => levelsAfterFlush(all, added, isAppended),
+      position,
+    );
   }
 }

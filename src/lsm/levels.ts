@@ -14,6 +14,7 @@
 
 import { Block, BlockBuilder } from './block.ts';
 import { BlockIndex } from './block-index.ts';
+import { hashKey } from './bloom.ts';
 import { compareKeys } from './bytes.ts';
 import type { Cursor, KeyRange } from './cursor.ts';
 import { firstEndingFrom, type GetBlock, RunCursor } from './run.ts';
@@ -64,32 +65,50 @@ export class Levels {
       if (!table?.mayHave(hash)) continue;
       const at = table.blockWith(key);
       const cached = table.cachedBlock(at);
-      if (cached === undefined) return this.#getLater(table, at, place, key, hash);
-      const { block } = cached;
-      const entry = block.firstFrom(key);
-      if (block.hasAt(entry, key)) return block.isDeletion(entry) ? undefined : block.value(entry);
+      const found =
+        cached === undefined
+          ? table.search(at, (block) => copyOf(valueIn(block, key)))
+          : valueIn(cached.block, key);
+      if (found instanceof Promise) return this.#getLater(found, place, key, hash);
+      if (found !== null) return found;
     }
     return undefined;
   }
 
   async #getLater(
-    table: Table,
-    at: number,
+    searching: Promise<Found>,
     place: number,
     key: Uint8Array,
     hash: number,
   ): Promise<Uint8Array | undefined> {
     this.retain();
     try {
-      const found = await table.search(at, (block) => {
-        const entry = block.firstFrom(key);
-        if (!block.hasAt(entry, key)) return null;
-        return block.isDeletion(entry) ? undefined : new Uint8Array(block.value(entry));
-      });
+      const found = await searching;
       return found === null ? await this.#getFrom(place + 1, key, hash) : found;
     } finally {
       this.release();
     }
+  }
+
+  /** Whether a table of this level, or of a deeper one, may have a key. Only filters are asked. */
+  mayHave(key: Uint8Array, firstLevel: number): boolean {
+    const hash = hashKey(key, 0, key.length);
+    const first = firstLevel === 0 ? 0 : (this.tables[0] as Tables).length + firstLevel - 1;
+    for (let place = first; place < this.#places; place++) {
+      if (this.#tableAt(place, key)?.mayHave(hash)) return true;
+    }
+    return false;
+  }
+
+  /** The last key of all tables, or null. */
+  get largest(): Uint8Array | null {
+    const last = this.tables.flatMap((level, at) => (at === 0 ? level : level.slice(-1)));
+    return (
+      last
+        .map(({ info }) => info.largest)
+        .toSorted(compareKeys)
+        .at(-1) ?? null
+    );
   }
 
   /** Each table of level 0 is a place to search, and so is each other level. */
@@ -130,9 +149,15 @@ export class Levels {
   /** A cursor for each place, the newest first. */
   cursors(range: KeyRange, isReverse: boolean, getBlock: GetBlock): Cursor[] {
     const [newest = [], ...others] = this.tables;
-    const runs = [...newest.map((table) => [table]), ...others.filter(({ length }) => length > 0)];
+    const runs = [...newest.map((table) => [table]), ...others].filter((run) => meets(run, range));
     return runs.map((run) => new RunCursor(run, range, isReverse, getBlock));
   }
+}
+
+/** Whether a run has a table that reaches into a range, or to its border. */
+function meets(run: Tables, { from, to }: KeyRange): boolean {
+  const table = run[firstEndingFrom(run, from)];
+  return table !== undefined && (to === null || compareKeys(table.info.smallest, to) <= 0);
 }
 
 function indexOf(level: Tables): BlockIndex | null {
@@ -144,6 +169,18 @@ function indexOf(level: Tables): BlockIndex | null {
   const bytes = new Uint8Array(builder.maxBytes);
   return new BlockIndex(new Block(bytes.subarray(0, builder.finish(bytes, 0))));
 }
+
+/** A value; undefined for a tombstone; null if the key is not there. */
+type Found = Uint8Array | undefined | null;
+
+function valueIn(block: Block, key: Uint8Array): Found {
+  const entry = block.firstFrom(key);
+  if (!block.hasAt(entry, key)) return null;
+  return block.isDeletion(entry) ? undefined : block.value(entry);
+}
+
+/** A small copy comes from a pool, which takes a tenth of the time of a new array. */
+const copyOf = (found: Found): Found => found && Buffer.from(found);
 
 const hasKey = (block: Block, key: Uint8Array): boolean => block.hasAt(block.firstFrom(key), key);
 

@@ -8,7 +8,7 @@
 import type { Block } from './block.ts';
 import { hashKey } from './bloom.ts';
 import type { BlockCache, CachedBlock } from './cache.ts';
-import { isEmpty, type KeyRange } from './cursor.ts';
+import { everything, isEmpty, type KeyRange } from './cursor.ts';
 import type { Entries, Loaded, Needs } from './handles.ts';
 import type { Levels } from './levels.ts';
 import type { Memtable } from './memtable.ts';
@@ -103,7 +103,7 @@ export class LoadedView implements Loaded {
       }
     }
     // Reading in reverse looks for an entry before the range.
-    const before = { from: range.from, to: range.from };
+    const before = { from: everything.from, to: range.from };
     for (const cursor of this.#levels.cursors(before, true, getBlock)) await cursor.start();
   }
 

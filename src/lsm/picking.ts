@@ -59,10 +59,57 @@ function pickForDeletions(levels: readonly Tables[]): Compaction | null {
       const compaction = planned(levels, level, inputs);
       const merged = [...inputs, ...compaction.overlapped];
       if (deletions * entriesPerDeletion < sumOf(merged, ({ info }) => info.entries)) continue;
-      return { ...compaction, isMove: compaction.isMove && !compaction.isDeepest };
+      return forDeletions(compaction);
     }
   }
   return null;
+}
+
+/** A place in the levels, behind which tombstones remain to be purged. */
+export interface PurgePlace {
+  readonly level: number;
+  readonly after: Uint8Array | null;
+}
+
+/** The next merge of a purge, which takes all tombstones down to what they hide; null at its end. */
+export function pickForPurge(
+  levels: readonly Tables[],
+  start: PurgePlace,
+): { readonly compaction: Compaction; readonly next: PurgePlace } | null {
+  for (let { level, after } = start; level < levels.length; [level, after] = [level + 1, null]) {
+    const tables = levels[level] as Tables;
+    const table = tables.find(
+      ({ info }) => info.deletions > 0 && (after === null || compareKeys(info.largest, after) > 0),
+    );
+    if (table === undefined) continue;
+    const compaction = forDeletions(planned(levels, level, level === 0 ? tables : [table]));
+    const next = level === 0 ? { level: 1, after: null } : { level, after: table.info.largest };
+    return { compaction, next };
+  }
+  return null;
+}
+
+/** Tombstones that hide nothing any more disappear only if their table is written again. */
+const forDeletions = (compaction: Compaction): Compaction => ({
+  ...compaction,
+  isMove: compaction.isMove && !compaction.isDeepest,
+});
+
+/**
+ * Where the new tables of a level end: after each `bytes` of the deeper levels. Otherwise a small table, such as one of
+ * tombstones, could span them all, and its merge would write everything again.
+ */
+export function cutsFor(levels: readonly Tables[], level: number, bytes: number): Uint8Array[] {
+  const cuts: Uint8Array[] = [];
+  let since = 0;
+  const deeper = levels.slice(level + 1).flatMap((tables) => tables.map(({ info }) => info));
+  for (const info of deeper.sort((a, b) => compareKeys(a.largest, b.largest))) {
+    since += info.bytes;
+    if (since < bytes) continue;
+    cuts.push(info.largest);
+    since = 0;
+  }
+  return cuts;
 }
 
 function pickForSize(levels: readonly Tables[], shape: Shape): Compaction | null {
@@ -152,4 +199,26 @@ export function levelsAfter(
     // What is left of level 0 was flushed meanwhile, and is newer.
     return target === 0 ? [...tables, ...outputs] : sorted([...tables, ...outputs]);
   });
+}
+
+/** The levels after a flush. An appended table goes to the deepest level, and below level 1, which each merge of level 0 writes again. */
+export function levelsAfterFlush(
+  levels: readonly Tables[],
+  added: Tables,
+  isAppended: (table: Table) => boolean,
+): readonly Tables[] {
+  const next = levels.map((tables) => [...tables]);
+  for (const table of added) {
+    if (!isAppended(table)) next[0]?.unshift(table);
+    else {
+      while (next.length <= 2) next.push([]);
+      next[
+        Math.max(
+          2,
+          next.findLastIndex(({ length }) => length > 0),
+        )
+      ]?.push(table);
+    }
+  }
+  return next;
 }

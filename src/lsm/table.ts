@@ -98,7 +98,7 @@ export class Table {
     return Math.max(0, this.#index.lastUpTo(key));
   }
 
-  /** A block, or a promise if it is not in the cache. */
+  /** A block, or a promise if the disk makes it wait. */
   block(at: number): CachedBlock | Promise<CachedBlock> {
     return this.cachedBlock(at) ?? this.#load(at);
   }
@@ -111,26 +111,48 @@ export class Table {
   }
 
   /** Reads a block for one search, which must not keep any part of it. */
-  async search<Found>(at: number, find: (block: Block) => Found): Promise<Found> {
+  search<Found>(at: number, find: (block: Block) => Found): Found | Promise<Found> {
     const place = this.#place(at);
     if (this.#cache.noteRead(place.length, this.#lastReads, at)) {
-      return find((await this.#load(at)).block);
+      const loaded = this.#load(at);
+      return loaded instanceof Promise
+        ? loaded.then(({ block }) => find(block))
+        : find(loaded.block);
     }
     const memory = this.#cache.borrow(place.length);
-    try {
-      return find(this.#check(await this.#file.read(place.at, place.length, memory), place));
-    } finally {
+    const use = (bytes: Uint8Array): Found => {
+      const found = find(this.#check(bytes, place));
       this.#cache.giveBack(memory);
-    }
+      return found;
+    };
+    return this.#read(place.at, place.length, memory, use);
   }
 
-  async #load(at: number): Promise<CachedBlock> {
+  #load(at: number): CachedBlock | Promise<CachedBlock> {
     const end = this.#endOfLoad(at);
     const start = this.#place(at).at;
     const last = this.#place(end - 1);
-    const bytes = await this.#file.read(start, last.at + last.length - start);
-    for (let next = at + 1; next < end; next++) this.#add(next, bytes, start);
-    return this.#add(at, bytes, start);
+    const length = last.at + last.length - start;
+    return this.#read(start, length, Buffer.allocUnsafeSlow(length), (bytes) => {
+      for (let next = at + 1; next < end; next++) this.#add(next, bytes, start);
+      return this.#add(at, bytes, start);
+    });
+  }
+
+  /** A failure is always a rejected promise. */
+  #read<Result>(
+    start: number,
+    length: number,
+    into: Uint8Array,
+    use: (bytes: Uint8Array) => Result,
+  ): Result | Promise<Result> {
+    const bytes = this.#file.readAtOnce?.(start, length, into) ?? null;
+    if (bytes === null) return this.#file.read(start, length, into).then(use);
+    try {
+      return use(bytes);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** Reading one block after the other gets more and more of them at once. */

@@ -7,6 +7,7 @@ import { checkOptionsOf } from '../common/options.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
+import { QuickReads } from './quick-reads.ts';
 import { StoreRefusal } from './refusal.ts';
 import { WriteWitness } from './write-witness.ts';
 
@@ -29,8 +30,8 @@ export interface DiskObserver {
 /** What is different from a usual disk. All are optional. */
 export interface NodeDiskOptions {
   /**
-   * Never waits for the disk in this thread. Otherwise it does while syncs are quick, which saves time,
-   * but a sudden stall of the disk then stops the whole process. Default: false.
+   * Never waits for the disk in this thread. Otherwise it does while syncs and reads are quick, which
+   * saves time, but a sudden stall of the disk then stops the whole process. Default: false.
    */
   readonly neverWaits?: boolean;
 }
@@ -56,6 +57,8 @@ export function nodeDisk(
   let lock: DirectoryLock | null = null;
   const directory = resolve(path);
   const at = (name: string): string => join(directory, name);
+  const mayWait = options.neverWaits !== true;
+  const quickReads = mayWait ? new QuickReads() : null;
   return {
     path,
     async acquire() {
@@ -72,11 +75,11 @@ export function nodeDisk(
       const { O_RDWR, O_CREAT } = fs.constants;
       const fd = await openFile(at(name), O_RDWR | O_CREAT);
       const witness = new WriteWitness(directory, name, () => lock);
-      const mayWait = options.neverWaits !== true;
       const durableFd = mayWait ? null : await openForDurableWrites(at(name));
       return new NodeFile({ fd, durableFd, mayWait, observer, witness });
     },
-    openToRead: async (name) => new NodeReader(await openFile(at(name), fs.constants.O_RDONLY)),
+    openToRead: async (name) =>
+      new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads),
     rename: (from, to) => fs.promises.rename(at(from), at(to)),
     remove: (name) => fs.promises.unlink(at(name)),
     syncNames: () => syncDirectory(directory),
@@ -101,7 +104,7 @@ async function readPart(path: string, offset: number, length?: number): Promise<
   try {
     const { size } = await file.stat();
     const bytes = Math.max(0, Math.min(length ?? size, size - offset));
-    return await new NodeReader(file.fd).read(offset, bytes);
+    return await new NodeReader(file.fd, null).read(offset, bytes);
   } finally {
     await file.close();
   }
@@ -149,10 +152,25 @@ async function openForDurableWrites(path: string): Promise<number | null> {
 
 class NodeReader implements ReadableFile {
   readonly #fd: number;
+  readonly #quickReads: QuickReads | null;
   #closing: Promise<void> | null = null;
 
-  constructor(fd: number) {
+  constructor(fd: number, quickReads: QuickReads | null) {
     this.#fd = fd;
+    this.#quickReads = quickReads;
+  }
+
+  readAtOnce(offset: number, length: number, into: Uint8Array): Uint8Array | null {
+    if (this.#quickReads === null || this.#closing !== null) return null;
+    const bytesRead = this.#quickReads.attempt(length, () => {
+      try {
+        return fs.readSync(this.#fd, into, 0, length, offset);
+      } catch {
+        // `read` reports the failure.
+        return 0;
+      }
+    });
+    return bytesRead === length ? into.subarray(0, length) : null;
   }
 
   read(

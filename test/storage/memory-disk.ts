@@ -9,6 +9,7 @@ export class MemoryDisk implements Disk {
   onChange: (what: 'open' | 'write' | 'rename' | 'remove') => void = () => {};
   /** How many files are open, to be written or read. */
   openFiles = 0;
+  #reads = 0;
 
   constructor(files: Iterable<readonly [string, Buffer]> = []) {
     this.files = new Map([...files].map(([name, bytes]) => [name, Buffer.from(bytes)]));
@@ -67,12 +68,17 @@ export class MemoryDisk implements Disk {
         file.check();
         return into.subarray(0, bytes.copy(into, 0, offset, offset + length));
       },
+      // As on a real disk, some reads have to wait.
+      readAtOnce: (offset, length, into) => {
+        const isQuick = ++this.#reads % 3 !== 0 && file.isOpen() && offset + length <= bytes.length;
+        return isQuick ? into.subarray(0, bytes.copy(into, 0, offset, offset + length)) : null;
+      },
       close: async () => file.end(),
     };
   }
 
   /** Begins the use of a file. */
-  #begin(): { check(): void; end(): void } {
+  #begin(): { isOpen(): boolean; check(): void; end(): void } {
     let isOpen = true;
     this.openFiles++;
     const check = (): void => {
@@ -83,7 +89,7 @@ export class MemoryDisk implements Disk {
       isOpen = false;
       this.openFiles--;
     };
-    return { check, end };
+    return { isOpen: () => isOpen, check, end };
   }
 
   async rename(from: string, to: string): Promise<void> {

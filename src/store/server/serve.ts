@@ -201,8 +201,8 @@ class Running implements Omit<RunningMember, 'ready'> {
     this.#problems = new Problems(this.#timers, log);
     this.#diskWatch = new DiskWatch({ clock: this.#timers, log, problems: this.#problems });
     this.#metrics = registerStoreMetrics(this.#registry, version, clock);
-    const diskOf = (path: string, observer?: DiskObserver): Disk => {
-      const disk = nodeDisk(path, observer, { neverWaits: true });
+    const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
+      const disk = nodeDisk(path, observer, { neverWaits });
       return flags.isWithoutSync ? withoutSync(disk) : disk;
     };
     const { memory } = flags;
@@ -214,7 +214,9 @@ class Running implements Omit<RunningMember, 'ready'> {
       clock: this.#timers,
       problems: this.#problems,
     });
-    this.#state = new MemberState(diskOf(join(dataDir, stateDirectory), this.#metrics.tables), {
+    // The engine syncs in other threads anyway. Its quick reads stay in this one.
+    const stateDisk = diskOf(join(dataDir, stateDirectory), this.#metrics.tables, false);
+    this.#state = new MemberState(stateDisk, {
       ...{ memoryBytes: keysBytes, memtableBytes, tableBytes, cacheBytes },
       maxResultBytes: resultLimitFor(memory.answersBytes),
       onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),

@@ -14,7 +14,7 @@ import {
 } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
-import type { ChangeRecord } from './versions.ts';
+import type { ChangeRecord, Version } from './versions.ts';
 
 /** How many entries one step reads, unless they are large. */
 const stepEntries = 200;
@@ -46,20 +46,20 @@ export class Scan<Value> {
   }
 }
 
-/** Calls `take` for each pair that a read can still see, at any revision. */
-export function* visitPairs(
+/** Calls `take` for each version that a read can still see, at any revision. */
+export function* visitVersions(
   { live, old, compactRevision }: HistoryState,
-  take: (kv: KeyValue) => Steps<void>,
+  take: (kv: Version) => Steps<void>,
 ): Steps<void> {
   for (const scan = new Scan(live); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) yield* take(kv);
   }
   /** A version from before the compaction counts only if it was replaced after it. */
-  function* takeEarly(kv: KeyValue, following?: KeyValue): Steps<void> {
+  function* takeEarly(kv: Version, following?: Version): Steps<void> {
     const next = following?.key === kv.key ? following : yield* valueAt(live, kv.key);
     if (next !== undefined && next.modRevision > compactRevision) yield* take(kv);
   }
-  let early: KeyValue | null = null;
+  let early: Version | null = null;
   for (const scan = new Scan(old); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) {
       if (early !== null) yield* takeEarly(early, kv);

@@ -2,19 +2,27 @@
 
 import { type HistoryState, valueAt } from './history.ts';
 import type { Entries, KeyRange } from './ordered-map.ts';
-import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
-import { type ChangeRecord, oldKey, revisionOf, sortable, type Versions } from './versions.ts';
+import { isPair } from './values.ts';
+import {
+  type ChangeRecord,
+  oldKey,
+  revisionOf,
+  sortable,
+  type Version,
+  type Versions,
+  valueKey,
+} from './versions.ts';
 
 export class Collector {
   readonly #versions: () => Versions;
-  readonly #onDropped: (version: KeyValue) => void;
+  readonly #onDropped: (version: Version) => void;
   /** All changes before this key are deleted. Starting here avoids a slow scan over their tombstones on disk. */
   #collectedUntil = '';
   /** Where to continue among the changes of the compacted revision. */
   #droppedUntil = '';
 
-  constructor(versions: () => Versions, onDropped: (version: KeyValue) => void) {
+  constructor(versions: () => Versions, onDropped: (version: Version) => void) {
     this.#versions = versions;
     this.#onDropped = onDropped;
   }
@@ -63,5 +71,6 @@ export class Collector {
     if (version === undefined || (isDeletion && version.version !== 0)) return;
     this.#onDropped(version);
     this.#versions().old.write([[at, undefined]]);
+    if (!isPair(version)) this.#versions().values.write([[valueKey(version), undefined]]);
   }
 }

@@ -3,12 +3,14 @@
 import { type Entries, mayHaveMore, stepBytes, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
+import { pairOf } from './values.ts';
 import {
   bytesOf,
   type ChangeRecord,
   oldKey,
   revisionOf,
   sortable,
+  type Version,
   type VersionsView,
 } from './versions.ts';
 
@@ -183,19 +185,21 @@ function* eventsOf(
   return events;
 }
 
-/** The version of a key that a revision has made. */
+/** The pair that a revision has made. */
 export function* versionAt(
-  { live, old }: VersionsView,
+  { live, old, values }: VersionsView,
   key: string,
   revision: number,
 ): Steps<KeyValue | undefined> {
   const newest = yield* valueAt(live, key);
-  return newest?.modRevision === revision ? newest : yield* valueAt(old, oldKey(key, revision));
+  const version =
+    newest?.modRevision === revision ? newest : yield* valueAt(old, oldKey(key, revision));
+  return version && (yield* pairOf(values, version));
 }
 
-export function* valueAt(view: View<KeyValue>, key: string): Steps<KeyValue | undefined> {
+export function* valueAt(view: View<Version>, key: string): Steps<Version | undefined> {
   if (view.get !== undefined) return view.get(key);
-  const [found] = (yield view.read({ from: key, to: `${key}\0` }, 1)) as Entries<KeyValue>;
+  const [found] = (yield view.read({ from: key, to: `${key}\0` }, 1)) as Entries<Version>;
   return found?.[1];
 }
 

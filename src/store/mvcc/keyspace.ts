@@ -9,15 +9,16 @@ import { Collector } from './collector.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
+import { type Entries, everything, type KeyRange, restOf, stepBytes } from './ordered-map.ts';
 import {
-  type Entries,
-  everything,
-  type KeyRange,
-  restOf,
-  stepBytes,
-  type View,
-} from './ordered-map.ts';
-import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
+  type Checked,
+  checkLease,
+  checkPath,
+  checkPut,
+  choosePath,
+  type Newest,
+  type Path,
+} from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
   type DeleteRequest,
@@ -35,7 +36,16 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
-import { bytesOf, changeKey, oldKey, type Versions, versionsInMemory } from './versions.ts';
+import { apartBytes, isPair, pairIn, takePairs, withValue } from './values.ts';
+import {
+  bytesOf,
+  changeKey,
+  oldKey,
+  type Version,
+  type Versions,
+  valueKey,
+  versionsInMemory,
+} from './versions.ts';
 
 /** How many keys are deleted in one step. */
 const stepKeys = 500;
@@ -43,6 +53,8 @@ const stepKeys = 500;
 export class Keyspace {
   #versions: Versions;
   readonly leases: Leases = new Leases();
+  /** Whether large values go to `values`. Earlier releases cannot read such versions. */
+  keepsValuesApart = false;
   #bytes = 0;
   #revision = 1;
   #compactRevision = 0;
@@ -115,26 +127,27 @@ export class Keyspace {
   }
 
   /** Adds to `bytes` the size of a restored version, or that of all versions on disk. */
-  noteRestored(restored: KeyValue | number): void {
+  noteRestored(restored: Version | number): void {
     this.#bytes += typeof restored === 'number' ? restored : bytesOf(restored);
   }
 
   /** The current state, which later requests do not change. For `readRange`. */
   view(): RangeState {
     if (this.#before !== null) return this.#before;
-    const { live, old } = this.#versions;
+    const { live, old, values } = this.#versions;
     return {
       revision: this.#revision,
       compactRevision: this.#compactRevision,
       live: live.view(),
       old: old.view(),
+      values: values.view(),
     };
   }
 
   /** The history for `readHistory`. It must be read at once; use `historyView` to read it later. */
   get history(): HistoryState {
-    const { live, old, changes } = this.#versions;
-    return this.#before ?? { live, old, changes, compactRevision: this.#compactRevision };
+    const { live, old, changes, values } = this.#versions;
+    return this.#before ?? { live, old, changes, values, compactRevision: this.#compactRevision };
   }
 
   historyView(): HistoryState {
@@ -147,7 +160,7 @@ export class Keyspace {
       const kv = this.#versions.live.get(request.key);
       const revision = this.#now().revision;
       return {
-        kvs: kv === undefined ? [] : [kv],
+        kvs: kv === undefined ? [] : [this.#pairOf(kv)],
         more: false,
         count: kv === undefined ? 0 : 1,
         revision,
@@ -164,9 +177,13 @@ export class Keyspace {
   }
 
   #now(): RangeState {
-    const { live, old } = this.#versions;
+    const { live, old, values } = this.#versions;
     const revision = this.#revision + (this.#changes > 0 ? 1 : 0);
-    return { revision, compactRevision: this.#compactRevision, live, old };
+    return { revision, compactRevision: this.#compactRevision, live, old, values };
+  }
+
+  #pairOf(version: Version): KeyValue {
+    return pairIn(this.#versions.values, version);
   }
 
   /** @throws RefusedRequest */
@@ -276,9 +293,10 @@ export class Keyspace {
     // All versions of a key share one string.
     const key = before?.key ?? given;
     const revision = this.#revision + 1;
+    const replaced = before && (prevKv || ignoreValue) ? this.#pairOf(before) : undefined;
     const after: KeyValue = {
       key,
-      value: ignoreValue && before !== undefined ? before.value : value,
+      value: ignoreValue && replaced !== undefined ? replaced.value : value,
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
@@ -292,49 +310,57 @@ export class Keyspace {
     }
     this.#bytes += bytesOf(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
-    this.#versions.live.set(key, after);
-    return { prevKv: prevKv ? before : undefined, revision };
+    this.#versions.live.set(key, this.#stored(after));
+    return { prevKv: prevKv ? replaced : undefined, revision };
+  }
+
+  /** The version of a new pair. A large value goes to `values`. */
+  #stored(kv: KeyValue): Version {
+    if (kv.value.length < apartBytes || !this.keepsValuesApart) return kv;
+    this.#versions.values.set(valueKey(kv), kv.value);
+    return withValue(kv, kv.value.length);
   }
 
   /** Reads a range, including the earlier writes of the same transaction. */
   *#read(request: RangeRequest): Steps<RangeResult> {
     if (this.#before === null || isOneNewest(request)) return this.range(request);
-    const state = { ...this.#now(), live: this.#newest(), old: this.#versions.old.view() };
+    const state = { ...this.#now(), ...this.#newest(), old: this.#versions.old.view() };
     return yield* readRange(state, request);
   }
 
   /**
    * The newest versions, for a request to read. Between steps, the maps only have the loaded keys, so it uses a view.
    */
-  #newest(): View<KeyValue> {
-    const { live } = this.#versions;
-    return this.#before === null ? live : live.view();
+  #newest(): Newest {
+    const { live, values } = this.#versions;
+    return this.#before === null ? this.#versions : { live: live.view(), values: values.view() };
   }
 
   /** @param newest has the present versions of these keys */
-  *#delete(request: DeleteRequest, newest: View<KeyValue>): Steps<DeleteResult> {
+  *#delete(request: DeleteRequest, { live, values }: Newest): Steps<DeleteResult> {
     const prevKvs: KeyValue[] = [];
     let deletedKeys = 0;
-    const drop = (found: Entries<KeyValue>): void => {
+    for (let rest: KeyRange | null = rangeOf(request); rest !== null; ) {
+      let found: Entries<Version>;
+      if (request.rangeEnd === '') {
+        const kv = yield* valueAt(live, request.key);
+        found = kv === undefined ? [] : [[request.key, kv]];
+      } else found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
+      if (request.prevKv)
+        yield* takePairs(
+          values,
+          found.map(([, kv]) => kv),
+          (kvs) => void prevKvs.push(...kvs),
+        );
       for (const [key, before] of found) this.#deleteOne(key, before);
       this.#versions.live.write(found.map(([key]) => [key, undefined]));
-      if (request.prevKv) for (const [, kv] of found) prevKvs.push(kv);
       deletedKeys += found.length;
-    };
-    if (request.rangeEnd === '') {
-      const kv = yield* valueAt(newest, request.key);
-      if (kv !== undefined) drop([[request.key, kv]]);
-    } else {
-      for (let rest: KeyRange | null = rangeOf(request); rest !== null; ) {
-        const found = (yield newest.read(rest, stepKeys, false, stepBytes)) as Entries<KeyValue>;
-        drop(found);
-        rest = restOf(rest, found, stepKeys);
-      }
+      rest = restOf(rest, found, stepKeys);
     }
     return { deleted: deletedKeys, prevKvs, revision: this.#now().revision };
   }
 
-  #deleteOne(key: string, before: KeyValue): void {
+  #deleteOne(key: string, before: Version): void {
     const revision = this.#revision + 1;
     this.#record(key, before, true);
     this.leases.move(key, before.lease, 0n);
@@ -345,8 +371,8 @@ export class Keyspace {
   }
 
   /** Keeps the version that a change replaces. */
-  #record(key: string, before: KeyValue | undefined, isDeletion: boolean): void {
-    const { old, changes } = this.#versions;
+  #record(key: string, before: Version | undefined, isDeletion: boolean): void {
+    const { old, changes, values } = this.#versions;
     const revision = this.#revision + 1;
     const replaced = before?.modRevision ?? 0;
     // No read can see a version that is replaced within its own revision.
@@ -354,7 +380,8 @@ export class Keyspace {
     if (isHidden) this.#bytes -= bytesOf(before);
     else if (before !== undefined) old.set(oldKey(key, replaced), before);
     const change = { key, replaced, isDeletion };
-    const record = isHidden ? { ...change, hidden: before } : change;
+    const record = isHidden ? { ...change, hidden: this.#pairOf(before) } : change;
+    if (isHidden && !isPair(before)) values.write([[valueKey(before), undefined]]);
     changes.set(changeKey(revision, this.#changes++), record);
   }
 

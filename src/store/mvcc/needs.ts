@@ -1,9 +1,17 @@
 /** Computes the keys and ranges that commands will read, so that they can be loaded from disk first. */
 
 import type { KeyRange, Needs } from './ordered-map.ts';
-import { hasFilter } from './ranges.ts';
-import { type Keys, type RangeRequest, rangeOf } from './requests.ts';
-import { oldRange, type VersionNeeds } from './versions.ts';
+import { hasFilter, readsValues } from './ranges.ts';
+import {
+  type Compare,
+  compareTargets,
+  type DeleteRequest,
+  type Keys,
+  type PutRequest,
+  type RangeRequest,
+  rangeOf,
+} from './requests.ts';
+import type { VersionNeeds } from './versions.ts';
 
 /** Whether a request reads only the newest version of a single key, without other options. */
 export const isOneNewest = (request: RangeRequest): boolean =>
@@ -16,13 +24,16 @@ export const isOneNewest = (request: RangeRequest): boolean =>
 /** The fields of an operation that determine which keys it touches. */
 export interface Touched {
   readonly requestRange?: RangeRequest | undefined;
-  readonly requestPut?: { readonly key: string } | undefined;
-  readonly requestDeleteRange?: Keys | undefined;
+  readonly requestPut?: TouchedByPut | undefined;
+  readonly requestDeleteRange?: DeleteRequest | undefined;
   readonly requestTxn?: TouchedByTxn | undefined;
 }
 
+export type TouchedByPut = Pick<PutRequest, 'key' | 'prevKv' | 'ignoreValue'>;
+export type TouchedByCompare = Pick<Compare, 'key' | 'rangeEnd' | 'target'>;
+
 export interface TouchedByTxn {
-  readonly compare: readonly Keys[];
+  readonly compare: readonly TouchedByCompare[];
   readonly success: readonly Touched[];
   readonly failure: readonly Touched[];
 }
@@ -33,6 +44,7 @@ interface Found extends Needs {
 }
 
 /**
+ * @param operations none of them reads an earlier revision
  * @param keys more keys whose newest versions are read
  * @param long operations that will be applied in steps, and read their ranges step by step
  */
@@ -42,23 +54,30 @@ export function needsOf(
   long: readonly Touched[] = [],
 ): VersionNeeds {
   const live: Found = { keys: new Set(keys), ranges: [] };
-  const old: Found = { keys: new Set(), ranges: [] };
-  const add = (request: Keys): void => {
-    if (request.rangeEnd === '') live.keys.add(request.key);
-    else live.ranges.push(rangeOf(request));
+  const valued: Found = { keys: new Set(), ranges: [] };
+  const addKey = (key: string, hasValue: boolean): void => {
+    live.keys.add(key);
+    if (hasValue) valued.keys.add(key);
   };
+  const addRange = (request: Keys, hasValues: boolean): void => {
+    live.ranges.push(rangeOf(request));
+    if (hasValues) valued.ranges.push(rangeOf(request));
+  };
+  const add = (request: Keys, hasValues: boolean): void =>
+    request.rangeEnd === '' ? addKey(request.key, hasValues) : addRange(request, hasValues);
   const visit = (operation: Touched, isLong: boolean): void => {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
-    if (requestPut !== undefined) live.keys.add(requestPut.key);
-    if (requestDeleteRange !== undefined && !isLong) add(requestDeleteRange);
+    if (requestPut !== undefined)
+      addKey(requestPut.key, requestPut.prevKv || requestPut.ignoreValue);
+    if (requestDeleteRange !== undefined && !isLong)
+      add(requestDeleteRange, requestDeleteRange.prevKv);
     if (requestRange !== undefined) {
-      if (isOneNewest(requestRange)) live.keys.add(requestRange.key);
-      else if (!isLong) live.ranges.push(rangeOf(requestRange));
-      if (requestRange.revision > 0 && !isLong) old.ranges.push(oldRange(rangeOf(requestRange)));
+      if (isOneNewest(requestRange)) addKey(requestRange.key, true);
+      else if (!isLong) addRange(requestRange, readsValues(requestRange));
     }
     if (requestTxn === undefined) return;
-    for (const comparison of requestTxn.compare) {
-      if (comparison.rangeEnd === '' || !isLong) add(comparison);
+    for (const comparison of isLong ? [] : requestTxn.compare) {
+      add(comparison, comparison.target === compareTargets.value);
     }
     for (const within of [...requestTxn.success, ...requestTxn.failure]) {
       visit(within, isLong);
@@ -66,5 +85,5 @@ export function needsOf(
   };
   for (const operation of operations) visit(operation, false);
   for (const operation of long) visit(operation, true);
-  return { live, old };
+  return { live, valued };
 }

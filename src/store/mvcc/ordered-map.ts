@@ -29,6 +29,9 @@ export type Entries<Value> = readonly (readonly [key: string, value: Value])[] &
 /** About how many bytes long work reads in one step. */
 export const stepBytes: number = 512 * 1024;
 
+/** The first step of a read loads little, because the read may have to begin again later. */
+export const firstStepBytes: number = stepBytes / 8;
+
 /** A key, and its new value. Undefined removes it. */
 export type Change<Value> = readonly [key: string, value: Value | undefined];
 

@@ -5,27 +5,21 @@
 
 import { deleted, valueAt } from './history.ts';
 import type { Leases } from './leases.ts';
-import {
-  type Entries,
-  type KeyRange,
-  type OrderedMap,
-  restOf,
-  stepBytes,
-  type View,
-} from './ordered-map.ts';
+import { type Entries, type KeyRange, type OrderedMap, restOf, stepBytes } from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import type { OperationResult, TxnResult } from './requests.ts';
 import {
   type Compare,
   compareTargets,
   comparisons,
-  type KeyValue,
   type PutRequest,
   RefusedRequest,
   rangeOf,
   type TxnRequest,
 } from './requests.ts';
 import type { Steps } from './steps.ts';
+import { pairOf } from './values.ts';
+import type { Version, VersionsView } from './versions.ts';
 
 /** The branch that a transaction takes, and those of its nested transactions. */
 export interface Path {
@@ -36,11 +30,14 @@ export interface Path {
 
 /** The state on which a request is checked. */
 export interface Checked {
-  readonly live: Pick<OrderedMap<KeyValue>, 'get'>;
+  readonly live: Pick<OrderedMap<Version>, 'get'>;
   readonly leases: Leases;
   readonly revision: number;
   readonly compactRevision: number;
 }
+
+/** The newest versions. */
+export type Newest = Pick<VersionsView, 'live' | 'values'>;
 
 const missing = deleted('', 0);
 
@@ -48,28 +45,32 @@ const missing = deleted('', 0);
 const stepKeys = 1000;
 
 /** Evaluates all comparisons, including those of nested transactions. */
-export function* choosePath(live: View<KeyValue>, request: TxnRequest): Steps<Path> {
+export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
   let succeeded = true;
   for (const comparison of request.compare) {
-    succeeded = yield* holds(live, comparison);
+    succeeded = yield* holds(newest, comparison);
     if (!succeeded) break;
   }
   const within: (Path | undefined)[] = [];
   for (const { requestTxn } of succeeded ? request.success : request.failure) {
-    within.push(requestTxn && (yield* choosePath(live, requestTxn)));
+    within.push(requestTxn && (yield* choosePath(newest, requestTxn)));
   }
   return { succeeded, within };
 }
 
-function* holds(live: View<KeyValue>, comparison: Compare): Steps<boolean> {
+function* holds({ live, values }: Newest, comparison: Compare): Steps<boolean> {
+  const isOfValues = comparison.target === compareTargets.value;
   if (comparison.rangeEnd === '') {
     const kv = yield* valueAt(live, comparison.key);
-    return kv === undefined ? holdsForNone(comparison) : compares(comparison, kv);
+    if (kv === undefined) return holdsForNone(comparison);
+    return compares(comparison, isOfValues ? yield* pairOf(values, kv) : kv);
   }
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
-    const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<KeyValue>;
-    if (!found.every(([, kv]) => compares(comparison, kv))) return false;
+    const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
+    for (const [, kv] of found) {
+      if (!compares(comparison, isOfValues ? yield* pairOf(values, kv) : kv)) return false;
+    }
     if (found.length > 0) isEmpty = false;
     rest = restOf(rest, found, stepKeys);
   }
@@ -125,7 +126,7 @@ export function checkLease({ leases }: Checked, { lease }: PutRequest): void {
 }
 
 /** An unknown target counts as equal, and an unknown comparison holds, as in etcd. */
-function compares(comparison: Compare, kv: KeyValue): boolean {
+function compares(comparison: Compare, kv: Version): boolean {
   const [actual, wanted] = comparedValues(comparison, kv);
   switch (comparison.result) {
     case comparisons.equal:
@@ -143,7 +144,7 @@ function compares(comparison: Compare, kv: KeyValue): boolean {
 
 function comparedValues(
   { target, version, createRevision, modRevision, value, lease }: Compare,
-  kv: KeyValue,
+  kv: Version,
 ): readonly [string | number | bigint, string | number | bigint] {
   switch (target) {
     case compareTargets.version:
@@ -167,7 +168,7 @@ function comparedValues(
  * @throws RefusedRequest
  */
 export function* readTransaction(state: RangeState, request: TxnRequest): Steps<TxnResult> {
-  return yield* readPath(state, request, yield* choosePath(state.live, request));
+  return yield* readPath(state, request, yield* choosePath(state, request));
 }
 
 function* readPath(

@@ -5,7 +5,13 @@
  * promise, and resumes with its result.
  */
 
-import { type Entries, type KeyRange, mayHaveMore, stepBytes } from './ordered-map.ts';
+import {
+  type Entries,
+  firstStepBytes,
+  type KeyRange,
+  mayHaveMore,
+  stepBytes,
+} from './ordered-map.ts';
 import {
   type KeyValue,
   type RangeRequest,
@@ -17,13 +23,19 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps } from './steps.ts';
-import { bytesOf, delimited, oldRange, sortable, type VersionsView } from './versions.ts';
+import { pairsOf, takePairs, withValue } from './values.ts';
+import {
+  bytesOf,
+  delimited,
+  oldRange,
+  sortable,
+  type Version,
+  type VersionsView,
+} from './versions.ts';
 
 /** How many entries the first step reads, and how many later ones read at most. */
 const firstEntries = 100;
 const stepEntries = 2000;
-/** The first step loads little, because the read may have to begin again later. In bytes. */
-const firstBytes = stepBytes / 8;
 
 export interface RangeState extends VersionsView {
   readonly revision: number;
@@ -32,10 +44,14 @@ export interface RangeState extends VersionsView {
   readonly hold?: (bytes: number) => void;
 }
 
+/** Whether a request needs the values of its range. */
+export const readsValues = ({ countOnly, keysOnly, sortTarget }: RangeRequest): boolean =>
+  !countOnly && (!keysOnly || sortTarget === sortTargets.value);
+
 /** @throws RefusedRequest */
 export function* readRange(state: RangeState, request: RangeRequest): Steps<RangeResult> {
   const at = revisionAt(state, request.revision);
-  const { revision } = state;
+  const { revision, values } = state;
   const range = rangeOf(request);
   const isFiltered = hasFilter(request);
   const isWhole = request.sortOrder !== sortOrders.none || isFiltered || request.limit <= 0;
@@ -44,14 +60,18 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
     const count =
       at === revision
         ? ((yield state.live.count(range)) as number)
-        : yield* takeOld(state, range, at, { limit: 0, take() {} });
+        : yield* takeOld(state, range, at, { limit: 0, *take() {} });
     return { kvs: [], more: false, count, revision };
   }
-  const needsValues = !request.keysOnly || request.sortTarget === sortTargets.value;
-  let read: KeyValue[] = [];
-  const take = (kvs: readonly KeyValue[]): void => {
-    const wanted = isFiltered ? kvs.filter((kv) => isWithin(kv, request)) : kvs;
-    const kept = needsValues ? wanted : wanted.map(withoutValue);
+  let read: Version[] = [];
+  function* take(versions: readonly Version[]): Steps<void> {
+    const wanted = isFiltered ? versions.filter((kv) => isWithin(kv, request)) : versions;
+    const kept = readsValues(request) ? wanted : wanted.map(withoutValue);
+    const isByValue = request.sortTarget === sortTargets.value;
+    if (isByValue) yield* takePairs(values, kept, keep);
+    else keep(kept);
+  }
+  function keep(kept: readonly Version[]): void {
     state.hold?.(bytesOfAll(kept));
     for (const kv of kept) read.push(kv);
     if (request.limit <= 0 || request.limit > stepEntries) return;
@@ -60,17 +80,14 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
     const first = new Set(atOnce(sort([...read], request)).slice(0, request.limit + 1));
     state.hold?.(-bytesOfAll(read.filter((kv) => !first.has(kv))));
     read = read.filter((kv) => first.has(kv));
-  };
+  }
   const count = yield* takeAt(state, range, at, { limit, take });
   const sorted = yield* sort(read, request);
   const more = request.limit > 0 && sorted.length > request.limit;
-  const kvs = more ? sorted.slice(0, request.limit) : sorted;
-  return {
-    kvs: request.keysOnly ? kvs.map(withoutValue) : kvs,
-    more,
-    count,
-    revision,
-  };
+  const first = more ? sorted.slice(0, request.limit) : sorted;
+  // Values that are kept apart are read only now, and only those of the answer.
+  const kvs = request.keysOnly ? first.map(withoutValue) : yield* pairsOf(values, first);
+  return { kvs, more, count, revision };
 }
 
 /** Takes pairs in the order of their keys, some at a time. */
@@ -79,6 +96,12 @@ export interface Taker {
   readonly limit: number;
   /** If it returns a promise, the next pairs are read when that is fulfilled. */
   take(kvs: readonly KeyValue[]): Promise<void> | void;
+}
+
+/** The same for versions. */
+interface VersionTaker {
+  readonly limit: number;
+  take(versions: readonly Version[]): Steps<void>;
 }
 
 /**
@@ -91,9 +114,12 @@ export function takeRange(
   state: RangeState,
   range: KeyRange,
   revision: number,
-  taker: Taker,
+  { limit, take }: Taker,
 ): Steps<number> {
-  return takeAt(state, range, revisionAt(state, revision), taker);
+  return takeAt(state, range, revisionAt(state, revision), {
+    limit,
+    take: (versions) => takePairs(state.values, versions, take),
+  });
 }
 
 /** Whether the pairs of an answer come as they are read. Then they need not all be in memory. */
@@ -121,17 +147,18 @@ export function* takeAnswer(
   }
   const { keysOnly, countOnly } = request;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
-  const count = yield* takeRange(state, rangeOf(request), request.revision, {
+  const count = yield* takeAt(state, rangeOf(request), revisionAt(state, request.revision), {
     limit: countOnly ? 0 : limit,
-    take: (kvs) => take(keysOnly ? kvs.map(withoutValue) : kvs),
+    take: (versions) =>
+      takePairs(state.values, keysOnly ? versions.map(withoutValue) : versions, take),
   });
   return { more: !countOnly && count > limit, count, revision: state.revision };
 }
 
-const bytesOfAll = (kvs: readonly KeyValue[]): number =>
+const bytesOfAll = (kvs: readonly Version[]): number =>
   kvs.reduce((sum, kv) => sum + bytesOf(kv), 0);
 
-const withoutValue = (kv: KeyValue): KeyValue => ({ ...kv, value: '' });
+const withoutValue = (version: Version): KeyValue => withValue(version, '');
 
 function revisionAt({ revision, compactRevision }: RangeState, wanted: number): number {
   const at = wanted <= 0 ? revision : wanted;
@@ -140,14 +167,19 @@ function revisionAt({ revision, compactRevision }: RangeState, wanted: number): 
   return at;
 }
 
-function takeAt(state: RangeState, range: KeyRange, at: number, taker: Taker): Steps<number> {
+function takeAt(
+  state: RangeState,
+  range: KeyRange,
+  at: number,
+  taker: VersionTaker,
+): Steps<number> {
   return at === state.revision ? takeNewest(state, range, taker) : takeOld(state, range, at, taker);
 }
 
 function* takeNewest(
   { live }: VersionsView,
   range: KeyRange,
-  { limit, take }: Taker,
+  { limit, take }: VersionTaker,
 ): Steps<number> {
   let count = 0;
   let rest = range;
@@ -158,11 +190,10 @@ function* takeNewest(
       rest,
       wanted,
       false,
-      count === 0 ? firstBytes : stepBytes,
-    )) as Entries<KeyValue>;
+      count === 0 ? firstStepBytes : stepBytes,
+    )) as Entries<Version>;
     count += entries.length;
-    const waiting = take(entries.map(([, kv]) => kv));
-    if (waiting !== undefined) yield waiting;
+    yield* take(entries.map(([, kv]) => kv));
     if (!mayHaveMore(entries, wanted)) return count;
     step = nextStep(entries);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
@@ -171,9 +202,10 @@ function* takeNewest(
 }
 
 /** How many entries to read after these. */
-function nextStep(entries: Entries<KeyValue>): number {
+function nextStep(entries: Entries<Version>): number {
   let bytes = 0;
-  for (const [key, { value }] of entries) bytes += key.length + value.length;
+  for (const [key, { value }] of entries)
+    bytes += key.length + (typeof value === 'string' ? value.length : 0);
   return Math.max(
     1,
     Math.min(stepEntries, Math.floor((stepBytes * entries.length) / Math.max(1, bytes))),
@@ -181,7 +213,7 @@ function nextStep(entries: Entries<KeyValue>): number {
 }
 
 /** Whether looking up the last version of each key is cheaper than reading all versions. */
-function hasManyVersions(old: Entries<KeyValue>): boolean {
+function hasManyVersions(old: Entries<Version>): boolean {
   const keys = new Set(old.map(([, { key }]) => key));
   return old.length > 0 && keys.size * firstEntries <= old.length;
 }
@@ -191,21 +223,21 @@ function* takeOld(
   { live, old }: VersionsView,
   range: KeyRange,
   revision: number,
-  { limit, take }: Taker,
+  { limit, take }: VersionTaker,
 ): Steps<number> {
   let count = 0;
   let step = firstEntries;
   for (let from: string | null = range.from; from !== null; ) {
     const rest: KeyRange = { from, to: range.to };
-    const newer = (yield live.read(rest, step, false, stepBytes)) as Entries<KeyValue>;
-    const older = (yield old.read(oldRange(rest), step, false, stepBytes)) as Entries<KeyValue>;
+    const newer = (yield live.read(rest, step, false, stepBytes)) as Entries<Version>;
+    const older = (yield old.read(oldRange(rest), step, false, stepBytes)) as Entries<Version>;
     /** Later keys are left for the next step, because not all of their versions were read. */
     const ends: string[] = [newer, older].flatMap((entries) =>
       mayHaveMore(entries, step) ? [entries.at(-1)?.[1].key ?? ''] : [],
     );
     step = hasManyVersions(older) ? firstEntries : nextStep([...newer, ...older]);
     const end: string | null = ends.length === 0 ? null : (ends.sort()[0] as string);
-    const versions = new Map<string, KeyValue>();
+    const versions = new Map<string, Version>();
     for (const [, kv] of [...older, ...newer]) {
       const isPart = end === null || kv.key < end;
       if (isPart && kv.modRevision <= revision) versions.set(kv.key, kv);
@@ -213,17 +245,16 @@ function* takeOld(
     if (end === from) {
       // One key has more versions than a step reads.
       const before = { from: delimited(end), to: delimited(end) + sortable(revision + 1) };
-      const [last] = (yield old.read(before, 1, true)) as Entries<KeyValue>;
+      const [last] = (yield old.read(before, 1, true)) as Entries<Version>;
       const [newest] = newer;
       if (newest?.[0] === end && newest[1].modRevision <= revision) versions.set(end, newest[1]);
       else if (last !== undefined) versions.set(end, last[1]);
     }
     const kvs = [...versions.keys()]
       .sort()
-      .map((key) => versions.get(key) as KeyValue)
+      .map((key) => versions.get(key) as Version)
       .filter(({ version }) => version !== 0);
-    const waiting = take(kvs.slice(0, Math.max(0, limit - count)));
-    if (waiting !== undefined) yield waiting;
+    yield* take(kvs.slice(0, Math.max(0, limit - count)));
     count += kvs.length;
     from = end === from ? `${end}\0` : end;
     if (from !== null && range.to !== null && from >= range.to) from = null;
@@ -240,7 +271,7 @@ export function hasFilter(request: RangeRequest): boolean {
   );
 }
 
-function isWithin(kv: KeyValue, request: RangeRequest): boolean {
+function isWithin(kv: Version, request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return (
     (maxModRevision === 0 || kv.modRevision <= maxModRevision) &&
@@ -250,13 +281,10 @@ function isWithin(kv: KeyValue, request: RangeRequest): boolean {
   );
 }
 
-function* sort(
-  kvs: KeyValue[],
-  { sortOrder, sortTarget }: RangeRequest,
-): Steps<readonly KeyValue[]> {
+function* sort(kvs: Version[], { sortOrder, sortTarget }: RangeRequest): Steps<readonly Version[]> {
   const isDescending = sortOrder === sortOrders.descend;
   if (sortTarget === sortTargets.key) return isDescending ? kvs.reverse() : kvs;
-  const sortValueOf = sortValues[sortTarget] ?? (({ key }: KeyValue) => key);
+  const sortValueOf = sortValues[sortTarget] ?? (({ key }: Version) => key);
   const sign = isDescending ? -1 : 1;
   return yield* sortSteps(kvs, (a, b) => {
     const [first, second] = [sortValueOf(a), sortValueOf(b)];
@@ -265,7 +293,7 @@ function* sort(
   });
 }
 
-const sortValues: { readonly [target: number]: (kv: KeyValue) => string | number } = {
+const sortValues: { readonly [target: number]: (kv: Version) => string | number } = {
   [sortTargets.version]: ({ version }) => version,
   [sortTargets.create]: ({ createRevision }) => createRevision,
   [sortTargets.mod]: ({ modRevision }) => modRevision,

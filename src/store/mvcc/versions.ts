@@ -1,15 +1,21 @@
 /**
- * A keyspace keeps the versions of its keys in three sorted maps:
+ * A keyspace keeps the versions of its keys in four sorted maps:
  *
  * - `live` has the newest version of each key that exists.
  * - `old` has the replaced versions, by key and revision, until they are compacted. A deletion leaves a tombstone with
  *   version 0.
  * - `changes` has the changes of each revision, so that garbage collection finds the versions to delete.
+ * - `values` has the large values of `live` and `old`, by revision and key: see values.ts.
  */
 
 import { MemoryMap } from './memory-map.ts';
 import type { KeyRange, Needs, OrderedMap, View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
+
+/** A pair as the maps keep it. If its value is in `values`, it has the length in place of the value. */
+export interface Version extends Omit<KeyValue, 'value'> {
+  readonly value: string | number;
+}
 
 export interface ChangeRecord {
   readonly key: string;
@@ -21,9 +27,10 @@ export interface ChangeRecord {
 }
 
 export interface Versions {
-  readonly live: OrderedMap<KeyValue>;
-  readonly old: OrderedMap<KeyValue>;
+  readonly live: OrderedMap<Version>;
+  readonly old: OrderedMap<Version>;
   readonly changes: OrderedMap<ChangeRecord>;
+  readonly values: OrderedMap<string>;
   /**
    * The keys that had a lease when the versions were opened. Defined only if the versions are stored outside the
    * keyspace's snapshots.
@@ -41,13 +48,19 @@ export interface Versions {
 }
 
 export function versionsInMemory(): Versions {
-  return { live: new MemoryMap(), old: new MemoryMap(), changes: new MemoryMap() };
+  return {
+    live: new MemoryMap(),
+    old: new MemoryMap(),
+    changes: new MemoryMap(),
+    values: new MemoryMap(),
+  };
 }
 
-/** The keys and ranges that commands read. */
+/** The keys and ranges of `live` that commands read. */
 export interface VersionNeeds {
   readonly live: Needs;
-  readonly old: Needs;
+  /** Those of them whose values are read too. */
+  readonly valued: Needs;
 }
 
 /** Can be read without waiting, later writes included. */
@@ -58,8 +71,9 @@ export interface LoadedVersions {
 }
 
 export interface VersionsView {
-  readonly live: View<KeyValue>;
-  readonly old: View<KeyValue>;
+  readonly live: View<Version>;
+  readonly old: View<Version>;
+  readonly values: View<string>;
 }
 
 /** A number as eight bytes, so that larger ones sort later. */
@@ -93,6 +107,10 @@ export const oldRange = ({ from, to }: KeyRange): KeyRange => ({
 export const oldKey = (key: string, revision: number): string =>
   joined(delimited(key), sortable(revision));
 
+/** The key of a version's value in `values`. */
+export const valueKey = ({ key, modRevision }: Version): string =>
+  joined(sortable(modRevision), key);
+
 /** The revision in a key of `changes`. */
 export function revisionOf(key: string): number {
   let revision = 0;
@@ -107,7 +125,10 @@ export const changeKey = (revision: number, position: number): string =>
 /** `+` would create a rope, which the first comparison flattens, and every later one reaches through a pointer. */
 const joined = (first: string, second: string): string => [first, second].join('');
 
-/** The size of a version, including the overhead of the maps. */
-export function bytesOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): number {
-  return 2 * key.length + value.length + 200;
+export const lengthOf = (value: Version['value']): number =>
+  typeof value === 'number' ? value : value.length;
+
+/** The size of a version, including its value and the overhead of the maps. */
+export function bytesOf({ key, value }: Pick<Version, 'key' | 'value'>): number {
+  return 2 * key.length + lengthOf(value) + 200;
 }

@@ -28,22 +28,33 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
   const key = `k${draw(200)}`;
   const ids = [...machine.keyspace.leases.all()].map(({ id }) => id);
   const lease = draw(3) === 0 ? (ids[draw(ids.length + 1)] ?? 0n) : 0n;
-  const put = putOf(key, 'v'.repeat(draw(100)), { prevKv: true, lease });
+  const value = draw(4) === 0 ? `${draw(3)}v`.repeat(500 + 20 * draw(3)) : 'v'.repeat(draw(100));
+  const ignoreValue = draw(20) === 0;
+  const put = putOf(key, ignoreValue ? '' : value, { prevKv: draw(2) === 0, ignoreValue, lease });
   const kind = draw(20);
   if (kind < 12) return commandOf(commandKinds.put, putRequest.encode(put));
   if (kind < 14) {
     const rangeEnd = draw(2) === 0 ? '' : `${key}\xff`;
-    const request = deleteRangeRequest.encode({ key, rangeEnd, prevKv: true });
+    const request = deleteRangeRequest.encode({ key, rangeEnd, prevKv: draw(2) === 0 });
     return commandOf(commandKinds.delete, request);
   }
   if (kind < 17) {
     const revision = draw(2) * Math.max(1, machine.keyspace.revision - draw(20));
+    const sorting = draw(4) === 0 ? { sortTarget: 4, sortOrder: 2 } : {};
+    const options = { revision, limit: draw(5), keysOnly: draw(4) === 0, ...sorting };
+    const compared = draw(2) === 0 ? { target: 0, version: draw(3) } : { target: 3, value };
+    // As in etcd, a transaction can delete a key that it has put, if the range has no end.
+    const last = { key: draw(8) === 0 ? 'k97' : 'l', rangeEnd: '\0', prevKv: draw(2) === 0 };
     const request = txnOf({
-      compare: [compareOf(key, { target: 0, version: draw(3), result: 1 })],
+      compare: [
+        compareOf(key, { ...compared, result: 1, rangeEnd: draw(4) === 0 ? `${key}2` : '' }),
+      ],
       success: [
-        operationOf({ requestRange: rangeOf('k1', 'k2', { revision, limit: draw(5) }) }),
+        operationOf({ requestRange: rangeOf('k1', draw(2) === 0 ? 'k2' : 'k101', options) }),
         operationOf({ requestPut: put }),
-        operationOf({ requestRange: rangeOf(key, '', { countOnly: true }) }),
+        operationOf({ requestPut: putOf('l', value) }),
+        operationOf({ requestRange: rangeOf(`k${draw(200)}`, '', { countOnly: draw(2) === 0 }) }),
+        ...(draw(2) === 0 ? [operationOf({ requestDeleteRange: last })] : []),
       ],
       failure: [operationOf({ requestDeleteRange: { key: 'k5', rangeEnd: 'k51', prevKv: true } })],
     });

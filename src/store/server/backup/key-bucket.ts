@@ -7,9 +7,10 @@
  */
 
 import { keyValue } from '../../api/kv.ts';
-import { Scan, visitPairs } from '../../mvcc/backup.ts';
+import { Scan, visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
 import type { Steps } from '../../mvcc/steps.ts';
+import { isPair } from '../../mvcc/values.ts';
 import { delimited, revisionOf, sortable } from '../../mvcc/versions.ts';
 import { delimitedKeyIn, type ExternalSort } from './external-sort.ts';
 import { revisionKey, sizeOf } from './schema.ts';
@@ -41,9 +42,10 @@ export function* sortPairs(
   sort: ExternalSort,
   copiedBytes: number,
 ): Steps<void> {
-  yield* visitPairs(state, (kv) => {
+  yield* visitVersions(state, (kv) => {
     const [revision, key, { length }] = [sortable(kv.modRevision), delimited(kv.key), sizeOf(kv)];
-    if (length > copiedBytes) return sort.add(revision, key, marks.large, sortable(length));
+    if (length > copiedBytes || !isPair(kv))
+      return sort.add(revision, key, marks.large, sortable(length));
     const { buffer, byteOffset } = keyValue.encode(kv);
     const encoded = Buffer.from(buffer, byteOffset, length).toString('latin1');
     return sort.add(revision, key, marks.copied, encoded);

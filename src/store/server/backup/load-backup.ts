@@ -12,7 +12,16 @@ import { deleted } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { atOnce } from '../../mvcc/steps.ts';
-import { changeKey, delimited, oldKey, revisionOf, sortable } from '../../mvcc/versions.ts';
+import { apartBytes, withValue } from '../../mvcc/values.ts';
+import {
+  changeKey,
+  delimited,
+  oldKey,
+  revisionOf,
+  sortable,
+  type Version,
+  valueKey,
+} from '../../mvcc/versions.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
@@ -90,7 +99,8 @@ class Loader {
   /** The entries of the maps whose order is not that of keys. */
   readonly #changes: ExternalSort;
   readonly #leased: ExternalSort;
-  readonly #counts = { events: 0, changes: 0, leased: 0 };
+  readonly #values: ExternalSort;
+  readonly #counts = { events: 0, changes: 0, leased: 0, values: 0 };
 
   constructor(backup: Backup, versions: EngineVersions, loading: Loading) {
     const { directory, sortBytes } = loading;
@@ -102,10 +112,11 @@ class Loader {
     this.#events = createSort();
     this.#changes = createSort();
     this.#leased = createSort();
+    this.#values = createSort();
   }
 
   async load(): Promise<void> {
-    const { keys, live, old, changes, leased } = this.#versions;
+    const { keys, live, old, changes, leased, values } = this.#versions;
     try {
       await this.#sortEvents();
       await this.#write(keys, this.#keys());
@@ -114,8 +125,10 @@ class Loader {
       await this.#events.close();
       await this.#write(changes, this.#changeRecords());
       await this.#write(leased, this.#leasedKeys());
+      await this.#write(values, this.#largeValues());
     } finally {
-      for (const sort of [this.#events, this.#changes, this.#leased]) await sort.close();
+      for (const sort of [this.#events, this.#changes, this.#leased, this.#values])
+        await sort.close();
     }
     this.keyspace.restore(this.#backup.revision, this.#backup.compactRevision);
   }
@@ -165,7 +178,7 @@ class Loader {
         atOnce(this.#leased.add(number64(kv.lease), kv.key));
         this.#counts.leased++;
       }
-      yield [kv.key, this.#versions.live.encode(kv)];
+      yield [kv.key, this.#versions.live.encode(this.#versionOf(kv, event))];
     }
     atOnce(this.#leased.finish());
   }
@@ -175,7 +188,23 @@ class Loader {
       if (!isOld(event, next, this.#backup.compactRevision)) continue;
       const kv = this.#pairOf(event);
       this.keyspace.noteRestored(kv);
-      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(kv)];
+      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(this.#versionOf(kv, event))];
+    }
+  }
+
+  /** A large value is left for `#largeValues`. */
+  #versionOf(kv: KeyValue, { revision, rest }: SortedEvent): Version {
+    if (kv.value.length < apartBytes) return kv;
+    atOnce(this.#values.add(sortable(revision), delimited(kv.key), rest));
+    this.#counts.values++;
+    return withValue(kv, kv.value.length);
+  }
+
+  *#largeValues(): Iterable<Stored> {
+    atOnce(this.#values.finish());
+    for (const text of this.#read(this.#values, 'writing the large values', this.#counts.values)) {
+      const kv = this.#pairAt(text.slice(delimitedKeyIn(text, 8)[1]));
+      yield [valueKey(kv), this.#versions.values.encode(kv.value)];
     }
   }
 
@@ -221,7 +250,11 @@ class Loader {
   }
 
   #pairOf({ key, revision, isDeletion, rest }: SortedEvent): KeyValue {
-    if (isDeletion) return deleted(key, revision);
+    return isDeletion ? deleted(key, revision) : this.#pairAt(rest);
+  }
+
+  /** @param rest a mark, and what follows it */
+  #pairAt(rest: string): KeyValue {
     if (rest[0] === marks.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
     const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];
     return keyValue.decode(this.#backup.file.read(offset, length));

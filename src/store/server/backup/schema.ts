@@ -5,8 +5,7 @@
 
 import { int, long } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import type { KeyValue } from '../../api/kv.ts';
-import { revisionOf, sortable } from '../../mvcc/versions.ts';
+import { lengthOf, revisionOf, sortable, type Version } from '../../mvcc/versions.ts';
 
 /** All buckets that etcd expects, in their order in a file. */
 export const bucketNames = [
@@ -77,16 +76,16 @@ export interface StoredLease {
 export const storedLease: MessageType<StoredLease> = new MessageType({ ID: long(1), TTL: int(2) });
 
 /** The size of a pair in etcd's format, without writing it. */
-export function sizeOf(kv: KeyValue): { readonly length: number } {
+export function sizeOf(kv: Version): { readonly length: number } {
   const { key, value, createRevision, modRevision, version, lease } = kv;
   const numbers = number(createRevision) + number(modRevision) + number(version);
   const bits = lease === 0n ? 0 : BigInt.asUintN(64, lease).toString(2).length;
   const ofLease = bits === 0 ? 0 : 1 + Math.ceil(bits / 7);
-  return { length: text(key) + text(value) + numbers + ofLease };
+  return { length: text(key.length) + text(lengthOf(value)) + numbers + ofLease };
 }
 
 /** With the tag of the field. Empty texts and zeros are left out. */
-const text = ({ length }: string): number => (length === 0 ? 0 : number(length) + length);
+const text = (length: number): number => (length === 0 ? 0 : number(length) + length);
 
 function number(value: number): number {
   if (value === 0) return 0;

@@ -11,7 +11,8 @@ import { afterPrefix } from '../../api/prefix.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { oldRange } from '../../mvcc/versions.ts';
+import { findPair } from '../../mvcc/values.ts';
+import { lengthOf, oldRange } from '../../mvcc/versions.ts';
 import { sharedPauses } from '../state/pauses.ts';
 import { copyOf, PairCursor } from './pair-cursor.ts';
 
@@ -25,7 +26,7 @@ const excerptBytes = { list: 80, history: 2000 };
 
 /** @param readable the keys that count, as sorted ranges that do not overlap */
 export async function listKeys(
-  { live }: RangeState,
+  { live, values }: RangeState,
   readable: readonly KeyRange[],
   { prefix, from }: ListRequest,
 ): Promise<Omit<ListResponse, 'header'>> {
@@ -38,12 +39,16 @@ export async function listKeys(
     for (let kv = await cursor.next(); kv !== undefined; kv = await cursor.next()) {
       const isFull = nameBytes >= page.nameBytes || valueBytes >= page.valueBytes;
       if (isFull || rows.length === page.rows) return { rows, next: kv.key };
-      valueBytes += kv.value.length;
+      valueBytes += lengthOf(kv.value);
       // A slash at the very beginning does not end a folder.
       const folder = kv.key.slice(0, kv.key.indexOf('/', prefix.length || 1) + 1);
       nameBytes += (folder || kv.key).length;
       if (folder === '') {
-        rows.push({ name: kv.key, newest: excerptOf(kv, excerptBytes.list), keys: 0 });
+        rows.push({
+          name: kv.key,
+          newest: excerptOf(await findPair(values, kv), excerptBytes.list),
+          keys: 0,
+        });
         continue;
       }
       const end = afterPrefix(folder) ?? '';
@@ -69,7 +74,7 @@ function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
 }
 
 export async function listVersions(
-  { live, old, compactRevision }: RangeState,
+  { live, old, values, compactRevision }: RangeState,
   key: string,
 ): Promise<Omit<HistoryResponse, 'header'>> {
   const range = { from: key, to: `${key}\0` };
@@ -81,7 +86,7 @@ export async function listVersions(
     const isOldest = kv.modRevision <= compactRevision;
     if (isOldest && kv.version === 0) break;
     if (versions.length === mostVersions) return { versions, more: true };
-    versions.push(excerptOf(kv, excerptBytes.history));
+    versions.push(excerptOf(await findPair(values, kv), excerptBytes.history));
     if (isOldest) break;
   }
   return { versions, more: false };

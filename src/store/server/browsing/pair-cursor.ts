@@ -7,23 +7,23 @@ import {
   stepBytes,
   type View,
 } from '../../mvcc/ordered-map.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
+import type { Version } from '../../mvcc/versions.ts';
 
 /** The most pairs of one read. The first reads have fewer, because a list often needs only one. */
 const mostPairs = 256;
 
 export class PairCursor {
-  readonly #view: View<KeyValue>;
+  readonly #view: View<Version>;
   readonly #pause: () => Promise<void> | null;
   readonly #isReverse: boolean;
   #rest: KeyRange | null;
-  #entries: Entries<KeyValue> = [];
+  #entries: Entries<Version> = [];
   #at = 0;
   #limit = 1;
 
   /** @param pause is called before each read */
   constructor(
-    view: View<KeyValue>,
+    view: View<Version>,
     range: KeyRange,
     pause: () => Promise<void> | null,
     isReverse = false,
@@ -35,12 +35,12 @@ export class PairCursor {
   }
 
   /** The next pair, or undefined at the end. It is a promise only if pairs must be read. */
-  next(): KeyValue | undefined | Promise<KeyValue | undefined> {
+  next(): Version | undefined | Promise<Version | undefined> {
     const entry = this.#entries[this.#at++];
     return entry === undefined && this.#rest !== null ? this.#read(this.#rest) : entry?.[1];
   }
 
-  async #read(range: KeyRange): Promise<KeyValue | undefined> {
+  async #read(range: KeyRange): Promise<Version | undefined> {
     await this.#pause();
     const entries = await this.#view.read(range, this.#limit, this.#isReverse, stepBytes);
     const rest = restOf(range, entries, this.#limit);

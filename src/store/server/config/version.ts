@@ -8,7 +8,10 @@ export const clusterVersion = (level: number): string => `3.6.${level}`;
  * The level of commands and snapshots that this version understands: see cluster/levels.ts. Raise it
  * with the first new kind of command, or the first new entry of snapshots, of each version.
  */
-export const ownLevel = 4;
+export const ownLevel = 5;
+
+/** From this level on, snapshots may have large values apart from their keys. */
+export const valuesApartLevel = 5;
 
 /** @throws Error when the cluster's level is higher than this version understands */
 export function checkLevel(level: number): void {

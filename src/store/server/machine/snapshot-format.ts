@@ -1,5 +1,5 @@
 /**
- * The snapshot format of a keyspace: a format name, the two revisions, and then all entries of its three maps, each as
+ * The snapshot format of a keyspace: a format name, the two revisions, and then all versions and changes, each as
  * a tag and its fields. Numbers and byte strings are encoded as in protobuf.
  */
 
@@ -15,6 +15,8 @@ import {
   type View,
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
+import { findPair } from '../../mvcc/values.ts';
+import type { Version } from '../../mvcc/versions.ts';
 
 /** Releases without cluster levels refuse the second form, and do not know `kept`. */
 const forms = ['mvcc1', 'mvcc2'] as const;
@@ -51,17 +53,19 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
   const live = versions.live.view();
   const old = versions.old.view();
   const changes = versions.changes.view();
+  const values = versions.values.view();
+  const pairOf = (version: Version): KeyValue => findPair(values, version) as KeyValue;
   return (function* parts(): Iterable<Uint8Array> {
     yield header;
     yield* leases;
     yield* encoded(entriesOf(live), (writer, [, kv]) => {
       writer.varint(tags.live);
-      writeKeyValue(writer, kv);
+      writeKeyValue(writer, pairOf(kv));
     });
     yield* encoded(entriesOf(old), (writer, [key, kv]) => {
       writer.varint(tags.old);
       writer.byteString(key);
-      writeKeyValue(writer, kv);
+      writeKeyValue(writer, pairOf(kv));
     });
     yield* encoded(entriesOf(changes), (writer, [at, { key, replaced, isDeletion, hidden }]) => {
       writer.varint(tags.changes);

@@ -18,10 +18,11 @@ import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import { atOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
+import { valuesApartLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
-import { clientKinds, commandKinds, neededLevels } from './commands.ts';
+import { clientKinds, commandKinds } from './commands.ts';
 import type { KeyStorage } from './key-storage.ts';
 import { type LeaseExpiry, leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
@@ -115,7 +116,7 @@ export class StoreMachine
 
   /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
-    this.#roster.raise({ level: neededLevels.get(commandKinds.finishRestore) ?? 0, members: [] });
+    this.#roster.raise({ level: valuesApartLevel, members: [] });
     this.#access = new AccessControl(access);
     this.#pendingRestore = pending;
   }
@@ -215,6 +216,7 @@ export class StoreMachine
   /** Applies one write. Deletions, transactions and the end of a lease may take several steps. */
   *#applyWrite(command: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
+    keyspace.keepsValuesApart = this.#roster.level >= valuesApartLevel;
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put: {

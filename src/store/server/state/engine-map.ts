@@ -17,7 +17,7 @@ import {
   stepBytes,
   type View,
 } from '../../mvcc/ordered-map.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
+import type { Version } from '../../mvcc/versions.ts';
 import { KeyCounts } from './key-counts.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 
@@ -51,15 +51,15 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     return bytes;
   }
 
-  /** The length of a value in the engine. */
+  /** The most bytes of a value in the engine. */
   bytesOf(value: Value): number {
     return this.#format.bytesOf(value);
   }
 
   /** The value as stored in the engine. */
   encode(value: Value, bytes: Buffer = Buffer.allocUnsafe(this.bytesOf(value))): Uint8Array {
-    this.#format.write(bytes, value);
-    return bytes;
+    const length = this.#format.write(bytes, value);
+    return length < bytes.length ? bytes.subarray(0, length) : bytes;
   }
 
   rangeOf({ from, to }: KeyRange): StoredRange {
@@ -139,17 +139,17 @@ export class EngineMap<Value> implements OrderedMap<Value> {
 }
 
 /** The newest versions of keys. A second map holds the keys without values, so that counting is faster. */
-export class CountedMap extends EngineMap<KeyValue> {
+export class CountedMap extends EngineMap<Version> {
   readonly #keys: EngineMap<true>;
   readonly #counts: KeyCounts;
 
-  constructor(keys: EngineMap<true>, ...map: ConstructorParameters<typeof EngineMap<KeyValue>>) {
+  constructor(keys: EngineMap<true>, ...map: ConstructorParameters<typeof EngineMap<Version>>) {
     super(...map);
     this.#keys = keys;
     this.#counts = new KeyCounts(() => keys.view());
   }
 
-  override write(changes: readonly Change<KeyValue>[]): void {
+  override write(changes: readonly Change<Version>[]): void {
     super.write(changes);
     const counted = changes.filter(([, kv]) => kv === undefined || kv.version === 1);
     if (counted.length === 0) return;
@@ -157,7 +157,7 @@ export class CountedMap extends EngineMap<KeyValue> {
     this.#counts.note(counted.map(([key, kv]) => [key, kv === undefined ? -1 : 1]));
   }
 
-  override view(): View<KeyValue> {
+  override view(): View<Version> {
     return { ...super.view(), count: this.#counts.view() };
   }
 }

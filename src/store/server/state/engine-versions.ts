@@ -1,22 +1,38 @@
 /** The versions of keys in a storage engine, with an index of the keys that have a lease. */
 
 import type { Change, Engine, Loaded, View } from '../../../lsm/index.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
-import type { ChangeRecord, LoadedVersions, VersionNeeds, Versions } from '../../mvcc/versions.ts';
+import type { Needs } from '../../mvcc/ordered-map.ts';
+import { isPair } from '../../mvcc/values.ts';
+import {
+  type ChangeRecord,
+  type LoadedVersions,
+  type Version,
+  type VersionNeeds,
+  type Versions,
+  valueKey,
+} from '../../mvcc/versions.ts';
 import { CountedMap, EngineMap, type SharedEngine } from './engine-map.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
-import { changeFormat, newestFormat, oldFormat, type RecordFormat } from './records.ts';
+import {
+  changeFormat,
+  newestFormat,
+  oldFormat,
+  type RecordFormat,
+  valueFormat,
+} from './records.ts';
 
 /** The format of a map that has keys but no values. */
-const keyFormat: RecordFormat<true> = { bytesOf: () => 0, write() {}, decode: () => true };
+const keyFormat: RecordFormat<true> = { bytesOf: () => 0, write: () => 0, decode: () => true };
 
 export class EngineVersions implements Versions, SharedEngine {
   /** The keys of `live`. */
   readonly keys: EngineMap<true> = new EngineMap(this, 'k', keyFormat);
   readonly live: CountedMap = new CountedMap(this.keys, this, 'l', newestFormat);
-  readonly old: EngineMap<KeyValue> = new EngineMap(this, 'o', oldFormat);
+  readonly old: EngineMap<Version> = new EngineMap(this, 'o', oldFormat);
   readonly changes: EngineMap<ChangeRecord> = new EngineMap(this, 'c', changeFormat);
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
+  /** Its prefix is the last one. So new values lie behind all other keys, and the engine need not merge them. */
+  readonly values: EngineMap<string> = new EngineMap(this, 'v', valueFormat);
   readonly #engine: Engine;
   #loaded: Loaded | null = null;
   /** A view of the current contents, shared by readers until the next write. */
@@ -75,24 +91,37 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#shared = null;
   }
 
+  /** Only the versions tell where their values are. So it may take a second load. */
   load(
-    { live, old }: VersionNeeds,
+    { live, valued }: VersionNeeds,
     maxBytes: number = Number.POSITIVE_INFINITY,
   ): LoadedVersions | Promise<LoadedVersions> {
-    const loading = this.#engine.load({
-      maxBytes,
-      keys: [
-        ...Array.from(live.keys, (key) => this.live.keyOf(key)),
-        ...Array.from(old.keys, (key) => this.old.keyOf(key)),
-      ],
-      ranges: [
-        ...live.ranges.map((range) => this.live.rangeOf(range)),
-        ...old.ranges.map((range) => this.old.rangeOf(range)),
-      ],
+    const keys = Array.from(live.keys, (key) => this.live.keyOf(key));
+    const ranges = live.ranges.map((range) => this.live.rangeOf(range));
+    return andThen(this.#engine.load({ keys, ranges, maxBytes }), (first) => {
+      const values = this.#valueKeysIn(first, valued);
+      if (values.length === 0) return this.#entering(first);
+      const second = this.#engine.load({ keys: [...keys, ...values], ranges, maxBytes });
+      if (second instanceof Promise)
+        return second.then((loaded) => this.#entering(loaded)).finally(() => first.release());
+      first.release();
+      return this.#entering(second);
     });
-    return loading instanceof Promise
-      ? loading.then((loaded) => this.#entering(loaded))
-      : this.#entering(loading);
+  }
+
+  /** The engine's keys of the values that these versions keep apart. */
+  #valueKeysIn(loaded: Loaded, { keys, ranges }: Needs): Uint8Array[] {
+    const entered = this.#loaded;
+    this.#loaded = loaded;
+    const versions = Array.from(keys, (key) => this.live.get(key));
+    for (const range of ranges) {
+      for (const [, version] of this.live.read(range, Number.POSITIVE_INFINITY))
+        versions.push(version);
+    }
+    this.#loaded = entered;
+    return versions.flatMap((version) =>
+      version === undefined || isPair(version) ? [] : [this.values.keyOf(valueKey(version))],
+    );
   }
 
   #entering(loaded: Loaded): LoadedVersions {
@@ -118,3 +147,8 @@ export class EngineVersions implements Versions, SharedEngine {
     moveKey(this.leased, key, before, after);
   }
 }
+
+const andThen = <Value, Result>(
+  value: Value | Promise<Value>,
+  next: (value: Value) => Result | Promise<Result>,
+): Result | Promise<Result> => (value instanceof Promise ? value.then(next) : next(value));

@@ -2,10 +2,9 @@
 
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
 import type { Tree } from '../../mvcc/tree.ts';
 import { changesBetween } from '../../mvcc/tree-changes.ts';
-import { bytesOf, type ChangeRecord, type Versions } from '../../mvcc/versions.ts';
+import { bytesOf, type ChangeRecord, type Version, type Versions } from '../../mvcc/versions.ts';
 import type { EngineVersions } from './engine-versions.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import type { MapChanges } from './stored-changes.ts';
@@ -21,20 +20,22 @@ const maxSkipped = 128;
 
 /** The versions at one moment. */
 export interface Checkpoint {
-  readonly live: Tree<KeyValue>;
-  readonly old: Tree<KeyValue>;
+  readonly live: Tree<Version>;
+  readonly old: Tree<Version>;
   readonly changes: Tree<ChangeRecord>;
+  readonly values: Tree<string>;
   readonly leased: Tree<true>;
   /** The size of all writes up to this checkpoint. */
   readonly changedBytes: number;
 }
 
-const valueBytes = ({ value }: KeyValue): number => value.length;
+const valueBytes = ({ value }: Version): number => (typeof value === 'string' ? value.length : 0);
 
 export class MemoryVersions implements Versions {
-  readonly live: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
-  readonly old: TrackedMap<KeyValue> = new TrackedMap(valueBytes);
+  readonly live: TrackedMap<Version> = new TrackedMap(valueBytes);
+  readonly old: TrackedMap<Version> = new TrackedMap(valueBytes);
   readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(({ key }) => key.length);
+  readonly values: TrackedMap<string> = new TrackedMap(({ length }) => length);
   readonly #leased = new TrackedMap<true>(() => 0);
   /** `changedBytes` of the checkpoint that the engine has. */
   #writtenBytes = 0;
@@ -50,6 +51,7 @@ export class MemoryVersions implements Versions {
       }
     }
     for await (const entries of source.changes.parts()) this.changes.write(entries);
+    for await (const entries of source.values.parts()) this.values.write(entries);
     for await (const entries of source.leased.parts()) this.#leased.write(entries);
     this.noteWritten(this.checkpoint());
     return true;
@@ -65,7 +67,7 @@ export class MemoryVersions implements Versions {
 
   /** The size of all writes so far. */
   get changedBytes(): number {
-    const maps = [this.live, this.old, this.changes, this.#leased];
+    const maps = [this.live, this.old, this.changes, this.values, this.#leased];
     return maps.reduce((sum, { changedBytes }) => sum + changedBytes, 0);
   }
 
@@ -79,6 +81,7 @@ export class MemoryVersions implements Versions {
       live: this.live.share(),
       old: this.old.share(),
       changes: this.changes.share(),
+      values: this.values.share(),
       leased: this.#leased.share(),
       changedBytes: this.changedBytes,
     };
@@ -86,7 +89,7 @@ export class MemoryVersions implements Versions {
 
   /** The changes that bring the engine to this checkpoint, in the order of the engine's keys. */
   changesFor(target: EngineVersions, checkpoint: Checkpoint): readonly MapChanges[] {
-    const { live, old, changes, leased } = checkpoint;
+    const { live, old, changes, values, leased } = checkpoint;
     let skipped = 0;
     const maySkip = (): boolean => ++skipped % maxSkipped !== 0;
     const isSame = (one: unknown, other: unknown): boolean => Object.is(one, other) && maySkip();
@@ -96,14 +99,16 @@ export class MemoryVersions implements Versions {
       [target.keys, changesBetween(this.live.written, live, maySkip)],
       [target.live, changesBetween(this.live.written, live, isSame)],
       [target.old, changesBetween(this.old.written, old, isSame)],
+      [target.values, changesBetween(this.values.written, values, isSame)],
     ];
   }
 
   /** Records that the engine has reached this checkpoint. */
-  noteWritten({ live, old, changes, leased, changedBytes }: Checkpoint): void {
+  noteWritten({ live, old, changes, values, leased, changedBytes }: Checkpoint): void {
     this.live.noteWritten(live);
     this.old.noteWritten(old);
     this.changes.noteWritten(changes);
+    this.values.noteWritten(values);
     this.#leased.noteWritten(leased);
     this.#writtenBytes = changedBytes;
   }

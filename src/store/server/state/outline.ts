@@ -1,11 +1,10 @@
 /** Reads which keys and leases a write touches, without applying it or copying its values. */
 
-import { bytes, message, repeated } from '../../../rpc/protobuf/fields.ts';
+import { bool, bytes, int, message, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
 import { leaseRequest } from '../../api/lease.ts';
-import type { Touched, TouchedByTxn } from '../../mvcc/needs.ts';
-import type { Keys } from '../../mvcc/requests.ts';
+import type { Touched, TouchedByCompare, TouchedByPut, TouchedByTxn } from '../../mvcc/needs.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { leaseExpiry } from '../machine/lease-expiry.ts';
 import { decodeUserCommand } from '../machine/user-command.ts';
@@ -16,9 +15,17 @@ export interface Outline extends Touched {
 }
 
 // These have the field numbers of `PutRequest`, `Compare`, `RequestOp` and `TxnRequest`.
-const put: MessageType<{ readonly key: string }> = new MessageType({ key: bytes(1) });
+const put: MessageType<TouchedByPut> = new MessageType({
+  key: bytes(1),
+  prevKv: bool(4),
+  ignoreValue: bool(5),
+});
 
-const compare: MessageType<Keys> = new MessageType({ key: bytes(3), rangeEnd: bytes(64) });
+const compare: MessageType<TouchedByCompare> = new MessageType({
+  target: int(2),
+  key: bytes(3),
+  rangeEnd: bytes(64),
+});
 
 const operation: MessageType<Required<Touched>> = new MessageType({
   requestRange: message(1, () => rangeRequest),

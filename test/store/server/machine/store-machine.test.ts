@@ -16,9 +16,11 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
-import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
-import type { ChangeRecord, Versions } from '../../../../src/store/mvcc/versions.ts';
+import {
+  type Version,
+  type Versions,
+  versionsInMemory,
+} from '../../../../src/store/mvcc/versions.ts';
 import { batchOf } from '../../../../src/store/server/machine/batch.ts';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
@@ -33,11 +35,10 @@ import { DelayedMap } from '../../mvcc/delayed-map.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
 test('commands wait until the map has what they read', async () => {
-  const live = new DelayedMap<KeyValue>();
-  const old = new MemoryMap<KeyValue>();
-  const changes = new MemoryMap<ChangeRecord>();
+  const live = new DelayedMap<Version>();
   const versions: Versions = {
-    ...{ live, old, changes },
+    ...versionsInMemory(),
+    live,
     async load(needs) {
       await live.prepare(needs.live);
       return { enter() {}, release() {} };

@@ -7,8 +7,10 @@ import type { StateFiles } from '../../../../src/machine/machine.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { deleteRangeRequest, putRequest, txnRequest } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { changesBetween } from '../../../../src/store/mvcc/tree-changes.ts';
+import { isPair } from '../../../../src/store/mvcc/values.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
@@ -46,7 +48,7 @@ interface Saved {
 }
 
 /** What has happened in all runs. */
-const seen = { moves: 0, snapshots: 0, restarts: 0 };
+const seen = { moves: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
 
 /** @param memoryBytes a larger store moves to the disk while it runs */
 async function open(
@@ -70,7 +72,8 @@ async function run(seed: number, steps: number): Promise<void> {
   let disk = new MemoryDisk();
   let saved: Saved | null = null;
   let [state, machine] = await open(disk, null, drawMemory());
-  for (const each of [machine, inMemory]) await apply(each, log);
+  // `inMemory` stays at level 0, so it keeps each value with its key.
+  await apply(machine, log);
   for (let step = 0; step < steps; step++) {
     const batch = Array.from({ length: nextInteger(random, 1, 9) }, () =>
       drawCommand(random, inMemory),
@@ -102,6 +105,14 @@ async function run(seed: number, steps: number): Promise<void> {
     } else if (event === 2) {
       while (await stepByStep(machine.keyspace.collectInSteps(20), () => null));
       while (atOnce(inMemory.keyspace.collectInSteps(20)));
+      const { live, old, values } = machine.keyspace.view();
+      const versions = [
+        ...(await live.read(everything, 1e9)),
+        ...(await old.read(everything, 1e9)),
+      ];
+      const apart = versions.filter(([, version]) => !isPair(version)).length;
+      assert.equal(await values.count(everything), apart, 'no value outlives its version');
+      seen.valuesApart += apart;
     } else if (event === 3) {
       const { bytes, ...found } = (await visible(machine)) as { readonly bytes: number };
       const { bytes: expected, ...others } = (await visible(inMemory)) as typeof found & {

@@ -7,6 +7,7 @@ import { after } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { type Entries, everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
+import { findPair } from '../../../../src/store/mvcc/values.ts';
 import { readDirectory } from '../../../../src/store/server/backup/read-directory.ts';
 import { type RestoreReport, restore } from '../../../../src/store/server/backup/restore.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
@@ -32,8 +33,10 @@ export interface State {
 /** The keys, leases, users and roles in the directory of a member. Hashes of passwords have a salt. */
 export async function stateOf(directory: string): Promise<State> {
   const state = await readDirectory(logStoreDisk(directory), newDirectory(), () => {});
-  const { revision, compactRevision, live } = state.machine.keyspace.view();
-  const keys = await live.read(everything, 1e9);
+  const { revision, compactRevision, live, values } = state.machine.keyspace.view();
+  const keys: [string, KeyValue][] = [];
+  for (const [key, version] of await live.read(everything, 1e9))
+    keys.push([key, await findPair(values, version)]);
   await state.files.close();
   const leases = [...state.leases].map(({ id, ttl }) => `${id} ${ttl}`).sort();
   const users = state.access.users.map((user) => ({ ...user, password: user.password !== '' }));

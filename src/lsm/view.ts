@@ -116,14 +116,16 @@ export class StoredView implements View {
       return null;
     };
     const starting = cursor.start();
-    if (starting === null) return run();
-    return starting.then(() => run() ?? undefined);
+    const ending = starting === null ? run() : starting.then(() => run() ?? undefined);
+    if (ending === null) return null;
+    // The view may be released meanwhile.
+    this.#levels.retain();
+    return ending.finally(() => this.#levels.release());
   }
 
   /** Reads, and releases the view. */
   readOnce(range: KeyRange, limit: number, isReverse: boolean): Entries | Promise<Entries> {
     const entries = this.read(range, limit, isReverse);
-    if (entries instanceof Promise) return entries.finally(() => this.release());
     this.release();
     return entries;
   }

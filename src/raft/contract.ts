@@ -58,6 +58,8 @@ export type Input<Command> =
   | { readonly kind: 'storageFailed'; readonly reason: string }
   /** The state machine has applied everything up to and including this index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
+  /** Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied. */
+  | { readonly kind: 'snapshotWanted' }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
   /** The snapshot was not taken. The log stays complete, and the core asks again later. */

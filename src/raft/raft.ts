@@ -52,6 +52,7 @@ import {
   sendPart,
   takeRestore,
   takeSnapshot,
+  wantSnapshot,
 } from './snapshots.ts';
 import type { RaftState, RaftView } from './state.ts';
 import { type RaftStatus, statusOf } from './status.ts';
@@ -301,6 +302,9 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       break;
     case 'transferLeadership':
       transferLeadership(state, input.requestId, input.target);
+      break;
+    case 'snapshotWanted':
+      wantSnapshot(state);
       break;
     case 'snapshotTaken':
       noteSnapshotTaken(state, input.index);

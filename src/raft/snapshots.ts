@@ -75,12 +75,18 @@ function isDue(
   );
 }
 
+/** Makes a snapshot due, as if enough bytes had been applied. */
+export function wantSnapshot({ snapshots, settings }: RaftState<unknown>): void {
+  snapshots.bytesSince = Math.max(snapshots.bytesSince, settings.snapshotBytes);
+}
+
 /** Asks for a snapshot of what has just been handed out to be applied, if one is due. */
 export function takeSnapshot(
   state: RaftState<unknown>,
 ): Extract<Effect<unknown>, { kind: 'takeSnapshot' }> | null {
   const { snapshots, applyingIndex } = state;
   if (!isDue(state, 1)) return null;
+  if (applyingIndex <= (snapshots.latest?.index ?? 0)) return null;
   if (isSending(state) && !isDue(state, patienceWhileSending)) return null;
   if (snapshots.taking !== null || snapshots.installing !== null) return null;
   // A snapshot must contain only what survives a crash of this node.

@@ -169,6 +169,11 @@ export class Replica<Command, Query, Result> {
     return this.#control((requestId) => ({ kind: 'transferLeadership', requestId, target }));
   }
 
+  /** Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied. */
+  snapshotSoon(): void {
+    this.#step({ kind: 'snapshotWanted' });
+  }
+
   /** Stops the node. A leader first tries to hand over its leadership. */
   async leave(): Promise<void> {
     if (this.leader === this.#options.id) await this.transferLeadership();

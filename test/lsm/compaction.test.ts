@@ -8,6 +8,7 @@ import { after, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Engine, nodeDisk, type View } from '../../src/lsm/index.ts';
+import { MemoryDisk } from '../storage/memory-disk.ts';
 import { bytesOf, textOf } from './plain-engine.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-lsm-'));
@@ -129,5 +130,67 @@ test('tables that are read in many chunks are merged with all their values', asy
   const entries = await engine.read(everything, Number.POSITIVE_INFINITY);
   assert.equal(entries.length, 120);
   assert.ok(entries.every(([, value], at) => contentOf(120 - at).equals(value)));
+  await engine.close();
+});
+
+const small = { memtableBytes: 50_000, tableBytes: 40_000 };
+
+/** Writes these keys in their order, and waits until no level is too large. */
+async function fill(engine: Engine, numbers: readonly number[], value?: Uint8Array): Promise<void> {
+  for (const number of numbers) {
+    engine.write([[keyOf(number), value]]);
+    await engine.room();
+  }
+  await engine.flush();
+  await engine.compacted();
+}
+
+const allKeys = Array.from({ length: keys }, (_, at) => at);
+
+test('keys that only grow are written once', async () => {
+  const disk = new MemoryDisk();
+  const names = new Set<string>();
+  disk.onChange = () => {
+    for (const name of disk.files.keys()) if (name.endsWith('.table')) names.add(name);
+  };
+  const engine = await Engine.open(disk, small);
+  await fill(engine, allKeys, new Uint8Array(1000));
+  assert.ok(engine.tableCount > 30);
+  assert.equal(names.size, engine.tableCount, 'no table was replaced');
+  await engine.close();
+});
+
+test('a purge gives the space of a few deleted keys back', async () => {
+  const engine = await Engine.open(new MemoryDisk(), small);
+  await fill(engine, allKeys, new Uint8Array(1000));
+  const before = engine.diskBytes;
+  const deleted = allKeys.filter((number) => number % 10 === 0);
+  await fill(engine, deleted);
+  assert.ok(engine.diskBytes > 0.95 * before);
+  await engine.purge();
+  assert.ok(engine.diskBytes < 0.91 * before, `${engine.diskBytes} of ${before} bytes`);
+  assert.equal(await engine.view().count(everything), keys - deleted.length);
+  await fill(engine, allKeys);
+  await engine.purge();
+  assert.equal(engine.diskBytes, 0);
+  await engine.close();
+});
+
+test('a read goes on when its view is released, and its tables are replaced', async () => {
+  const engine = await Engine.open(new MemoryDisk(), {
+    ...small,
+    cacheBytes: 5000,
+    pause: () => held,
+  });
+  let held = Promise.resolve();
+  await fill(engine, [...allKeys, keys, keys + 1], new Uint8Array(100));
+  let goOn = (): void => {};
+  held = new Promise((resolve) => (goOn = resolve));
+  const view = engine.view();
+  const counting = view.count(everything);
+  view.release();
+  await engine.restore(null);
+  goOn();
+  assert.equal(await counting, keys + 2);
   await engine.close();
 });

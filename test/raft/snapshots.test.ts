@@ -44,6 +44,17 @@ test('also when few entries weigh much', () => {
   assert.equal(leader.raft.status().snapshotIndex, 3);
 });
 
+test('a wanted snapshot is taken as soon as it has a new entry', () => {
+  const leader = TestCluster.of(['n1'], { settings }).elect('n1');
+  const taken = (): number => leader.raft.status().snapshotIndex;
+  leader.step({ kind: 'snapshotWanted' });
+  assert.equal(taken(), 1);
+  leader.step({ kind: 'snapshotWanted' });
+  assert.equal(taken(), 1);
+  for (const command of ['x', 'y']) leader.propose(command);
+  assert.equal(taken(), 2);
+});
+
 test('the entries that are kept before a snapshot may have a limit of their own', () => {
   const kept = [undefined, 1000].map((trailingBytes) => {
     const heavy = { ...settings, snapshotBytes: 100, ...(trailingBytes && { trailingBytes }) };

@@ -95,6 +95,7 @@ export class Narrator {
       case 'peerUnreachable':
         return this.say(`unreachable ${node} ${input.peer}`);
       case 'applied':
+      case 'snapshotWanted':
       case 'storageFailed':
         return;
     }

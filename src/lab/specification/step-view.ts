@@ -31,6 +31,7 @@ export type InputView =
         | 'tick'
         | 'changeMembership'
         | 'transferLeadership'
+        | 'snapshotWanted'
         | 'snapshotLost'
         | 'peerUnreachable';
     };

@@ -9,7 +9,16 @@ import { Collector } from './collector.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
-import { type Entries, everything, type KeyRange, restOf, stepBytes } from './ordered-map.ts';
+import {
+  type Entries,
+  everything,
+  type Held,
+  type KeyRange,
+  type OrderedMap,
+  restOf,
+  stepBytes,
+  type View,
+} from './ordered-map.ts';
 import {
   type Checked,
   checkLease,
@@ -36,6 +45,7 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
+import { UseCount } from './use-count.ts';
 import { apartBytes, isPair, pairIn, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
@@ -50,11 +60,17 @@ import {
 /** How many keys are deleted in one step. */
 const stepKeys = 500;
 
+function releaseAll(views: readonly Partial<Held>[]): void {
+  for (const view of views) view.release?.();
+}
+
 export class Keyspace {
   #versions: Versions;
   readonly leases: Leases = new Leases();
   /** Whether large values go to `values`. Earlier releases cannot read such versions. */
   keepsValuesApart = false;
+  /** The size of the versions that garbage collection has deleted, and whose space on disk is not back yet. */
+  collectedBytes = 0;
   #bytes = 0;
   #revision = 1;
   #compactRevision = 0;
@@ -62,6 +78,7 @@ export class Keyspace {
     () => this.#versions,
     (version) => {
       this.#bytes -= bytesOf(version);
+      this.collectedBytes += bytesOf(version);
     },
   );
   /** The number of changes so far in the revision that is being written. */
@@ -69,7 +86,9 @@ export class Keyspace {
   /** The keys that the present transaction puts, and whether it has deleted them before. */
   #puts = new Map<string, boolean>();
   /** The state before the request that is being applied in steps. */
-  #before: (HistoryState & RangeState) | null = null;
+  #before: (HistoryState & RangeState & { readonly uses: UseCount }) | null = null;
+  /** The views that this request has taken. */
+  readonly #stepViews: View<unknown>[] = [];
 
   constructor(versions: Versions = versionsInMemory()) {
     this.#versions = versions;
@@ -132,16 +151,18 @@ export class Keyspace {
   }
 
   /** The current state, which later requests do not change. For `readRange`. */
-  view(): RangeState {
-    if (this.#before !== null) return this.#before;
+  view(): RangeState & Held {
+    if (this.#before !== null) return this.historyView();
     const { live, old, values } = this.#versions;
-    return {
+    const state = {
       revision: this.#revision,
       compactRevision: this.#compactRevision,
       live: live.view(),
       old: old.view(),
       values: values.view(),
+      release: () => releaseAll([state.live, state.old, state.values]),
     };
+    return state;
   }
 
   /** The history for `readHistory`. It must be read at once; use `historyView` to read it later. */
@@ -150,8 +171,10 @@ export class Keyspace {
     return this.#before ?? { live, old, changes, values, compactRevision: this.#compactRevision };
   }
 
-  historyView(): HistoryState {
-    return this.#before ?? { changes: this.#versions.changes.view(), ...this.view() };
+  historyView(): HistoryState & RangeState & Held {
+    if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
+    const [state, changes] = [this.view(), this.#versions.changes.view()];
+    return { ...state, changes, release: () => releaseAll([state, changes]) };
   }
 
   /** @throws RefusedRequest */
@@ -220,9 +243,13 @@ export class Keyspace {
    * @param pause is called between two steps, and may wait
    */
   inSteps<Result>(steps: Steps<Result>, pause: () => Promise<void> | null): Promise<Result> {
-    this.#before = { changes: this.#versions.changes.view(), ...this.view() };
+    const state = this.historyView();
+    this.#before = { ...state, uses: new UseCount(state.release) };
+    const release = this.#before.uses.add();
     return stepByStep(steps, pause).finally(() => {
       this.#before = null;
+      release();
+      releaseAll(this.#stepViews.splice(0));
     });
   }
 
@@ -238,8 +265,11 @@ export class Keyspace {
    *
    * @returns whether there are more
    */
-  collectInSteps(limit = 500): Steps<boolean> {
-    return this.#collector.collect(this.isOnDisk ? this.historyView() : this.history, limit);
+  *collectInSteps(limit = 500): Steps<boolean> {
+    const view = this.isOnDisk ? this.historyView() : null;
+    const hasMore = yield* this.#collector.collect(view ?? this.history, limit);
+    view?.release();
+    return hasMore;
   }
 
   /**
@@ -324,7 +354,7 @@ export class Keyspace {
   /** Reads a range, including the earlier writes of the same transaction. */
   *#read(request: RangeRequest): Steps<RangeResult> {
     if (this.#before === null || isOneNewest(request)) return this.range(request);
-    const state = { ...this.#now(), ...this.#newest(), old: this.#versions.old.view() };
+    const state = { ...this.#now(), ...this.#newest(), old: this.#stepView(this.#versions.old) };
     return yield* readRange(state, request);
   }
 
@@ -333,7 +363,15 @@ export class Keyspace {
    */
   #newest(): Newest {
     const { live, values } = this.#versions;
-    return this.#before === null ? this.#versions : { live: live.view(), values: values.view() };
+    return this.#before === null
+      ? this.#versions
+      : { live: this.#stepView(live), values: this.#stepView(values) };
+  }
+
+  #stepView<Value>(map: OrderedMap<Value>): View<Value> {
+    const view = map.view();
+    this.#stepViews.push(view);
+    return view;
   }
 
   /** @param newest has the present versions of these keys */

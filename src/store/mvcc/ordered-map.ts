@@ -51,6 +51,25 @@ export interface View<Value> {
     maxBytes?: number,
   ): Entries<Value> | Promise<Entries<Value>>;
   count(range: KeyRange): number | Promise<number>;
+  /** See `Held`. Defined only for a map on disk. */
+  release?(): void;
+}
+
+/** A view keeps replaced files on the disk until it is released, or at the latest collected as garbage. */
+export interface Held {
+  release(): void;
+}
+
+/** Releases a view when the work on it has ended. */
+export async function releasing<State extends Held, Result>(
+  state: State,
+  work: (state: State) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work(state);
+  } finally {
+    state.release();
+  }
 }
 
 /** Keys and ranges that will be read. */

@@ -212,6 +212,15 @@ export class Member {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
 
+  /** Replaces the last snapshot, which keeps its tables on the disk. */
+  renewSnapshot(): void {
+    this.replica.snapshotSoon();
+    if (!this.supports(commandKinds.batch)) return;
+    // A snapshot needs a new entry, and the cluster may be idle. An empty batch changes nothing.
+    const command = Uint8Array.of(commandKinds.batch);
+    void this.replica.submit({ kind: 'command', command }, requestTimeoutMs);
+  }
+
   /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
   checkSpace(quotaBytes: number): void {
     this.spaceAlarm = this.machine.keyspace.bytes > quotaBytes ? 'raised' : null;

@@ -219,7 +219,13 @@ class Running implements Omit<RunningMember, 'ready'> {
     this.#state = new MemberState(stateDisk, {
       ...{ memoryBytes: keysBytes, memtableBytes, tableBytes, cacheBytes },
       maxResultBytes: resultLimitFor(memory.answersBytes),
-      onMoved: () => log('info', 'the keys have become many, and are on disk from now on'),
+      onMoved: (isOnDisk) =>
+        log(
+          'info',
+          isOnDisk
+            ? 'the keys have become many, and are on disk from now on'
+            : 'the keys have become few, and are in memory again',
+        ),
     });
     this.#machine = this.#state.createMachine();
     const logObserver = this.#diskWatch.observing(this.#syncs.beside(this.#metrics.wal));
@@ -373,6 +379,7 @@ class Running implements Omit<RunningMember, 'ready'> {
     });
     const services = new Services({
       ...{ member, flags, clock: this.#tasks, log, signedTokens },
+      state: this.#state,
       problems: this.#problems,
       auditFile: this.#setup.auditFile,
       vitals: {

@@ -42,11 +42,13 @@ import { watchSpace } from './maintenance/space-watch.ts';
 import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
+import type { MemberState } from './state/member-state.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
 export interface ServicesOptions {
   readonly member: Member;
+  readonly state: Pick<MemberState, 'reclaim'>;
   readonly flags: MemberFlags;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   /** The longest message of a client, in bytes. */
@@ -83,6 +85,7 @@ export class Services {
 
   constructor({
     member,
+    state,
     flags,
     guard,
     maxMessageBytes,
@@ -130,7 +133,9 @@ export class Services {
         tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
-    keepCollecting(machine, clock);
+    keepCollecting(machine, clock, async () => {
+      if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
+    });
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;

@@ -6,6 +6,7 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { HistoryState } from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
+import type { Held } from '../../mvcc/ordered-map.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { ExternalSort } from './external-sort.ts';
 import { known, sortPairs, type TakeEntry, visitKeyBucket } from './key-bucket.ts';
@@ -37,7 +38,7 @@ const stepLeases = 200;
 /** The state at the time of its creation. Later writes do not change it. */
 export class BackupContents {
   readonly #options: Omit<BackupOptions, 'keyspace'>;
-  readonly #state: HistoryState;
+  readonly #state: HistoryState & Held;
   readonly #leases: Lease[];
   readonly #users: ReturnType<typeof userEntries>;
   readonly #sortedPairs: ExternalSort;
@@ -111,6 +112,7 @@ export class BackupContents {
 
   /** Frees the temporary files. */
   async close(): Promise<void> {
+    this.#state.release();
     await Promise.allSettled([this.#sortedPairs.close(), this.#sortedLeases.close()]);
   }
 }

@@ -14,7 +14,7 @@ import {
 } from '../../api/browsing.ts';
 import { apiError } from '../../api/errors.ts';
 import { checkKey } from '../../mvcc/checks.ts';
-import { everything, type KeyRange } from '../../mvcc/ordered-map.ts';
+import { everything, type Held, type KeyRange, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
@@ -25,7 +25,7 @@ import { SpaceSurvey } from './space-survey.ts';
 const mostLists = 16;
 
 export function browseService(member: Member, clock: Clock): [path: string, method: Method][] {
-  const view = (): RangeState => member.machine.keyspace.view();
+  const view = (): RangeState & Held => member.machine.keyspace.view();
   const survey = new SpaceSurvey({ clock, view, header: (revision) => member.header(revision) });
   const readable = (call: UnaryCall): readonly KeyRange[] =>
     member.rightsOf(call)?.readable() ?? [everything];
@@ -34,7 +34,7 @@ export function browseService(member: Member, clock: Clock): [path: string, meth
     if (lists >= mostLists) throw apiError('tooManyRequests');
     const state = view();
     lists++;
-    list(state)
+    releasing(state, list)
       .then((body) => call.reply(member.header(state.revision), body))
       .catch((error: unknown) => call.fail(grpcErrorOf(error)))
       .finally(() => lists--);

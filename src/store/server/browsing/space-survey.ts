@@ -8,6 +8,7 @@ import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { spaceResponse } from '../../api/browsing.ts';
 import { apiError } from '../../api/errors.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { type Held, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import { bytesOf, oldRange } from '../../mvcc/versions.ts';
 import { grpcErrorOf } from '../net/unary.ts';
@@ -28,7 +29,7 @@ const most = { calls: 100, results: 16 };
 
 export interface SurveyOptions {
   readonly clock: Pick<Clock, 'now' | 'after'>;
-  readonly view: () => RangeState;
+  readonly view: () => RangeState & Held;
   /** The header of an answer. */
   readonly header: (revision: number) => Uint8Array;
 }
@@ -106,7 +107,9 @@ export class SpaceSurvey {
       for (const call of calls) if (call.waitingBytes === 0) call.send(...progress);
       return rest();
     };
-    for (const range of ranges) await tallyRange(state, range, tally, pause);
+    await releasing(state, async () => {
+      for (const range of ranges) await tallyRange(state, range, tally, pause);
+    });
     const result = [header(state.revision), spaceResponse.encode(tally.result())];
     this.#keep(id, result, reuseFactor * (clock.now() - startMs));
     for (const call of this.#callsFor(id)) finish(call, result);

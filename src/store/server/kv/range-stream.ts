@@ -79,7 +79,7 @@ async function send(
       bytes += kv.key.length + kv.value.length;
     }
   };
-  const reading = takeAnswer(member.machine.keyspace.view(), request, take);
+  const reading = takeAnswer(turn.view(member.machine.keyspace), request, take);
   const { more, count, revision } = await stepByStep(reading, turn.pause);
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));

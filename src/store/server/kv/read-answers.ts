@@ -135,7 +135,7 @@ export function viewFor(member: Member, call: UnaryCall, turn: Turn): RangeState
     const maxBytes = maxHeldBytes(call);
     throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
   };
-  return { hold, ...member.machine.keyspace.view() };
+  return { hold, ...turn.view(member.machine.keyspace) };
 }
 
 const tooLong = (bytes: number): GrpcError =>

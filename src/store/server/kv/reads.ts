@@ -9,6 +9,9 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
+import type { Held } from '../../mvcc/ordered-map.ts';
+import type { RangeState } from '../../mvcc/ranges.ts';
 import { progressBytes } from '../net/client.ts';
 import { stalledMs } from '../net/clients.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
@@ -34,6 +37,8 @@ const notQuick = new Error('the read needs a long turn');
 export interface Turn {
   /** For `stepByStep`. It throws when the read must end. */
   readonly pause: () => Promise<void> | null;
+  /** The present state. It is released when the read ends. */
+  view(keyspace: Keyspace): RangeState;
   /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
   hold(bytes: number): boolean;
   /** Gives all that memory back. */
@@ -87,7 +92,9 @@ export class Reads {
     let steps = 0;
     let heldBytes = 0;
     const pause = sharedPauses();
+    let view: (RangeState & Held) | undefined;
     const turn: Turn = {
+      view: (keyspace) => (view ??= keyspace.view()),
       pause: () => {
         if (call.isOver) throw gone();
         if (++steps > quickSteps) turn.prolong();
@@ -112,6 +119,7 @@ export class Reads {
     try {
       if (!call.isOver) await read(turn);
     } finally {
+      view?.release();
       turn.release();
       turns.end(account);
     }

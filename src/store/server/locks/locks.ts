@@ -24,6 +24,7 @@ import { afterPrefix } from '../../api/prefix.ts';
 import type { Identity } from '../../mvcc/access.ts';
 import type { KeyEvent } from '../../mvcc/history.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { releasing } from '../../mvcc/ordered-map.ts';
 import { readRange } from '../../mvcc/ranges.ts';
 import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/requests.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
@@ -244,7 +245,10 @@ export class Locks {
         const { keyspace } = member.machine;
         const range = rangeRequest.create({ ...keys, limit: 1, ...request });
         if (!keyspace.isOnDisk) resolve(keyspace.range(range));
-        else resolve(stepByStep(readRange(keyspace.view(), range), pauses()));
+        else
+          resolve(
+            releasing(keyspace.view(), (state) => stepByStep(readRange(state, range), pauses())),
+          );
       };
       member.query(read, call);
     });

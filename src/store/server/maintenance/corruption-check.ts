@@ -8,6 +8,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import { bool, int } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { releasing } from '../../mvcc/ordered-map.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
@@ -117,7 +118,7 @@ export class CorruptionCheck {
       await wait(clock, lookMs);
     }
     try {
-      answer(await hashOf(member.machine.keyspace.view(), revision));
+      answer(await releasing(member.machine.keyspace.view(), (state) => hashOf(state, revision)));
     } catch (error) {
       // The revision may have been compacted meanwhile.
       if (error instanceof RefusedRequest) return;

@@ -13,6 +13,7 @@ import {
   moveLeaderRequest,
   statusResponse,
 } from '../../api/maintenance.ts';
+import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
@@ -36,7 +37,7 @@ export function maintenanceServices(
   const { machine, replica } = member;
   /** Never 0, because JSON omits it and clients would see no hash. */
   const hashAt = async (revision: number): Promise<number> =>
-    (await hashOf(machine.keyspace.view(), revision)) || 1;
+    (await releasing(machine.keyspace.view(), (state) => hashOf(state, revision))) || 1;
   return [
     [
       '/etcdserverpb.Maintenance/Status',

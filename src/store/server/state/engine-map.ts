@@ -19,6 +19,7 @@ import {
 } from '../../mvcc/ordered-map.ts';
 import type { Version } from '../../mvcc/versions.ts';
 import { KeyCounts } from './key-counts.ts';
+import { pauses } from './pauses.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 
 /** How many entries `parts` reads at a time. */
@@ -29,7 +30,7 @@ export interface SharedEngine {
   /** The prefetched entries. Only these can be read synchronously. */
   readonly loaded: Loaded;
   write(changes: readonly StoredChange[]): void;
-  view(): StoredView;
+  view(): { readonly view: StoredView; readonly release: () => void };
 }
 
 export class EngineMap<Value> implements OrderedMap<Value> {
@@ -37,6 +38,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   readonly #format: RecordFormat<Value>;
   /** The first byte of all keys of this map. */
   readonly #prefix: number;
+  onWritten: ((changes: readonly Change<unknown>[]) => void) | null = null;
 
   constructor(engine: SharedEngine, prefix: string, format: RecordFormat<Value>) {
     this.#engine = engine;
@@ -86,6 +88,7 @@ export class EngineMap<Value> implements OrderedMap<Value> {
 
   write(changes: readonly Change<Value>[]): void {
     this.#engine.write(changes.map((change) => this.#stored(change)));
+    this.onWritten?.(changes);
   }
 
   #stored([key, value]: Change<Value>): StoredChange {
@@ -93,8 +96,9 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   }
 
   view(): View<Value> {
-    const view = this.#engine.view();
+    const { view, release } = this.#engine.view();
     return {
+      release,
       read: (range, limit, isReverse, maxBytes = Number.POSITIVE_INFINITY) => {
         if (limit > 0 && isOneKey(range)) return this.#readOne(view, range.from);
         let leftBytes = maxBytes;
@@ -122,10 +126,15 @@ export class EngineMap<Value> implements OrderedMap<Value> {
   /** All entries, `partEntries` at a time. */
   async *parts(): AsyncIterable<Entries<Value>> {
     const view = this.view();
-    for (let rest: KeyRange | null = everything; rest !== null; ) {
-      const entries: Entries<Value> = await view.read(rest, partEntries, false, stepBytes);
-      yield entries;
-      rest = restOf(rest, entries, partEntries);
+    const pause = pauses();
+    try {
+      for (let rest: KeyRange | null = everything; rest !== null; await pause()) {
+        const entries: Entries<Value> = await view.read(rest, partEntries, false, stepBytes);
+        yield entries;
+        rest = restOf(rest, entries, partEntries);
+      }
+    } finally {
+      view.release?.();
     }
   }
 
@@ -141,12 +150,12 @@ export class EngineMap<Value> implements OrderedMap<Value> {
 /** The newest versions of keys. A second map holds the keys without values, so that counting is faster. */
 export class CountedMap extends EngineMap<Version> {
   readonly #keys: EngineMap<true>;
-  readonly #counts: KeyCounts;
+  readonly counts: KeyCounts;
 
   constructor(keys: EngineMap<true>, ...map: ConstructorParameters<typeof EngineMap<Version>>) {
     super(...map);
     this.#keys = keys;
-    this.#counts = new KeyCounts(() => keys.view());
+    this.counts = new KeyCounts(() => keys.view());
   }
 
   override write(changes: readonly Change<Version>[]): void {
@@ -154,11 +163,16 @@ export class CountedMap extends EngineMap<Version> {
     const counted = changes.filter(([, kv]) => kv === undefined || kv.version === 1);
     if (counted.length === 0) return;
     this.#keys.write(counted.map(([key, kv]) => [key, kv && true]));
-    this.#counts.note(counted.map(([key, kv]) => [key, kv === undefined ? -1 : 1]));
+    this.counts.note(counted.map(([key, kv]) => [key, kv === undefined ? -1 : 1]));
   }
 
   override view(): View<Version> {
-    return { ...super.view(), count: this.#counts.view() };
+    const [view, keys] = [super.view(), this.#keys.view()];
+    const release = (): void => {
+      view.release?.();
+      keys.release?.();
+    };
+    return { read: view.read, count: this.counts.view(keys), release };
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { Change, Engine, Loaded, View } from '../../../lsm/index.ts';
 import type { Needs } from '../../mvcc/ordered-map.ts';
+import { UseCount } from '../../mvcc/use-count.ts';
 import { isPair } from '../../mvcc/values.ts';
 import {
   type ChangeRecord,
@@ -24,6 +25,11 @@ import {
 /** The format of a map that has keys but no values. */
 const keyFormat: RecordFormat<true> = { bytesOf: () => 0, write: () => 0, decode: () => true };
 
+interface SharedView {
+  readonly view: View;
+  readonly uses: UseCount;
+}
+
 export class EngineVersions implements Versions, SharedEngine {
   /** The keys of `live`. */
   readonly keys: EngineMap<true> = new EngineMap(this, 'k', keyFormat);
@@ -36,7 +42,7 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly #engine: Engine;
   #loaded: Loaded | null = null;
   /** A view of the current contents, shared by readers until the next write. */
-  #shared: View | null = null;
+  #shared: SharedView | null = null;
   /** The final contents, once a snapshot has replaced these versions. */
   #last: View | null = null;
   #leasedKeys: LeasedKey[] = [];
@@ -62,18 +68,23 @@ export class EngineVersions implements Versions, SharedEngine {
     return this.#loaded;
   }
 
-  view(): View {
-    return this.#last ?? this.#shared ?? this.#share();
+  view(): ReturnType<SharedEngine['view']> {
+    if (this.#last !== null) return { view: this.#last, release() {} };
+    const { view, uses } = this.#shared ?? this.#share();
+    return { view, release: uses.add() };
   }
 
   /** Requests in the same turn of the event loop usually see the same state, so they share a view. */
-  #share(): View {
+  #share(): SharedView {
     const view = this.#engine.view();
-    this.#shared = view;
+    const shared = { view, uses: new UseCount(() => view.release()) };
+    const release = shared.uses.add();
+    this.#shared = shared;
     setImmediate(() => {
-      if (this.#shared === view) this.#shared = null;
+      if (this.#shared === shared) this.#shared = null;
+      release();
     });
-    return view;
+    return shared;
   }
 
   write(changes: readonly Change[]): void {

@@ -17,9 +17,21 @@ const retryMs = 10_000;
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Collects after each compaction. The error of a pass is thrown in an action of the clock, which then tries again. */
-export function keepCollecting(machine: StoreMachine, clock: Pick<Clock, 'every'>): void {
-  machine.onCompacted = () => void collectGarbage(machine);
+/**
+ * Collects after each compaction. The error of a pass is thrown in an action of the clock, which then tries again.
+ *
+ * @param reclaim called after each pass, to give the space on disk back
+ */
+export function keepCollecting(
+  machine: StoreMachine,
+  clock: Pick<Clock, 'every'>,
+  reclaim?: () => Promise<void>,
+): void {
+  machine.onCompacted = () => {
+    collectGarbage(machine)
+      .then(reclaim)
+      .catch((error: unknown) => failures.set(machine, error));
+  };
   // Garbage collection may not have finished before the restart.
   machine.onCompacted();
   clock.every(retryMs, () => {

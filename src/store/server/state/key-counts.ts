@@ -2,7 +2,7 @@
  * Divides the keys into parts of about 1,000, and keeps the count of each. Counting a range then only scans the parts
  * at its two ends.
  *
- * The first count of a range starts a count of all keys in the background. Later, parts that have grown are divided.
+ * At first, all keys are counted in the background. Later, parts that have grown are divided.
  * Changes that arrive while a part is being counted are recorded, and added afterwards.
  */
 
@@ -28,6 +28,13 @@ export class KeyCounts {
   /** @param keys returns the present keys */
   constructor(keys: () => View<unknown>) {
     this.#keys = keys;
+  }
+
+  /** Begins to count all keys, unless it has. Until that has ended, each count reads its whole range. */
+  begin(): void {
+    if (this.#state !== 'new') return;
+    this.#state = 'begun';
+    void this.#divide('');
   }
 
   /** Call this after the keys have changed. Otherwise a part that is divided now would miss the changes. */
@@ -62,8 +69,8 @@ export class KeyCounts {
     const end = next?.[0] ?? null;
     const found: [string, number][] = [];
     const pause = pauses();
+    const keys = this.#keys();
     try {
-      const keys = this.#keys();
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
         const entries: Entries<unknown> = await keys.read(rest, partKeys);
         found.push([rest.from, entries.length]);
@@ -75,6 +82,8 @@ export class KeyCounts {
       if (this.#state === 'begun') this.#state = 'new';
       this.#since = null;
       return;
+    } finally {
+      keys.release?.();
     }
     this.#since = null;
     this.#parts.write(found);
@@ -84,15 +93,11 @@ export class KeyCounts {
     this.#state = 'complete';
   }
 
-  /** Returns a function that counts the keys as they are now, even when it is called later. */
-  view(): View<unknown>['count'] {
-    const keys = this.#keys();
+  /** Returns a function that counts the present `keys`, even when it is called later. */
+  view(keys: View<unknown>): View<unknown>['count'] {
     const parts = this.#state === 'complete' ? this.#parts.view() : null;
     return (range) => {
-      if (this.#state === 'new') {
-        this.#state = 'begun';
-        void this.#divide('');
-      }
+      this.begin();
       return parts === null ? keys.count(range) : countByParts(keys, parts, range);
     };
   }

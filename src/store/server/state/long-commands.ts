@@ -19,8 +19,10 @@ export function countKeys(keyspace: Keyspace, outline: Outline): number | Promis
   const leased = (outline.endedLeases ?? []).map((id) => keyspace.leases.get(id)?.keys.size ?? 0);
   const ranges = requests.filter(({ rangeEnd }) => rangeEnd !== '').map(rangeOf);
   if (ranges.length === 0) return sum(leased);
-  const { live } = keyspace.isOnDisk ? keyspace.view() : keyspace.versions;
+  const view = keyspace.isOnDisk ? keyspace.view() : null;
+  const { live } = view ?? keyspace.versions;
   const counts = [...leased, ...ranges.map((range) => live.count(range))];
+  view?.release();
   return counts.every((count) => typeof count === 'number')
     ? sum(counts)
     : Promise.all(counts).then(sum);

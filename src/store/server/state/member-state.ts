@@ -4,7 +4,7 @@
  * corresponds to one log entry, and is never ahead of the log.
  *
  * A small keyspace stays in memory, and writes its changes to the engine only for a snapshot. When it outgrows its
- * limit, it moves to the engine while the member runs.
+ * limit, it moves to the engine while the member runs. It returns when compactions have made it small again.
  */
 
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
@@ -13,6 +13,7 @@ import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
+import { MemoryCopy } from './memory-copy.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
 import { type Pace, pauses } from './pauses.ts';
 import { Prefetch } from './prefetch.ts';
@@ -44,8 +45,8 @@ const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 export interface StateOptions extends EngineOptions {
   /** A keyspace up to this size stays in memory, in bytes. */
   readonly memoryBytes: number;
-  /** Called when the keyspace has moved from memory to the disk. */
-  readonly onMoved?: () => void;
+  /** Called when the keyspace has moved between memory and the disk. */
+  readonly onMoved?: (isOnDisk: boolean) => void;
   /** A command that deletes or reads more keys than this is applied in steps. */
   readonly shortKeys?: number;
   /** See `KeyStorage`. */
@@ -55,7 +56,9 @@ export interface StateOptions extends EngineOptions {
 export class MemberState implements KeyStorage, MachineFiles {
   readonly #files: MachineEngine;
   readonly #maxBytes: number;
-  readonly #onMoved: (() => void) | undefined;
+  readonly #onMoved: StateOptions['onMoved'];
+  /** Less garbage than this is not worth a purge, in bytes. */
+  readonly #leastGarbageBytes: number;
   readonly #prefetch: Prefetch;
   readonly files: this = this;
   readonly maxResultBytes: number | undefined;
@@ -65,9 +68,12 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Null when the keyspace has moved to the engine. */
   #memory: MemoryVersions | null = new MemoryVersions();
   #memoryBytes: number;
+  /** Set while the keyspace is on its way back to memory. */
+  #copy: MemoryCopy | null = null;
   /** The most recent write from memory to the engine, while it is in progress. */
   #writing: Writing | null = null;
   #hasFailed = false;
+  #isOpening = false;
   /** Whether commands wait for the engine. */
   #isLate = false;
   /** How many bytes the engine has taken since `#writing` began. */
@@ -82,6 +88,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const pause = pauses(() => this.#pace);
     this.#files = new MachineEngine(disk, { pause: async () => void (await pause()), ...options });
     this.#onMoved = onMoved;
+    this.#leastGarbageBytes = options.memtableBytes ?? 0;
     this.#prefetch = new Prefetch(shortKeys, options.cacheBytes);
     this.maxResultBytes = maxResultBytes;
     this.#maxBytes = memoryBytes;
@@ -137,6 +144,8 @@ export class MemberState implements KeyStorage, MachineFiles {
     const isFirst = this.#versions === null;
     // Readers use the previous state until the machine's part of the snapshot is restored.
     this.#versions?.end();
+    this.#isOpening = true;
+    this.#copy = null;
     const snapshot = await this.#files.open(manifest);
     const { engine } = this.#files;
     const versions = new EngineVersions(engine);
@@ -148,7 +157,12 @@ export class MemberState implements KeyStorage, MachineFiles {
     const isSmall =
       expectedBytes <= this.#maxBytes && (await memory.fill(versions, this.#maxBytes));
     this.#memory = isSmall ? memory : null;
-    if (!isSmall) await versions.begin();
+    if (!isSmall) {
+      await versions.begin();
+      versions.live.counts.begin();
+    }
+    this.#prefetch.release();
+    this.#isOpening = false;
     return snapshot;
   }
 
@@ -223,6 +237,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
+    if (this.#copy?.isFilled) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
       if (!this.#move(keyspace, this.#memory))
@@ -280,9 +295,58 @@ export class MemberState implements KeyStorage, MachineFiles {
       return false;
     }
     keyspace.moveTo(versions);
+    versions.live.counts.begin();
     this.#memory = null;
-    this.#onMoved?.();
+    this.#onMoved?.(true);
     return true;
+  }
+
+  /**
+   * Removes collected versions from the tables. That writes the others again, so it waits until the garbage has a
+   * quarter of their size.
+   *
+   * @returns whether it has done so. The space is then back with the next snapshot
+   */
+  async reclaim(keyspace: Keyspace): Promise<boolean> {
+    const { collectedBytes, bytes } = keyspace;
+    if (collectedBytes < Math.max(this.#leastGarbageBytes, bytes / 4)) return false;
+    if (!this.#has(keyspace)) return false;
+    keyspace.collectedBytes = 0;
+    try {
+      if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
+      await this.#files.engine.purge();
+      if (keyspace.isOnDisk && keyspace.bytes < this.#maxBytes / 4) await this.#copyBack(keyspace);
+    } catch (error) {
+      keyspace.collectedBytes += collectedBytes;
+      if (this.#has(keyspace)) throw error;
+    }
+    return this.#has(keyspace);
+  }
+
+  /** False once a snapshot of the leader has begun to replace this keyspace. */
+  #has({ versions }: Keyspace): boolean {
+    return !this.#isOpening && versions === (this.#memory ?? this.#versions);
+  }
+
+  async #copyBack(keyspace: Keyspace): Promise<void> {
+    if (this.#copy !== null || !this.#has(keyspace)) return;
+    const copy = new MemoryCopy(this.#opened);
+    this.#copy = copy;
+    await copy.fill(this.#maxBytes / 2).finally(() => {
+      if (copy.isFilled) return;
+      copy.cancel();
+      if (this.#copy === copy) this.#copy = null;
+    });
+  }
+
+  #moveBack(keyspace: Keyspace, copy: MemoryCopy): void {
+    this.#copy = null;
+    this.#memory = copy.finish();
+    // The present ones have counted their keys, and would not see the writes from memory.
+    this.#versions = new EngineVersions(this.#files.engine);
+    this.#prefetch.release();
+    keyspace.moveTo(this.#memory);
+    this.#onMoved?.(false);
   }
 
   get isUnprepared(): boolean {

@@ -36,7 +36,7 @@ export class MemoryVersions implements Versions {
   readonly old: TrackedMap<Version> = new TrackedMap(valueBytes);
   readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(({ key }) => key.length);
   readonly values: TrackedMap<string> = new TrackedMap(({ length }) => length);
-  readonly #leased = new TrackedMap<true>(() => 0);
+  readonly leased: TrackedMap<true> = new TrackedMap(() => 0);
   /** `changedBytes` of the checkpoint that the engine has. */
   #writtenBytes = 0;
 
@@ -52,22 +52,22 @@ export class MemoryVersions implements Versions {
     }
     for await (const entries of source.changes.parts()) this.changes.write(entries);
     for await (const entries of source.values.parts()) this.values.write(entries);
-    for await (const entries of source.leased.parts()) this.#leased.write(entries);
+    for await (const entries of source.leased.parts()) this.leased.write(entries);
     this.noteWritten(this.checkpoint());
     return true;
   }
 
   leasedKeys(): readonly LeasedKey[] {
-    return leasedIn(this.#leased.read(everything, Number.POSITIVE_INFINITY));
+    return leasedIn(this.leased.read(everything, Number.POSITIVE_INFINITY));
   }
 
   noteLease(key: string, before: bigint, after: bigint): void {
-    moveKey(this.#leased, key, before, after);
+    moveKey(this.leased, key, before, after);
   }
 
   /** The size of all writes so far. */
   get changedBytes(): number {
-    const maps = [this.live, this.old, this.changes, this.values, this.#leased];
+    const maps = [this.live, this.old, this.changes, this.values, this.leased];
     return maps.reduce((sum, { changedBytes }) => sum + changedBytes, 0);
   }
 
@@ -82,7 +82,7 @@ export class MemoryVersions implements Versions {
       old: this.old.share(),
       changes: this.changes.share(),
       values: this.values.share(),
-      leased: this.#leased.share(),
+      leased: this.leased.share(),
       changedBytes: this.changedBytes,
     };
   }
@@ -95,7 +95,7 @@ export class MemoryVersions implements Versions {
     const isSame = (one: unknown, other: unknown): boolean => Object.is(one, other) && maySkip();
     return [
       [target.changes, changesBetween(this.changes.written, changes, isSame)],
-      [target.leased, changesBetween(this.#leased.written, leased, isSame)],
+      [target.leased, changesBetween(this.leased.written, leased, isSame)],
       [target.keys, changesBetween(this.live.written, live, maySkip)],
       [target.live, changesBetween(this.live.written, live, isSame)],
       [target.old, changesBetween(this.old.written, old, isSame)],
@@ -109,7 +109,7 @@ export class MemoryVersions implements Versions {
     this.old.noteWritten(old);
     this.changes.noteWritten(changes);
     this.values.noteWritten(values);
-    this.#leased.noteWritten(leased);
+    this.leased.noteWritten(leased);
     this.#writtenBytes = changedBytes;
   }
 }

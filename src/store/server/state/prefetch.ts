@@ -97,9 +97,14 @@ export class Prefetch {
     // are prepared again.
     const { requestTxn, requestPut } = outlineOf(command);
     if (requestTxn !== undefined || requestPut !== undefined) return true;
+    this.release();
+    return true;
+  }
+
+  /** Forgets what is loaded. */
+  release(): void {
     this.#loaded?.release();
     this.#loaded = null;
-    return true;
   }
 
   #take(loaded: LoadedVersions): void {

@@ -20,6 +20,7 @@ import {
 } from '../../mvcc/history.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { releasing } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
 import type { Log } from '../log/logger.ts';
@@ -145,10 +146,12 @@ export class WatchHub {
     this.#keyspace = keyspace;
     const { revision } = keyspace;
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
-      const state = keyspace.isOnDisk ? keyspace.historyView() : keyspace.history;
+      const view = keyspace.isOnDisk ? keyspace.historyView() : null;
+      const state = view ?? keyspace.history;
       if (isReplaced || revision - this.#seen > maxLiveRevisions || this.#isMuch(state)) {
         for (const watch of this.#live.all()) this.#lose(watch, this.#seen + 1);
       } else this.#tell(state);
+      view?.release();
     }
     this.#seen = revision;
   }
@@ -285,7 +288,9 @@ export class WatchHub {
       from = Math.min(from, first.next);
     }
     const { revision } = keyspace;
-    const reading = stepByStep(this.#newsFor(index, keyspace.historyView(), from), pause);
+    const reading = releasing(keyspace.historyView(), (state) =>
+      stepByStep(this.#newsFor(index, state, from), pause),
+    );
     const read = await reading.catch((error: unknown) =>
       error instanceof RevisionTooLarge ? error : this.#noteFailure(error),
     );

@@ -84,6 +84,7 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
 /** Puts, deletions and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
   const keyspace = new Keyspace();
+  keyspace.keepsValuesApart = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
   const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
   for (let step = 0; step < 80; step++) {
@@ -123,9 +124,9 @@ test('every state and event that a store still knows is in its backup', async ()
     assert.deepEqual([...copy.leases.all()], [...keyspace.leases.all()], `seed ${seed}`);
     while (atOnce(copy.collectInSteps()));
     while (atOnce(keyspace.collectInSteps()));
-    const sizes = [keyspace, copy].map(({ bytes, versions: { live, old, changes } }) => [
+    const sizes = [keyspace, copy].map(({ bytes, versions: { live, old, changes, values } }) => [
       bytes,
-      ...[live, old, changes].map((map) => map.count(everything)),
+      ...[live, old, changes, values].map((map) => map.count(everything)),
     ]);
     assert.deepEqual(sizes[1], sizes[0], `seed ${seed}: nothing useless is kept`);
   }

@@ -76,11 +76,11 @@ test('a range is counted without looking at most of its keys, also after a failu
   };
   const counts = new KeyCounts(view);
   const all = { from: '000100', to: '049900' };
-  assert.equal(await counts.view()(all), 49_800);
+  assert.equal(await counts.view(view())(all), 49_800);
   for (let turns = 0; counted > 0 && turns < 10_000; turns++) {
     counted = 0;
     await turn();
-    assert.equal(await counts.view()(all), 49_800);
+    assert.equal(await counts.view(view())(all), 49_800);
     if (counted < 3000) break;
   }
   assert.ok(counted < 3000, `${counted} keys were counted`);

@@ -5,7 +5,12 @@ import { after, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { StateFiles } from '../../../../src/machine/machine.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
-import { deleteRangeRequest, putRequest, txnRequest } from '../../../../src/store/api/kv.ts';
+import {
+  compactionRequest,
+  deleteRangeRequest,
+  putRequest,
+  txnRequest,
+} from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
@@ -48,7 +53,7 @@ interface Saved {
 }
 
 /** What has happened in all runs. */
-const seen = { moves: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
+const seen = { moves: 0, returns: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
 
 /** @param memoryBytes a larger store moves to the disk while it runs */
 async function open(
@@ -56,7 +61,7 @@ async function open(
   saved: Saved | null,
   memoryBytes: number,
 ): Promise<[MemberState, StoreMachine]> {
-  const onMoved = (): void => void seen.moves++;
+  const onMoved = (isOnDisk: boolean): void => void seen[isOnDisk ? 'moves' : 'returns']++;
   const state = new MemberState(disk, { ...options, memoryBytes, onMoved });
   const machine = state.createMachine();
   await state.open(saved?.files.manifest ?? null);
@@ -66,7 +71,7 @@ async function open(
 
 async function run(seed: number, steps: number): Promise<void> {
   const random = createRandom(seed);
-  const drawMemory = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
+  const drawMemory = (): number => [0, 50_000, 100_000, 1e9][nextInteger(random, 0, 4)] as number;
   const inMemory = new StoreMachine();
   const log: Uint8Array[] = [allAreNew];
   let disk = new MemoryDisk();
@@ -74,21 +79,30 @@ async function run(seed: number, steps: number): Promise<void> {
   let [state, machine] = await open(disk, null, drawMemory());
   // `inMemory` stays at level 0, so it keeps each value with its key.
   await apply(machine, log);
+  const both = async (commands: readonly Uint8Array[], step?: number): Promise<void> => {
+    log.push(...commands);
+    assert.deepEqual(
+      await apply(machine, commands),
+      await apply(inMemory, commands),
+      `step ${step}`,
+    );
+  };
+  const collect = async (): Promise<void> => {
+    while (await stepByStep(machine.keyspace.collectInSteps(20), () => null));
+    while (atOnce(inMemory.keyspace.collectInSteps(20)));
+  };
   for (let step = 0; step < steps; step++) {
     const batch = Array.from({ length: nextInteger(random, 1, 9) }, () =>
       drawCommand(random, inMemory),
     );
-    log.push(...batch);
-    assert.deepEqual(await apply(machine, batch), await apply(inMemory, batch), `step ${step}`);
+    await both(batch, step);
     const event = nextInteger(random, 0, 40);
     if (event === 0) {
       const taken = machine.snapshot();
       const saving = state.save();
       const applied = log.length;
       // Commands go on while the snapshot is being taken.
-      const more = [drawCommand(random, inMemory), drawCommand(random, inMemory)];
-      log.push(...more);
-      assert.deepEqual(await apply(machine, more), await apply(inMemory, more));
+      await both([drawCommand(random, inMemory), drawCommand(random, inMemory)], step);
       const files = await saving;
       assert.ok(files !== null);
       saved?.files.release();
@@ -103,8 +117,7 @@ async function run(seed: number, steps: number): Promise<void> {
       const rest = log.slice(saved?.applied ?? 0);
       for (let at = 0; at < rest.length; at += 50) await apply(machine, rest.slice(at, at + 50));
     } else if (event === 2) {
-      while (await stepByStep(machine.keyspace.collectInSteps(20), () => null));
-      while (atOnce(inMemory.keyspace.collectInSteps(20)));
+      await collect();
       const { live, old, values } = machine.keyspace.view();
       const versions = [
         ...(await live.read(everything, 1e9)),
@@ -113,6 +126,20 @@ async function run(seed: number, steps: number): Promise<void> {
       const apart = versions.filter(([, version]) => !isPair(version)).length;
       assert.equal(await values.count(everything), apart, 'no value outlives its version');
       seen.valuesApart += apart;
+    } else if (event === 4) {
+      // The keyspace becomes small. Commands go on while its space is reclaimed, and it returns to memory.
+      const all = deleteRangeRequest.encode({ key: 'k10', rangeEnd: '\0', prevKv: false });
+      await both([commandOf(commandKinds.delete, all)]);
+      const { revision } = inMemory.keyspace;
+      await both([commandOf(commandKinds.compact, compactionRequest.encode({ revision }))]);
+      await collect();
+      let isOver = false;
+      const reclaiming = state.reclaim(machine.keyspace).finally(() => (isOver = true));
+      for (let left = 5; left > 0 && !isOver; left--) {
+        const put = putRequest.encode(putOf(`k${left}`, `${step}`.repeat(100 * left)));
+        await both([commandOf(commandKinds.put, put)]);
+      }
+      await reclaiming;
     } else if (event === 3) {
       const { bytes, ...found } = (await visible(machine)) as { readonly bytes: number };
       const { bytes: expected, ...others } = (await visible(inMemory)) as typeof found & {
@@ -444,7 +471,10 @@ test('commands that read more than the cache holds are applied without loading i
     commandOf(commandKinds.put, putRequest.encode({ key, value, prevKv }));
   const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
   await applyAll([allAreNew]);
-  for (const key of keys) await applyAll([put(key, key.repeat(key === 'g' ? 60_000 : 30_000))]);
+  const random = createRandom(1);
+  const noise = (length: number): string =>
+    Array.from({ length }, () => String.fromCharCode(nextInteger(random, 0, 256))).join('');
+  for (const key of keys) await applyAll([put(key, noise(key === 'g' ? 60_000 : 30_000))]);
   await state.save();
   const small = ['a', 'b', 'c'].map((key) => put(key, 'small', true));
   await machine.prepare?.(small);
@@ -453,7 +483,7 @@ test('commands that read more than the cache holds are applied without loading i
   await applyAll([put('g', 'small', true)]);
   const deletion = commandOf(
     commandKinds.delete,
-    deleteRangeRequest.encode({ key: 'd', rangeEnd: 'g' }),
+    deleteRangeRequest.encode({ key: 'd', rangeEnd: 'g', prevKv: true }),
   );
   await machine.prepare?.([deletion]);
   const result = machine.applyInSteps?.(deletion);

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { compress, decompress, maxTextBytes } from '../../../../src/store/server/state/lz4.ts';
+import { valueFormat } from '../../../../src/store/server/state/records.ts';
+
+/** New bytes between copies of earlier ones, short and long. */
+function drawText(random: Random, length: number): string {
+  const draw = (below: number): number => nextInteger(random, 0, below);
+  let text = '';
+  while (text.length < length) {
+    const count = 1 + draw(draw(4) === 0 ? 600 : 20);
+    if (text !== '' && draw(2) === 0) text += ''.padEnd(count, text.slice(draw(text.length)));
+    else text += String.fromCharCode(...Array.from({ length: count }, () => draw(256)));
+  }
+  return text.slice(0, length);
+}
+
+test('a text of any length comes back as it was', () => {
+  const random = createRandom(1);
+  const lengths = [...Array.from({ length: 300 }, (_, at) => at), 5000, maxTextBytes];
+  for (const length of lengths) {
+    for (const text of [drawText(random, length), '\0'.repeat(length), ''.padEnd(length, 'ab')])
+      assert.equal(decompress(Uint8Array.from(compress(text))), text);
+  }
+  assert.throws(() => compress('a'.repeat(maxTextBytes + 1)), RangeError);
+});
+
+test('a block of liblz4 1.9.4 can be read', () => {
+  const block =
+    'ff016d657461646174613a6c6162656c733d10000d1f610100ff19fc05000102030405060708090a0b0c0d0e0f10111213' +
+    '600190656e64206f66206974';
+  const counting = String.fromCharCode(...Array(20).keys());
+  const text = `${'metadata:labels='.repeat(3)}${'a'.repeat(300)}${counting}metadata:labels=end of it`;
+  assert.equal(decompress(Buffer.from(block, 'hex')), text);
+});
+
+test('a block that is cut off, or refers to bytes before its beginning, is refused', () => {
+  for (const block of ['', '5061', '1f610100', '10610000', '1061020000', `f0${'ff'.repeat(300)}00`])
+    assert.throws(() => decompress(Buffer.from(block, 'hex')), Error, block);
+});
+
+test('a value is stored compressed only if that saves space', () => {
+  const noise = createRandom(2);
+  const texts = [
+    'word '.repeat(400),
+    String.fromCharCode(...Array.from({ length: 2000 }, () => nextInteger(noise, 0, 256))),
+  ];
+  const lengths = texts.map((text) => {
+    const bytes = Buffer.alloc(valueFormat.bytesOf(text));
+    const length = valueFormat.write(bytes, text);
+    assert.equal(valueFormat.decode('', bytes.subarray(0, length)), text);
+    return length;
+  });
+  assert.deepEqual(lengths, [23, 2001]);
+});

@@ -69,8 +69,13 @@ export class Collector {
     const at = oldKey(key, revision);
     const version = revision === 0 ? undefined : yield* valueAt(old, at);
     if (version === undefined || (isDeletion && version.version !== 0)) return;
-    this.#onDropped(version);
     this.#versions().old.write([[at, undefined]]);
+    this.forget(version);
+  }
+
+  /** Drops a version that no map has any more. */
+  forget(version: Version): void {
+    this.#onDropped(version);
     if (!isPair(version)) this.#versions().values.write([[valueKey(version), undefined]]);
   }
 }

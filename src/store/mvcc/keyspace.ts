@@ -6,6 +6,12 @@
  */
 
 import { Collector } from './collector.ts';
+import {
+  type DeferredDeletion,
+  oldEntry,
+  viewsAfter,
+  writeTombstones,
+} from './deferred-deletion.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
@@ -67,8 +73,10 @@ function releaseAll(views: readonly Partial<Held>[]): void {
 export class Keyspace {
   #versions: Versions;
   readonly leases: Leases = new Leases();
-  /** Whether large values go to `values`. Earlier releases cannot read such versions. */
-  keepsValuesApart = false;
+  /** Whether it may keep values apart, and defer deletions. Earlier releases cannot read the snapshots then. */
+  usesNewForms = false;
+  /** The deletion that is being carried out in the background. Only a keyspace on disk has one. */
+  deferred: DeferredDeletion | null = null;
   /** The size of the versions that garbage collection has deleted, and whose space on disk is not back yet. */
   collectedBytes = 0;
   #bytes = 0;
@@ -152,7 +160,12 @@ export class Keyspace {
 
   /** The current state, which later requests do not change. For `readRange`. */
   view(): RangeState & Held {
-    if (this.#before !== null) return this.historyView();
+    return this.#before === null && this.deferred === null
+      ? this.#storedView()
+      : this.historyView();
+  }
+
+  #storedView(): RangeState & Held {
     const { live, old, values } = this.#versions;
     const state = {
       revision: this.#revision,
@@ -173,8 +186,9 @@ export class Keyspace {
 
   historyView(): HistoryState & RangeState & Held {
     if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
-    const [state, changes] = [this.view(), this.#versions.changes.view()];
-    return { ...state, changes, release: () => releaseAll([state, changes]) };
+    const [state, changes] = [this.#storedView(), this.#versions.changes.view()];
+    const stored = { ...state, changes, release: () => releaseAll([state, changes]) };
+    return this.deferred === null ? stored : { ...stored, ...viewsAfter(this.deferred, stored) };
   }
 
   /** @throws RefusedRequest */
@@ -221,9 +235,56 @@ export class Keyspace {
 
   /** Run it with `inSteps` or `atOnce`, like the other methods whose names end in `InSteps`. */
   *deleteInSteps(request: DeleteRequest): Steps<DeleteResult> {
-    const result = yield* this.#delete(request, this.#newest());
+    const isDeferred =
+      this.usesNewForms &&
+      this.isOnDisk &&
+      this.isChanging &&
+      this.deferred === null &&
+      !request.prevKv;
+    const result = yield* isDeferred
+      ? this.#defer(rangeOf(request))
+      : this.#delete(request, this.#newest());
     this.#endRevision();
     return result;
+  }
+
+  *#defer(range: KeyRange): Steps<DeleteResult> {
+    const count = (yield this.#newest().live.count(range)) as number;
+    if (count > 0) {
+      yield* this.leases.detach(range);
+      this.#changes = count;
+      this.deferred = { revision: this.#revision + 1, rest: range };
+    }
+    return { deleted: count, prevKvs: [], revision: this.#now().revision };
+  }
+
+  /**
+   * Carries out a part of the deferred deletion. Commands may be applied between the steps.
+   *
+   * @param collected the revision of a deletion that is compacted, and before which all garbage is collected
+   * @returns false if there is nothing to do
+   */
+  *deleteDeferredInSteps(limit: number = stepKeys, collected = 0): Steps<boolean> {
+    const { deferred } = this;
+    if (deferred === null) return false;
+    const live = this.#versions.live.view();
+    const found = (yield live.read(deferred.rest, limit, false, stepBytes)) as Entries<Version>;
+    live.release?.();
+    if (this.#versions.hasEnded) return false;
+    // Another caller may have been faster.
+    if (this.deferred !== deferred) return true;
+    const { live: newest, old } = this.#versions;
+    const versions = found.map(([, version]) => version);
+    newest.write(found.map(([key]) => [key, undefined]));
+    // What is compacted already need not be written first.
+    const isCollected = deferred.revision === collected;
+    if (isCollected) for (const version of versions) this.#collector.forget(version);
+    else old.write(versions.map(oldEntry));
+    if (!isCollected || deferred.revision === this.#compactRevision)
+      this.#bytes += writeTombstones(deferred, this.#versions, versions);
+    const rest = restOf(deferred.rest, found, limit);
+    this.deferred = rest && { revision: deferred.revision, rest };
+    return true;
   }
 
   /** @throws RefusedRequest, and then nothing has changed */
@@ -261,15 +322,22 @@ export class Keyspace {
   }
 
   /**
-   * Deletes some compacted versions: see `Collector`. Commands may be applied between the steps.
+   * Goes on with a deferred deletion, and then deletes some compacted versions: see `Collector`. Commands may be applied between the steps.
    *
    * @returns whether there are more
    */
   *collectInSteps(limit = 500): Steps<boolean> {
+    const { deferred, compactRevision } = this;
+    if (deferred !== null && deferred.revision > compactRevision)
+      return yield* this.deleteDeferredInSteps(limit);
     const view = this.isOnDisk ? this.historyView() : null;
-    const hasMore = yield* this.#collector.collect(view ?? this.history, limit);
+    // The collector must not get to entries that are written only later.
+    const until = deferred === null ? compactRevision : deferred.revision - 1;
+    const state = { ...(view ?? this.history), compactRevision: until };
+    const hasMore = yield* this.#collector.collect(state, limit);
     view?.release();
-    return hasMore;
+    if (hasMore || deferred === null) return hasMore;
+    return yield* this.deleteDeferredInSteps(limit, deferred.revision);
   }
 
   /**
@@ -346,7 +414,7 @@ export class Keyspace {
 
   /** The version of a new pair. A large value goes to `values`. */
   #stored(kv: KeyValue): Version {
-    if (kv.value.length < apartBytes || !this.keepsValuesApart) return kv;
+    if (kv.value.length < apartBytes || !this.usesNewForms) return kv;
     this.#versions.values.set(valueKey(kv), kv.value);
     return withValue(kv, kv.value.length);
   }

@@ -5,7 +5,9 @@
  * announces its term first, so that a delayed command of an earlier leader has no effect.
  */
 
+import { isIn, type KeyRange } from './ordered-map.ts';
 import { RefusedRequest } from './requests.ts';
+import type { Steps } from './steps.ts';
 
 export interface Lease {
   readonly id: bigint;
@@ -17,6 +19,9 @@ export interface Lease {
 /** About how much memory a lease takes with its timer, and a key of it besides its name; in bytes. */
 const leaseBytes = 500;
 const keyBytes = 60;
+
+/** How many keys are looked at in one step. */
+const stepKeys = 1000;
 
 export class Leases {
   readonly #leases = new Map<
@@ -69,6 +74,17 @@ export class Leases {
     if (this.#leases.get(before)?.keys.delete(key)) this.#keysBytes -= keyBytes + key.length;
     this.restoreKey(key, after);
     this.onMoved(key, before, after);
+  }
+
+  /** Takes the keys of a range from their leases. */
+  *detach(range: KeyRange): Steps<void> {
+    let seen = 0;
+    for (const { id, keys } of this.#leases.values()) {
+      for (const key of keys) {
+        if (isIn(range, key)) this.move(key, id, 0n);
+        if (++seen % stepKeys === 0) yield;
+      }
+    }
   }
 
   /** Attaches a restored key to its lease. */

@@ -1,6 +1,6 @@
 /** Computes the keys and ranges that commands will read, so that they can be loaded from disk first. */
 
-import type { KeyRange, Needs } from './ordered-map.ts';
+import { intersection, isEmpty, isIn, type KeyRange, type Needs } from './ordered-map.ts';
 import { hasFilter, readsValues } from './ranges.ts';
 import {
   type Compare,
@@ -41,6 +41,15 @@ export interface TouchedByTxn {
 interface Found extends Needs {
   readonly keys: Set<string>;
   readonly ranges: KeyRange[];
+}
+
+/** Whether these operations read or write a key of a range. */
+export function touches(operations: readonly Touched[], range: KeyRange): boolean {
+  const { keys, ranges } = needsOf(operations, []).live;
+  return (
+    [...keys].some((key) => isIn(range, key)) ||
+    ranges.some((other) => !isEmpty(intersection(range, other)))
+  );
 }
 
 /**

@@ -11,6 +11,16 @@ export interface KeyRange {
 
 export const everything: KeyRange = { from: '', to: null };
 
+export const isEmpty = ({ from, to }: KeyRange): boolean => to !== null && from >= to;
+
+export const intersection = (one: KeyRange, other: KeyRange): KeyRange => ({
+  from: one.from > other.from ? one.from : other.from,
+  to: one.to === null || (other.to !== null && other.to < one.to) ? other.to : one.to,
+});
+
+export const isIn = ({ from, to }: KeyRange, key: string): boolean =>
+  key >= from && (to === null || key < to);
+
 /** Whether a read with this limit may have left entries of its range out. */
 export const mayHaveMore = (found: Entries<unknown>, limit: number): boolean =>
   found.length >= limit || found.isCut === true;

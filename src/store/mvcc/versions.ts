@@ -31,6 +31,8 @@ export interface Versions {
   readonly old: OrderedMap<Version>;
   readonly changes: OrderedMap<ChangeRecord>;
   readonly values: OrderedMap<string>;
+  /** Whether a snapshot has replaced them. Then they ignore writes. */
+  readonly hasEnded?: boolean;
   /**
    * The keys that had a lease when the versions were opened. Defined only if the versions are stored outside the
    * keyspace's snapshots.
@@ -95,6 +97,13 @@ export function sortable(number: number): string {
 /** A key with a terminator, so that it sorts before all longer keys that begin with it. */
 export function delimited(key: string): string {
   return `${key.includes('\0') ? key.replaceAll('\0', '\0\xff') : key}\0\0`;
+}
+
+/** Reads a key that `delimited` has written, from `start` on. Returns it, and where the rest of the text begins. */
+export function delimitedKeyIn(text: string, start: number): readonly [key: string, end: number] {
+  const end = text.indexOf(delimited(''), start);
+  const key = text.slice(start, end);
+  return [key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key, end + 2];
 }
 
 /** The range of `old` that has all earlier versions of a range's keys. */

@@ -5,7 +5,6 @@
 
 import { sortSteps } from '../../mvcc/sorting.ts';
 import type { Steps } from '../../mvcc/steps.ts';
-import { delimited } from '../../mvcc/versions.ts';
 
 /** A temporary file. If its methods return no promises, `atOnce` can run the steps of a sort. */
 export interface Scratch {
@@ -144,11 +143,4 @@ class RunReader {
       taken.push(texts.pop() as string);
     }
   }
-}
-
-/** Reads a key that `delimited` has written, from `start` on. Returns it, and where the rest of the text begins. */
-export function delimitedKeyIn(text: string, start: number): readonly [key: string, end: number] {
-  const end = text.indexOf(delimited(''), start);
-  const key = text.slice(start, end);
-  return [key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key, end + 2];
 }

@@ -11,8 +11,8 @@ import { Scan, visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { isPair } from '../../mvcc/values.ts';
-import { delimited, revisionOf, sortable } from '../../mvcc/versions.ts';
-import { delimitedKeyIn, type ExternalSort } from './external-sort.ts';
+import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';
+import type { ExternalSort } from './external-sort.ts';
 import { revisionKey, sizeOf } from './schema.ts';
 
 /** The value of an entry, which is read only if more than its length is needed. */

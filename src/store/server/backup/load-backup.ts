@@ -16,6 +16,7 @@ import { apartBytes, withValue } from '../../mvcc/values.ts';
 import {
   changeKey,
   delimited,
+  delimitedKeyIn,
   oldKey,
   revisionOf,
   sortable,
@@ -26,7 +27,7 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { pauses } from '../state/pauses.ts';
-import { delimitedKeyIn, ExternalSort } from './external-sort.ts';
+import { ExternalSort } from './external-sort.ts';
 import { copiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';

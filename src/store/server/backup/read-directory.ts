@@ -16,6 +16,7 @@ import { type Disk, FileStore, nodeDisk } from '../../../storage/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { MemberState, type StateOptions } from '../state/member-state.ts';
@@ -82,6 +83,7 @@ export async function restoredFrom(
   access: AccessState,
   source: string,
 ): Promise<RestoredState> {
+  while (await stepByStep(keyspace.deleteDeferredInSteps(), () => files.pause()));
   // It has the same versions, and no members.
   const machine = files.createMachine();
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);

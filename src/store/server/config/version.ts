@@ -10,8 +10,8 @@ export const clusterVersion = (level: number): string => `3.6.${level}`;
  */
 export const ownLevel = 5;
 
-/** From this level on, snapshots may have large values apart from their keys. */
-export const valuesApartLevel = 5;
+/** From this level on, snapshots may have large values apart from their keys, and a deferred deletion. */
+export const newFormsLevel = 5;
 
 /** @throws Error when the cluster's level is higher than this version understands */
 export function checkLevel(level: number): void {

@@ -5,6 +5,7 @@
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
+import type { DeferredDeletion } from '../../mvcc/deferred-deletion.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import {
@@ -15,6 +16,7 @@ import {
   type View,
 } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
+import { atOnce } from '../../mvcc/steps.ts';
 import { findPair } from '../../mvcc/values.ts';
 import type { Version } from '../../mvcc/versions.ts';
 
@@ -28,7 +30,7 @@ const partBytes = 128 * 1024;
 const partEntries = 1000;
 
 /** The tags of entries. `kept` holds the size of the versions, if they are stored outside the snapshot. */
-const tags = { live: 1, old: 2, changes: 3, lease: 4, leaseTerm: 5, kept: 6 } as const;
+const tags = { live: 1, old: 2, changes: 3, lease: 4, leaseTerm: 5, kept: 6, deferred: 7 } as const;
 
 /** The flags of a change, combined into one number. */
 const marks = { isDeletion: 1, hasHidden: 2 } as const;
@@ -48,6 +50,7 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
     size.varint(tags.kept);
     // Earlier releases could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
+    if (keyspace.deferred !== null) writeDeferred(size, keyspace.deferred);
     return [header, ...leases, size.finish()];
   }
   const live = versions.live.view();
@@ -85,6 +88,13 @@ export function leaseParts(leases: Iterable<Pick<Lease, 'id' | 'ttl'>>): Iterabl
     writer.byteString(String(id));
     writer.varint(ttl);
   });
+}
+
+function writeDeferred(writer: Writer, { revision, rest }: DeferredDeletion): void {
+  writer.varint(tags.deferred);
+  writer.varint(revision);
+  writer.byteString(rest.from);
+  writer.byteString(rest.to ?? '');
 }
 
 function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
@@ -159,6 +169,8 @@ export class SnapshotReader {
     if (!this.#isKept) return;
     const { versions, leases } = this.#keyspace;
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
+    // This member may have more memory than the one that took the snapshot.
+    if (!this.#keyspace.isOnDisk) while (atOnce(this.#keyspace.deleteDeferredInSteps()));
   }
 
   /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
@@ -204,6 +216,11 @@ export class SnapshotReader {
           throw new Error('the keys of this snapshot are stored apart from it');
         this.#isKept = true;
         return this.#keyspace.noteRestored(bytes);
+      }
+      case tags.deferred: {
+        const [revision, from, to] = [number(reader), text(reader), text(reader)];
+        this.#keyspace.deferred = { revision, rest: { from, to: to || null } };
+        return;
       }
       default:
         throw new Error(`a snapshot has the unknown entry ${tag}`);

@@ -18,7 +18,7 @@ import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import { atOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
-import { valuesApartLevel } from '../config/version.ts';
+import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
 import { BatchResult, commandsIn } from './batch.ts';
@@ -54,7 +54,7 @@ export class StoreMachine
   #keyspace: Keyspace;
   readonly #createKeyspace: () => Keyspace;
   #roster = new Roster();
-  /** Called after a compaction, so that garbage collection can start. */
+  /** Called after a compaction or a deferred deletion, so that garbage collection can start. */
   onCompacted: () => void = () => {};
   /** Called after each write that was not refused, and after a snapshot was restored. */
   onChanged: () => void = () => {};
@@ -104,6 +104,11 @@ export class StoreMachine
     return this.#access;
   }
 
+  /** Call it between the steps of background work that writes. It waits while the disk lags behind. */
+  pause(): Promise<void> | null {
+    return this.#disk?.pause() ?? null;
+  }
+
   /** Whether the state is still that of a backup. Clients must not see it yet. */
   get isRestorePending(): boolean {
     return this.#pendingRestore !== undefined;
@@ -116,7 +121,7 @@ export class StoreMachine
 
   /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
-    this.#roster.raise({ level: valuesApartLevel, members: [] });
+    this.#roster.raise({ level: newFormsLevel, members: [] });
     this.#access = new AccessControl(access);
     this.#pendingRestore = pending;
   }
@@ -216,7 +221,7 @@ export class StoreMachine
   /** Applies one write. Deletions, transactions and the end of a lease may take several steps. */
   *#applyWrite(command: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
-    keyspace.keepsValuesApart = this.#roster.level >= valuesApartLevel;
+    keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put: {
@@ -227,6 +232,7 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
+        if (keyspace.deferred !== null) this.onCompacted();
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {

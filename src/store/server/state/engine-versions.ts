@@ -63,6 +63,10 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#last = this.#engine.view();
   }
 
+  get hasEnded(): boolean {
+    return this.#last !== null;
+  }
+
   get loaded(): Loaded {
     if (this.#loaded === null) throw new Error('keys were read that were not loaded');
     return this.#loaded;

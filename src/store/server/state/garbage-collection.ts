@@ -55,7 +55,7 @@ export function collectGarbage(machine: StoreMachine): Promise<void> {
 async function collectAll(machine: StoreMachine): Promise<void> {
   try {
     while (again.delete(machine)) {
-      do await nextTurn();
+      do await (machine.pause() ?? nextTurn());
       while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
     }
   } catch (error) {

@@ -7,7 +7,7 @@
  */
 
 import { MemoryMap } from '../../mvcc/memory-map.ts';
-import { type Entries, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
+import { type Entries, isIn, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
 import { pauses } from './pauses.ts';
 
 /** The number of keys in a new part, and the number above which a part is divided. */
@@ -88,7 +88,7 @@ export class KeyCounts {
     this.#since = null;
     this.#parts.write(found);
     for (const [key, change] of since) {
-      if (key >= from && (end === null || key < end)) this.#add(key, change);
+      if (isIn({ from, to: end }, key)) this.#add(key, change);
     }
     this.#state = 'complete';
   }

@@ -10,11 +10,15 @@
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
+import { touches } from '../../mvcc/needs.ts';
+import { stepByStep } from '../../mvcc/steps.ts';
+import { commandsIn } from '../machine/batch.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { MemoryCopy } from './memory-copy.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
+import { outlineOf } from './outline.ts';
 import { type Pace, pauses } from './pauses.ts';
 import { Prefetch } from './prefetch.ts';
 import { storedChanges } from './stored-changes.ts';
@@ -237,15 +241,27 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
-    if (this.#copy?.isFilled) this.#moveBack(keyspace, this.#copy);
+    if (this.#copy?.isFilled && keyspace.deferred === null) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
       if (!this.#move(keyspace, this.#memory))
         return this.#slowDown(keyspace, this.#memory, commands);
     }
-    const room = this.#room();
-    if (room === null) return this.#prefetch.prepare(keyspace, commands);
-    return room.then(() => this.#prefetch.prepare(keyspace, commands) ?? undefined);
+    const waiting = keyspace.deferred === null ? this.#room() : this.#deleteFor(keyspace, commands);
+    if (waiting === null) return this.#prefetch.prepare(keyspace, commands);
+    return waiting.then(() => this.#prefetch.prepare(keyspace, commands) ?? undefined);
+  }
+
+  /** Goes on with the deferred deletion until these commands touch none of its remaining keys. */
+  async #deleteFor(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
+    const outlines = commands.flatMap(commandsIn).map(outlineOf);
+    await this.#room();
+    const isInTheWay = (): boolean =>
+      keyspace.deferred !== null && touches(outlines, keyspace.deferred.rest);
+    while (
+      isInTheWay() &&
+      (await stepByStep(keyspace.deleteDeferredInSteps(), () => this.pause()))
+    );
   }
 
   /**

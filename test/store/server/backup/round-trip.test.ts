@@ -84,7 +84,7 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
 /** Puts, deletions and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
   const keyspace = new Keyspace();
-  keyspace.keepsValuesApart = true;
+  keyspace.usesNewForms = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
   const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
   for (let step = 0; step < 80; step++) {

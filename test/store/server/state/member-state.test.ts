@@ -53,7 +53,7 @@ interface Saved {
 }
 
 /** What has happened in all runs. */
-const seen = { moves: 0, returns: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
+const seen = { moves: 0, returns: 0, deferred: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
 
 /** @param memoryBytes a larger store moves to the disk while it runs */
 async function open(
@@ -96,7 +96,19 @@ async function run(seed: number, steps: number): Promise<void> {
       drawCommand(random, inMemory),
     );
     await both(batch, step);
-    const event = nextInteger(random, 0, 40);
+    let event = nextInteger(random, 0, 40);
+    if (event === 5) {
+      const [key, rangeEnd] = [`k${nextInteger(random, 0, 200)}`, `k${nextInteger(random, 5, 10)}`];
+      await both([commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd }))]);
+      await stepByStep(
+        machine.keyspace.deleteDeferredInSteps(nextInteger(random, 1, 9)),
+        () => null,
+      );
+    }
+    if (machine.keyspace.deferred !== null) {
+      seen.deferred++;
+      event %= 5;
+    }
     if (event === 0) {
       const taken = machine.snapshot();
       const saving = state.save();
@@ -146,7 +158,9 @@ async function run(seed: number, steps: number): Promise<void> {
         readonly bytes: number;
       };
       assert.deepEqual(found, others, `step ${step}`);
-      assert.ok(bytes >= expected, `${bytes} bytes, and ${expected} in memory`);
+      // A deferred deletion counts its tombstones as it writes them.
+      if (machine.keyspace.deferred === null)
+        assert.ok(bytes >= expected, `${bytes} bytes, and ${expected} in memory`);
     }
   }
   await state.close();
@@ -283,6 +297,32 @@ test('changes from before a snapshot of the leader are not written over it', asy
   const [later, restored] = await open(disk, saved, 1e9);
   assert.deepEqual(await visible(restored), expected);
   await later.close();
+});
+
+test('only commands for its keys wait for a large deletion, also after a restart', async () => {
+  const disk = new MemoryDisk();
+  const [state, machine] = await open(disk, null, 0);
+  const put = (key: string, lease = 0n): Uint8Array =>
+    commandOf(commandKinds.put, putRequest.encode(putOf(key, 'v', { lease })));
+  const grant = commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 }));
+  const puts = Array.from({ length: 2000 }, (_, at) => put(`k${1000 + at}`, at % 9 ? 0n : 7n));
+  const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
+  const log = [allAreNew, grant, ...puts, commandOf(commandKinds.delete, deletion), put('other')];
+  const inMemory = new StoreMachine();
+  for (const command of log) inMemory.apply(command);
+  for (let at = 0; at < log.length; at += 50) await apply(machine, log.slice(at, at + 50));
+  assert.deepEqual(machine.keyspace.deferred?.rest, { from: 'k', to: 'l' });
+  const saved = { disk, state: machine.snapshot(), files: await state.save(), applied: 0 } as Saved;
+  await state.close();
+  inMemory.apply(put('k1600'));
+  const expected = { ...((await visible(inMemory)) as object), bytes: 0 };
+  for (const memoryBytes of [0, 1e9]) {
+    const [later, restored] = await open(disk.copy(), saved, memoryBytes);
+    await apply(restored, [put('k1600')]);
+    assert.equal(restored.keyspace.deferred?.rest.from, memoryBytes ? undefined : 'k1999\0');
+    assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
+    await later.close();
+  }
 });
 
 test('a compaction that is under way deletes nothing that a snapshot restores', async () => {

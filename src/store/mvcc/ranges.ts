@@ -23,7 +23,7 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps } from './steps.ts';
-import { pairsOf, takePairs, withValue } from './values.ts';
+import { isPair, takePairs, withValue } from './values.ts';
 import {
   bytesOf,
   delimited,
@@ -86,7 +86,13 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
   const more = request.limit > 0 && sorted.length > request.limit;
   const first = more ? sorted.slice(0, request.limit) : sorted;
   // Values that are kept apart are read only now, and only those of the answer.
-  const kvs = request.keysOnly ? first.map(withoutValue) : yield* pairsOf(values, first);
+  const kvs: KeyValue[] = [];
+  yield* takePairs(values, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
+    state.hold?.(
+      bytesOfAll(pairs) - bytesOfAll(first.slice(kvs.length, kvs.length + pairs.length)),
+    );
+    for (const kv of pairs) kvs.push(kv);
+  });
   return { kvs, more, count, revision };
 }
 
@@ -155,8 +161,9 @@ export function* takeAnswer(
   return { more: !countOnly && count > limit, count, revision: state.revision };
 }
 
+/** The memory that they take, without the values that are kept apart. */
 const bytesOfAll = (kvs: readonly Version[]): number =>
-  kvs.reduce((sum, kv) => sum + bytesOf(kv), 0);
+  kvs.reduce((sum, kv) => sum + bytesOf(isPair(kv) ? kv : withoutValue(kv)), 0);
 
 const withoutValue = (version: Version): KeyValue => withValue(version, '');
 

@@ -70,15 +70,3 @@ export function* takePairs(
     if (waiting !== undefined) yield waiting;
   }
 }
-
-export function* pairsOf(
-  values: View<string>,
-  versions: readonly Version[],
-): Steps<readonly KeyValue[]> {
-  if (versions.every(isPair)) return versions;
-  const all: KeyValue[] = [];
-  yield* takePairs(values, versions, (kvs) => {
-    for (const kv of kvs) all.push(kv);
-  });
-  return all;
-}

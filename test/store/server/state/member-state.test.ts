@@ -1,6 +1,8 @@
 /** The store's machine on the storage engine: it answers as one in memory does, also after crashes. */
 
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { StateFiles } from '../../../../src/machine/machine.ts';
@@ -22,10 +24,12 @@ import { MemberState } from '../../../../src/store/server/state/member-state.ts'
 import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
 import { deep, isDeep } from '../../../deep.ts';
+import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawCommand, visible } from '../store-commands.ts';
+import { levelFiveLog } from './level-5-log.ts';
 
 const options = {
   ...{ memtableBytes: 20_000, tableBytes: 20_000, cacheBytes: 50_000 },
@@ -322,6 +326,25 @@ test('only commands for its keys wait for a large deletion, also after a restart
     assert.equal(restored.keyspace.deferred?.rest.from, memoryBytes ? undefined : 'k1999\0');
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
+  }
+});
+
+test('a snapshot of level 5, as its first version wrote it, opens in memory and on disk', async () => {
+  const directory = repositoryFile('test/store/server/state/level-5');
+  const files = readdirSync(directory).map(
+    (name) => [name, readFileSync(join(directory, name))] as const,
+  );
+  const inMemory = new StoreMachine();
+  for (const command of levelFiveLog) inMemory.apply(command);
+  for (const memoryBytes of [0, 1e9]) {
+    const disk = new MemoryDisk(files);
+    const state = new MemberState(disk, { memoryBytes });
+    const machine = state.createMachine();
+    await state.open(await disk.read('snapshot-manifest'));
+    machine.restore(await disk.read('snapshot'));
+    while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
+    assert.deepEqual(await visible(machine), await visible(inMemory));
+    await state.close();
   }
 });
 

@@ -125,7 +125,14 @@ class Cluster {
       memoryBytes: this.#oneOf([0, 8000, 1e9]),
     });
     const machine = state.createMachine();
-    machine.onCompacted = () => void collectGarbage(machine);
+    const reclaim = async (): Promise<void> => {
+      if (await state.reclaim(machine.keyspace)) member.replica?.snapshotSoon();
+    };
+    // It fails when the member stops.
+    machine.onCompacted = () =>
+      void collectGarbage(machine)
+        .then(reclaim)
+        .catch(() => {});
     const member: Node = {
       disks,
       machine,

@@ -17,6 +17,7 @@ import type { SnapshotPart, Store, StoreWrite } from '../../../../src/storage/st
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { readRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { apartBytes } from '../../../../src/store/mvcc/values.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
@@ -30,11 +31,15 @@ const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, loose
 const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
 const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
 
+/** Every eighth is large enough to be kept apart. */
+const valueAt = (index: number): string =>
+  `value ${index}`.padEnd(index % 8 === 3 ? apartBytes : 0);
+
 /** The command at an index of the log, from 1 on. */
 const commandAt = (index: number): Uint8Array =>
   index === 1
     ? allAreNew
-    : commandOf(commandKinds.put, putRequest.encode(putOf(`key ${index % 7}`, `value ${index}`)));
+    : commandOf(commandKinds.put, putRequest.encode(putOf(`key ${index % 7}`, valueAt(index))));
 
 const metaAt = (index: number): SnapshotMeta => ({
   index: asLogIndex(index),

@@ -13,7 +13,7 @@ import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
-import { wait } from '../state/pauses.ts';
+import { type Pace, pauses, wait } from '../state/pauses.ts';
 import { hashOf } from './hash.ts';
 
 interface HashNote {
@@ -50,12 +50,16 @@ const afterStartMs = 600_000;
 /** How often a leader checks whether a comparison is due, in milliseconds. */
 const dueLookMs = 1000;
 
+/** The hash of a large state takes minutes, and nobody waits for it. */
+const pace: Pace = { workMs: 3, restMs: 15 };
+
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
   #dueMs: number;
+  #runningHashes = 0;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
@@ -63,7 +67,7 @@ export class CorruptionCheck {
     this.#dueMs = clock.now() + Math.min(intervalMs, afterStartMs);
     if (intervalMs > 0) {
       clock.every(Math.min(intervalMs, dueLookMs), () => {
-        if (clock.now() >= this.#dueMs) this.compare();
+        if (clock.now() >= this.#dueMs && this.#runningHashes === 0) this.compare();
       });
     }
     if (isFirst) this.compareSoon();
@@ -87,6 +91,7 @@ export class CorruptionCheck {
     const { member, tell } = this.#options;
     if (member.replica.leader !== member.node) return;
     const { voters, learners } = member.replica.status().membership;
+    if (voters.length + learners.length === 1) return;
     this.#revision = member.machine.keyspace.revision;
     this.#hashes = new Map();
     const question = hashNote.encode({ revision: this.#revision });
@@ -107,7 +112,8 @@ export class CorruptionCheck {
   #answer(revision: number, answer: (hash: number) => void): void {
     const { clock, intervalMs } = this.#options;
     this.#dueMs = clock.now() + intervalMs;
-    clock.defer(() => this.#hash(revision, answer));
+    this.#runningHashes++;
+    clock.defer(() => this.#hash(revision, answer).finally(() => this.#runningHashes--));
   }
 
   async #hash(revision: number, answer: (hash: number) => void): Promise<void> {
@@ -118,7 +124,10 @@ export class CorruptionCheck {
       await wait(clock, lookMs);
     }
     try {
-      answer(await releasing(member.machine.keyspace.view(), (state) => hashOf(state, revision)));
+      const pause = pauses(() => pace);
+      answer(
+        await releasing(member.machine.keyspace.view(), (state) => hashOf(state, revision, pause)),
+      );
     } catch (error) {
       // The revision may have been compacted meanwhile.
       if (error instanceof RefusedRequest) return;

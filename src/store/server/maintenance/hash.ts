@@ -7,7 +7,11 @@ import { pauses } from '../state/pauses.ts';
  * A checksum of all keys at a revision, the same on every member. It must never change: members of
  * two versions compare it.
  */
-export async function hashOf(state: RangeState, revision: number): Promise<number> {
+export async function hashOf(
+  state: RangeState,
+  revision: number,
+  pause: () => Promise<void> | null = pauses(),
+): Promise<number> {
   let hash = 0;
   const all = takeRange(state, { from: '', to: null }, revision, {
     limit: Number.POSITIVE_INFINITY,
@@ -20,6 +24,6 @@ export async function hashOf(state: RangeState, revision: number): Promise<numbe
       hash = crc32c(bytes, 0, bytes.length, hash);
     },
   });
-  await stepByStep(all, pauses());
+  await stepByStep(all, pause);
   return hash;
 }

@@ -50,6 +50,23 @@ async function findOne(
   assert.deepEqual([...new Set(corrupt)], ['b']);
 }
 
+test('a leader begins no comparison alone, or while its last hash is not finished', async () => {
+  for (const voters of [['a'], ['a', 'b', 'c']]) {
+    const clock = new VirtualClock();
+    let hashes = 0;
+    const endless = { read: () => new Promise(() => void hashes++) };
+    const view = () => ({ revision: 1, compactRevision: 0, live: endless });
+    const member = {
+      node: 'a',
+      replica: { leader: 'a', status: () => ({ membership: { voters, learners: [] } }) },
+      machine: { keyspace: { revision: 1, view } },
+    } as unknown as Member;
+    new CorruptionCheck({ member, clock, intervalMs: 1000, isFirst: false, tell() {}, log() {} });
+    await clock.advance(10_000);
+    assert.equal(hashes, voters.length === 1 ? 0 : 1);
+  }
+});
+
 test('without a majority nobody is said to be wrong', () => {
   const hashes = new Map([
     ['a', 1],

@@ -27,6 +27,7 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { pauses } from '../state/pauses.ts';
+import { newestFormat } from '../state/records.ts';
 import { ExternalSort } from './external-sort.ts';
 import { copiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
@@ -71,7 +72,7 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
 
 /**
  * In the sort, an event is its key, its key in `changes`, and one of these marks. The encoded pair follows, or its
- * offset and length in the backup.
+ * offset and length in the backup, and its outline.
  */
 const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
@@ -89,6 +90,22 @@ const nothing = new Uint8Array(0);
 
 /** A table ends after this many bytes. */
 const tableBytes = 8 * 2 ** 20;
+
+/** The length of the mark, the offset and the size of a large pair. */
+const placeLength = 17;
+
+/**
+ * The version of an encoded pair, if its value is kept apart; otherwise empty. With it, the keys can be written without
+ * reading their values from all over the file.
+ */
+function outlineOf(pair: Buffer): string {
+  const kv = keyValue.decode(pair);
+  if (kv.value.length < apartBytes) return '';
+  const version = withValue(kv, kv.value.length);
+  const bytes = Buffer.allocUnsafe(newestFormat.bytesOf(version));
+  newestFormat.write(bytes, version);
+  return bytes.toString('latin1');
+}
 
 class Loader {
   readonly keyspace: Keyspace;
@@ -144,7 +161,7 @@ class Loader {
       const rest = isDeletion
         ? marks.deletion
         : value.length > copiedBytes
-          ? marks.large + sortable(offset) + sortable(value.length)
+          ? marks.large + sortable(offset) + sortable(value.length) + outlineOf(value)
           : marks.copied + value.toString('latin1');
       atOnce(this.#events.add(delimited(key), changeKey(revision, position), rest));
       this.#counts.events++;
@@ -172,14 +189,14 @@ class Loader {
   *#live(): Iterable<Stored> {
     for (const [, event, next] of this.#sortedEvents('writing the keys')) {
       if (!isLive(event, next)) continue;
-      const kv = this.#pairOf(event);
+      const kv = this.#versionOf(event);
       this.keyCount++;
       this.keyspace.noteRestored(kv);
       if (kv.lease !== 0n) {
         atOnce(this.#leased.add(number64(kv.lease), kv.key));
         this.#counts.leased++;
       }
-      yield [kv.key, this.#versions.live.encode(this.#versionOf(kv, event))];
+      yield [kv.key, this.#versions.live.encode(kv)];
     }
     atOnce(this.#leased.finish());
   }
@@ -187,18 +204,20 @@ class Loader {
   *#old(): Iterable<Stored> {
     for (const [, event, next] of this.#sortedEvents('writing the history')) {
       if (!isOld(event, next, this.#backup.compactRevision)) continue;
-      const kv = this.#pairOf(event);
+      const kv = this.#versionOf(event);
       this.keyspace.noteRestored(kv);
-      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(this.#versionOf(kv, event))];
+      yield [oldKey(kv.key, event.revision), this.#versions.old.encode(kv)];
     }
   }
 
   /** A large value is left for `#largeValues`. */
-  #versionOf(kv: KeyValue, { revision, rest }: SortedEvent): Version {
-    if (kv.value.length < apartBytes) return kv;
-    atOnce(this.#values.add(sortable(revision), delimited(kv.key), rest));
+  #versionOf(event: SortedEvent): Version {
+    const { key, revision, rest } = event;
+    const [place, outline] = [rest.slice(0, placeLength), rest.slice(placeLength)];
+    if (rest[0] !== marks.large || outline === '') return this.#pairOf(event);
+    atOnce(this.#values.add(sortable(revision), delimited(key), place));
     this.#counts.values++;
-    return withValue(kv, kv.value.length);
+    return newestFormat.decode(key, Buffer.from(outline, 'latin1'));
   }
 
   *#largeValues(): Iterable<Stored> {

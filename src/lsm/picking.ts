@@ -76,7 +76,8 @@ export function pickForPurge(
   levels: readonly Tables[],
   start: PurgePlace,
 ): { readonly compaction: Compaction; readonly next: PurgePlace } | null {
-  for (let { level, after } = start; level < levels.length; [level, after] = [level + 1, null]) {
+  for (let { level } = start; level < levels.length; level++) {
+    const after = level === start.level ? start.after : null;
     const tables = levels[level] as Tables;
     const table = tables.find(
       ({ info }) => info.deletions > 0 && (after === null || compareKeys(info.largest, after) > 0),
@@ -201,23 +202,22 @@ export function levelsAfter(
   });
 }
 
-/** The levels after a flush. An appended table goes to the deepest level, and below level 1, which each merge of level 0 writes again. */
+/**
+ * The levels after a flush. An appended table goes to the deepest level. It never goes to level 1, which each merge of
+ * level 0 writes again.
+ */
 export function levelsAfterFlush(
   levels: readonly Tables[],
   added: Tables,
   isAppended: (table: Table) => boolean,
 ): readonly Tables[] {
   const next = levels.map((tables) => [...tables]);
+  const deepest = levels.findLastIndex(({ length }) => length > 0);
   for (const table of added) {
     if (!isAppended(table)) next[0]?.unshift(table);
     else {
       while (next.length <= 2) next.push([]);
-      next[
-        Math.max(
-          2,
-          next.findLastIndex(({ length }) => length > 0),
-        )
-      ]?.push(table);
+      next[Math.max(2, deepest)]?.push(table);
     }
   }
   return next;

@@ -14,6 +14,8 @@ import {
   valueKey,
 } from './versions.ts';
 
+type Stored = Pick<HistoryState, 'old' | 'changes'>;
+
 export class Collector {
   readonly #versions: () => Versions;
   readonly #onDropped: (version: Version) => void;
@@ -30,10 +32,11 @@ export class Collector {
   /**
    * Keeps the changes of the compacted revision itself, because that revision can still be watched.
    *
+   * @param until the compacted revision, or an earlier one
    * @returns whether more work remains
    */
-  *collect(state: HistoryState, limit: number): Steps<boolean> {
-    const compacted = sortable(state.compactRevision);
+  *collect(state: Stored, until: number, limit: number): Steps<boolean> {
+    const compacted = sortable(until);
     const read = function* (range: KeyRange): Steps<Entries<ChangeRecord>> {
       return (yield state.changes.read(range, limit)) as Entries<ChangeRecord>;
     };
@@ -46,12 +49,11 @@ export class Collector {
     this.#versions().changes.write(useless.map(([at]) => [at, undefined]));
     const end = useless.at(-1)?.[0];
     if (end !== undefined) {
-      // A view from before a long command still has these changes, and they must not be collected twice.
       this.#collectedUntil = `${end}\0`;
       return true;
     }
     const from = this.#droppedUntil > compacted ? this.#droppedUntil : compacted;
-    const last = yield* read({ from, to: sortable(state.compactRevision + 1) });
+    const last = yield* read({ from, to: sortable(until + 1) });
     for (const [at, { key, replaced, hidden }] of last) {
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       this.#droppedUntil = `${at}\0`;
@@ -65,7 +67,7 @@ export class Collector {
    * @param isDeletion whether to delete it only if it is a tombstone. If the same transaction has put the key again,
    * there is no tombstone, and that version is later stored under the same key
    */
-  *#drop({ old }: HistoryState, key: string, revision: number, isDeletion = false): Steps<void> {
+  *#drop({ old }: Stored, key: string, revision: number, isDeletion = false): Steps<void> {
     const at = oldKey(key, revision);
     const version = revision === 0 ? undefined : yield* valueAt(old, at);
     if (version === undefined || (isDeletion && version.version !== 0)) return;

@@ -95,6 +95,7 @@ function oldAfter(
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
+    // A range may begin behind the last entry of its first key, and end within the entries of its last key.
     return {
       from: from > oldKey(first, revision) ? `${first}\0` : first,
       to: last === null || to === delimited(last) ? last : `${last}\0`,

@@ -164,7 +164,7 @@ function* eventsOf(
     }
   }
   const events: KeyEvent[] = [];
-  let bytes = 0;
+  let [bytes, pausedBytes] = [0, 0];
   for (const change of changes) {
     const { key, isDeletion } = change;
     const wanted = interest.wants(key, isDeletion);
@@ -180,7 +180,9 @@ function* eventsOf(
     events.push(event);
     bytes += bytesOfEvent(event);
     if (bytes > interest.maxBytes) return null;
-    if (events.length % stepChanges === 0) yield;
+    if (bytes - pausedBytes < stepBytes) continue;
+    pausedBytes = bytes;
+    yield;
   }
   return events;
 }

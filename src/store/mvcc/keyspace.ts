@@ -261,10 +261,10 @@ export class Keyspace {
   /**
    * Carries out a part of the deferred deletion. Commands may be applied between the steps.
    *
-   * @param collected the revision of a deletion that is compacted, and before which all garbage is collected
+   * @param compacted a deletion that is compacted, and before which all garbage is collected
    * @returns false if there is nothing to do
    */
-  *deleteDeferredInSteps(limit: number = stepKeys, collected = 0): Steps<boolean> {
+  *deleteDeferredInSteps(limit: number = stepKeys, compacted?: DeferredDeletion): Steps<boolean> {
     const { deferred } = this;
     if (deferred === null) return false;
     const live = this.#versions.live.view();
@@ -276,11 +276,11 @@ export class Keyspace {
     const { live: newest, old } = this.#versions;
     const versions = found.map(([, version]) => version);
     newest.write(found.map(([key]) => [key, undefined]));
-    // What is compacted already need not be written first.
-    const isCollected = deferred.revision === collected;
-    if (isCollected) for (const version of versions) this.#collector.forget(version);
-    else old.write(versions.map(oldEntry));
-    if (!isCollected || deferred.revision === this.#compactRevision)
+    // What is compacted already need not be written first. But the compacted revision itself can still be watched.
+    const keepsVersions = deferred.revision !== compacted?.revision;
+    if (keepsVersions) old.write(versions.map(oldEntry));
+    else for (const version of versions) this.#collector.forget(version);
+    if (keepsVersions || deferred.revision === this.#compactRevision)
       this.#bytes += writeTombstones(deferred, this.#versions, versions);
     const rest = restOf(deferred.rest, found, limit);
     this.deferred = rest && { revision: deferred.revision, rest };
@@ -328,16 +328,22 @@ export class Keyspace {
    */
   *collectInSteps(limit = 500): Steps<boolean> {
     const { deferred, compactRevision } = this;
-    if (deferred !== null && deferred.revision > compactRevision)
-      return yield* this.deleteDeferredInSteps(limit);
-    const view = this.isOnDisk ? this.historyView() : null;
+    if (deferred === null) return yield* this.#collect(compactRevision, limit);
+    if (deferred.revision > compactRevision) yield* this.deleteDeferredInSteps(limit);
     // The collector must not get to entries that are written only later.
-    const until = deferred === null ? compactRevision : deferred.revision - 1;
-    const state = { ...(view ?? this.history), compactRevision: until };
-    const hasMore = yield* this.#collector.collect(state, limit);
-    view?.release();
-    if (hasMore || deferred === null) return hasMore;
-    return yield* this.deleteDeferredInSteps(limit, deferred.revision);
+    else if (!(yield* this.#collect(deferred.revision - 1, limit)))
+      yield* this.deleteDeferredInSteps(limit, deferred);
+    return !this.#versions.hasEnded;
+  }
+
+  /** It reads the maps as they are, also during a long command, so that it sees what it has deleted. */
+  *#collect(until: number, limit: number): Steps<boolean> {
+    const { old, changes } = this.#versions;
+    if (!this.isOnDisk) return yield* this.#collector.collect({ old, changes }, until, limit);
+    const views = { old: old.view(), changes: changes.view() };
+    const hasMore = yield* this.#collector.collect(views, until, limit);
+    releaseAll([views.old, views.changes]);
+    return hasMore;
   }
 
   /**

@@ -18,7 +18,7 @@ import {
   type TxnRequest,
 } from './requests.ts';
 import type { Steps } from './steps.ts';
-import { pairOf } from './values.ts';
+import { pairOf, takePairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
 /** The branch that a transaction takes, and those of its nested transactions. */
@@ -68,9 +68,14 @@ function* holds({ live, values }: Newest, comparison: Compare): Steps<boolean> {
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
     const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
-    for (const [, kv] of found) {
-      if (!compares(comparison, isOfValues ? yield* pairOf(values, kv) : kv)) return false;
-    }
+    const versions = found.map(([, kv]) => kv);
+    let isTrue = true;
+    const check = (kvs: readonly Version[]): void => {
+      isTrue &&= kvs.every((kv) => compares(comparison, kv));
+    };
+    if (isOfValues) yield* takePairs(values, versions, check);
+    else check(versions);
+    if (!isTrue) return false;
     if (found.length > 0) isEmpty = false;
     rest = restOf(rest, found, stepKeys);
   }

@@ -16,7 +16,7 @@ export const store: readonly Exhibit[] = [
     note: 'etcd lost deletions in this way until 3.4.34 and 3.5.16.',
     file: 'store/mvcc/collector.ts',
     find: 'from: this.#collectedUntil, to: compacted }',
-    replace: 'from: this.#collectedUntil, to: sortable(state.compactRevision + 1) }',
+    replace: 'from: this.#collectedUntil, to: sortable(until + 1) }',
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: the events of each revision lead from the state before to the state after',
@@ -120,7 +120,7 @@ export const store: readonly Exhibit[] = [
     title: 'a compaction deletes versions that the compacted revision still has',
     note: 'A range of this revision lacks the keys that the next one has changed.',
     file: 'store/mvcc/collector.ts',
-    find: 'const last = yield* read({ from, to: sortable(state.compactRevision + 1) });',
+    find: 'const last = yield* read({ from, to: sortable(until + 1) });',
     replace: 'const last = yield* read({ from, to: sortable(state.compactRevision + 2) });',
     caughtBy: {
       'stories of the store':

@@ -75,6 +75,22 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
   }
 });
 
+test('garbage collection goes on when a command has finished the deletion meanwhile', () => {
+  const [keyspace, direct] = drawPair(() => 0);
+  for (const each of [keyspace, direct]) each.compact(each.revision);
+  while (atOnce(direct.collectInSteps()));
+  const finish = (): void => {
+    while (atOnce(keyspace.deleteDeferredInSteps()));
+  };
+  atOnce(keyspace.collectInSteps());
+  const steps = keyspace.collectInSteps();
+  let step = steps.next();
+  for (finish(); !step.done; ) step = steps.next(step.value);
+  assert.equal(step.value, true);
+  while (atOnce(keyspace.collectInSteps()));
+  assert.equal(keyspace.bytes, direct.bytes);
+});
+
 test('at each step of a deferred deletion, views show the maps as they are at its end', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = createRandom(seed);

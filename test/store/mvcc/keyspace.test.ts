@@ -87,7 +87,7 @@ test('a compaction keeps a key that one transaction has deleted and put again', 
       () => {},
     );
     const state = isReplacedMeanwhile ? before : keyspace.historyView();
-    atOnce(collector.collect(state, 100));
+    atOnce(collector.collect(state, keyspace.compactRevision, 100));
     const { kvs } = keyspace.range(rangeOf('b', '', { revision }));
     assert.deepEqual(
       kvs.map(({ value }) => value),
@@ -112,7 +112,7 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
     ({ key, modRevision }) => dropped.push(`${key} at ${modRevision}`),
   );
   // A disk shows what was there before the first was dropped.
-  while (atOnce(collector.collect(keyspace.historyView(), 100)));
+  while (atOnce(collector.collect(keyspace.historyView(), keyspace.compactRevision, 100)));
   assert.deepEqual(dropped, [...new Set(dropped)]);
   assert.equal(keyspace.versions.old.count({ from: '', to: null }), 0);
 });

@@ -23,7 +23,7 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
     log,
   });
   machine.onChanged = () => hub.changed();
-  machine.onCompacted = () => {
+  machine.onGarbage = () => {
     setImmediate(() => {
       while (atOnce(machine.keyspace.collectInSteps()));
     });

@@ -6,11 +6,11 @@
  * long. Of a large one, the sort has only the key and the size.
  */
 
-import { keyValue } from '../../api/kv.ts';
+import { type KeyValue, keyValue } from '../../api/kv.ts';
 import { Scan, visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
 import type { Steps } from '../../mvcc/steps.ts';
-import { isPair } from '../../mvcc/values.ts';
+import { isPair, pairOf, withValue } from '../../mvcc/values.ts';
 import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';
 import type { ExternalSort } from './external-sort.ts';
 import { revisionKey, sizeOf } from './schema.ts';
@@ -33,8 +33,16 @@ export const known = (bytes: Uint8Array): LazyValue => ({
   },
 });
 
-/** In the sort, a pair is its revision, its key, one of these marks, and the encoded pair or its size. */
+/**
+ * In the sort, a pair is its revision, its key, one of these marks, and the encoded pair or its size. If its value is
+ * kept apart, the pair without the value follows the size.
+ */
 const marks = { copied: 'c', large: 'l' } as const;
+
+function encoded(kv: KeyValue): string {
+  const { buffer, byteOffset, length } = keyValue.encode(kv);
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
+}
 
 /** @param copiedBytes pairs up to this size are copied */
 export function* sortPairs(
@@ -44,11 +52,10 @@ export function* sortPairs(
 ): Steps<void> {
   yield* visitVersions(state, (kv) => {
     const [revision, key, { length }] = [sortable(kv.modRevision), delimited(kv.key), sizeOf(kv)];
-    if (length > copiedBytes || !isPair(kv))
-      return sort.add(revision, key, marks.large, sortable(length));
-    const { buffer, byteOffset } = keyValue.encode(kv);
-    const encoded = Buffer.from(buffer, byteOffset, length).toString('latin1');
-    return sort.add(revision, key, marks.copied, encoded);
+    if (isPair(kv) && length <= copiedBytes)
+      return sort.add(revision, key, marks.copied, encoded(kv));
+    const rest = isPair(kv) || copiedBytes === 0 ? '' : encoded(withValue(kv, ''));
+    return sort.add(revision, key, marks.large, sortable(length), rest);
   });
   yield* sort.finish();
 }
@@ -110,6 +117,7 @@ class SortedPair implements LazyValue {
   readonly length: number;
   readonly #state: HistoryState;
   readonly #copy: string | null;
+  readonly #withoutValue: string;
 
   constructor(state: HistoryState, text: string) {
     const [key, end] = delimitedKeyIn(text, 8);
@@ -118,11 +126,16 @@ class SortedPair implements LazyValue {
     this.key = key;
     this.#state = state;
     this.#copy = text[end] === marks.copied ? rest : null;
+    this.#withoutValue = this.#copy === null ? rest.slice(8) : '';
     this.length = this.#copy?.length ?? revisionOf(rest);
   }
 
   *read(): Steps<Uint8Array> {
     if (this.#copy !== null) return Buffer.from(this.#copy, 'latin1');
+    if (this.#withoutValue !== '') {
+      const version = withValue(keyValue.decode(Buffer.from(this.#withoutValue, 'latin1')), 0);
+      return keyValue.encode(yield* pairOf(this.#state.values, version));
+    }
     const kv = yield* versionAt(this.#state, this.key, this.revision);
     if (kv === undefined) throw new Error('a version that was found is gone');
     return keyValue.encode(kv);

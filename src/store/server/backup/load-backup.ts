@@ -72,7 +72,7 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
 
 /**
  * In the sort, an event is its key, its key in `changes`, and one of these marks. The encoded pair follows, or its
- * offset and length in the backup, and its outline.
+ * offset and length in the backup, and its version.
  */
 const marks = { deletion: 'd', copied: 'c', large: 'l' } as const;
 
@@ -98,7 +98,7 @@ const placeLength = 17;
  * The version of an encoded pair, if its value is kept apart; otherwise empty. With it, the keys can be written without
  * reading their values from all over the file.
  */
-function outlineOf(pair: Buffer): string {
+function encodedVersionOf(pair: Buffer): string {
   const kv = keyValue.decode(pair);
   if (kv.value.length < apartBytes) return '';
   const version = withValue(kv, kv.value.length);
@@ -161,7 +161,7 @@ class Loader {
       const rest = isDeletion
         ? marks.deletion
         : value.length > copiedBytes
-          ? marks.large + sortable(offset) + sortable(value.length) + outlineOf(value)
+          ? marks.large + sortable(offset) + sortable(value.length) + encodedVersionOf(value)
           : marks.copied + value.toString('latin1');
       atOnce(this.#events.add(delimited(key), changeKey(revision, position), rest));
       this.#counts.events++;
@@ -213,11 +213,11 @@ class Loader {
   /** A large value is left for `#largeValues`. */
   #versionOf(event: SortedEvent): Version {
     const { key, revision, rest } = event;
-    const [place, outline] = [rest.slice(0, placeLength), rest.slice(placeLength)];
-    if (rest[0] !== marks.large || outline === '') return this.#pairOf(event);
+    const [place, version] = [rest.slice(0, placeLength), rest.slice(placeLength)];
+    if (rest[0] !== marks.large || version === '') return this.#pairOf(event);
     atOnce(this.#values.add(sortable(revision), delimited(key), place));
     this.#counts.values++;
-    return newestFormat.decode(key, Buffer.from(outline, 'latin1'));
+    return newestFormat.decode(key, Buffer.from(version, 'latin1'));
   }
 
   *#largeValues(): Iterable<Stored> {

@@ -11,6 +11,8 @@ export interface KeyStorage {
   readonly maxResultBytes?: number | undefined;
   /** Called before each command, and before each step of a long one. */
   enter(): void;
+  /** Called after each command. */
+  leave(): void;
   /** Begins a command that must be applied in steps. Returns false for all other commands. */
   beginLong(keyspace: Keyspace, command: Uint8Array): boolean;
   /** Called between two steps. */

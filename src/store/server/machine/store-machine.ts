@@ -55,7 +55,7 @@ export class StoreMachine
   readonly #createKeyspace: () => Keyspace;
   #roster = new Roster();
   /** Called after a compaction or a deferred deletion, so that garbage collection can start. */
-  onCompacted: () => void = () => {};
+  onGarbage: () => void = () => {};
   /** Called after each write that was not refused, and after a snapshot was restored. */
   onChanged: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
@@ -164,7 +164,10 @@ export class StoreMachine
 
   #applyOne(disk: KeyStorage, write: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const isLong = disk.beginLong(this.#keyspace, write);
-    return isLong ? this.#applyLong(disk, write) : this.#applyShort(write);
+    if (isLong) return this.#applyLong(disk, write).finally(() => disk.leave());
+    const result = this.#applyShort(write);
+    disk.leave();
+    return result;
   }
 
   #applyShort(command: Uint8Array): Uint8Array {
@@ -232,7 +235,7 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
-        if (keyspace.deferred !== null) this.onCompacted();
+        if (keyspace.deferred !== null) this.onGarbage();
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {
@@ -243,13 +246,13 @@ export class StoreMachine
       case commandKinds.compact:
       case commandKinds.ownCompact:
         keyspace.compact(compactionRequest.decode(request).revision);
-        this.onCompacted();
+        this.onGarbage();
         return encodeResult(keyspace.revision, nothing);
       case commandKinds.finishRestore: {
         const end = restoreEnd.decode(request);
         if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
         this.#pendingRestore = undefined;
-        this.onCompacted();
+        this.onGarbage();
         return encodeResult(keyspace.revision, nothing);
       }
       case commandKinds.member: {
@@ -386,7 +389,7 @@ export class StoreMachine
         this.#keyspace = keyspace;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have finished its garbage collection.
-        this.onCompacted();
+        this.onGarbage();
         this.onChanged();
         this.onMembers();
       },

@@ -126,6 +126,7 @@ export class EngineVersions implements Versions, SharedEngine {
 
   /** The engine's keys of the values that these versions keep apart. */
   #valueKeysIn(loaded: Loaded, { keys, ranges }: Needs): Uint8Array[] {
+    // For a moment, the maps read from this load, which no command has entered yet.
     const entered = this.#loaded;
     this.#loaded = loaded;
     const versions = Array.from(keys, (key) => this.live.get(key));

@@ -27,17 +27,17 @@ export function keepCollecting(
   clock: Pick<Clock, 'every'>,
   reclaim?: () => Promise<void>,
 ): void {
-  machine.onCompacted = () => {
+  machine.onGarbage = () => {
     collectGarbage(machine)
       .then(reclaim)
       .catch((error: unknown) => failures.set(machine, error));
   };
   // Garbage collection may not have finished before the restart.
-  machine.onCompacted();
+  machine.onGarbage();
   clock.every(retryMs, () => {
     const failure = failures.get(machine);
     if (!failures.delete(machine)) return;
-    machine.onCompacted();
+    machine.onGarbage();
     throw failure;
   });
 }

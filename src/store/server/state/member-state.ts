@@ -256,12 +256,10 @@ export class MemberState implements KeyStorage, MachineFiles {
   async #deleteFor(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
     const outlines = commands.flatMap(commandsIn).map(outlineOf);
     await this.#room();
-    const isInTheWay = (): boolean =>
-      keyspace.deferred !== null && touches(outlines, keyspace.deferred.rest);
-    while (
-      isInTheWay() &&
-      (await stepByStep(keyspace.deleteDeferredInSteps(), () => this.pause()))
-    );
+    while (keyspace.deferred !== null && touches(outlines, keyspace.deferred.rest)) {
+      const hasWorked = await stepByStep(keyspace.deleteDeferredInSteps(), () => this.pause());
+      if (!hasWorked) return;
+    }
   }
 
   /**
@@ -371,6 +369,10 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   enter(): void {
     this.#prefetch.enter();
+  }
+
+  leave(): void {
+    this.#prefetch.leave();
   }
 
   beginLong(keyspace: Keyspace, command: Uint8Array): boolean {

@@ -22,6 +22,8 @@ export class Prefetch {
   #long: readonly Uint8Array[] = [];
   /** How many keys the short commands since the last long one have touched. */
   #touchedKeys = 0;
+  /** How many of the prepared commands are not applied yet. */
+  #waitingCommands = 0;
   readonly pause: () => Promise<void> | null = pauses();
 
   /**
@@ -36,6 +38,8 @@ export class Prefetch {
   /** Loads the keys that the next commands of the log read. Returns null if no wait is needed. */
   prepare(keyspace: Keyspace, logged: readonly Uint8Array[]): Promise<void> | null {
     const commands = logged.flatMap(commandsIn);
+    this.#waitingCommands = commands.length;
+    if (commands.length === 0) return null;
     const outlines = commands.map(outlineOf);
     const load = (counts: readonly number[]): Promise<void> | null => {
       this.#touchedKeys = 0;
@@ -99,6 +103,11 @@ export class Prefetch {
     if (requestTxn !== undefined || requestPut !== undefined) return true;
     this.release();
     return true;
+  }
+
+  /** Called after each command. Loaded versions would keep all that background work writes from then on. */
+  leave(): void {
+    if (--this.#waitingCommands === 0) this.release();
   }
 
   /** Forgets what is loaded. */

@@ -64,6 +64,9 @@ const maxLiveRevisions = 1000;
 /** The same limit for changes, because one revision may have millions. */
 const maxLiveChanges = 10_000;
 
+/** The same limit for the bytes of events that are read from the disk. */
+const maxLiveBytes = 4 * 1024 * 1024;
+
 /** How many events are compared with the watches at once. */
 const stepEvents = 1000;
 
@@ -150,7 +153,7 @@ export class WatchHub {
       const state = view ?? keyspace.history;
       if (isReplaced || revision - this.#seen > maxLiveRevisions || this.#isMuch(state)) {
         for (const watch of this.#live.all()) this.#lose(watch, this.#seen + 1);
-      } else this.#tell(state);
+      } else this.#tell(state, view === null ? Number.POSITIVE_INFINITY : maxLiveBytes);
       view?.release();
     }
     this.#seen = revision;
@@ -162,15 +165,21 @@ export class WatchHub {
     return !(count instanceof Promise) && count > maxLiveChanges;
   }
 
-  #tell(state: HistoryState): void {
+  #tell(state: HistoryState, maxBytes: number): void {
+    let leftBytes = maxBytes;
     for (let from: number | null = this.#seen + 1; from !== null; ) {
-      const read: History | null = this.#readAtOnce(state, from);
+      const read: History | null = this.#readAtOnce(
+        state,
+        from,
+        Math.min(leftBytes, this.#maxBytes),
+      );
       if (read === null) {
         for (const watch of this.#live.all()) this.#lose(watch, from);
         return;
       }
       const { revisions, next }: History = read;
       for (const { revision, events } of revisions) {
+        leftBytes -= bytesOfEvents(events);
         for (const [watch, seen] of atOnce(this.#concerned(this.#live, revision, events))) {
           if (watch.isFull(bytesOfEvents(seen))) this.#lose(watch, revision);
           else this.#send(watch, revision, seen);
@@ -181,11 +190,9 @@ export class WatchHub {
   }
 
   /** Null if that would have to wait for the disk, or take too much memory. */
-  #readAtOnce(state: HistoryState, from: number): History | null {
+  #readAtOnce(state: HistoryState, from: number, maxBytes: number): History | null {
     try {
-      return ifAtOnce(
-        readHistory(state, from, { wants: allEvents.wants, maxBytes: this.#maxBytes }),
-      );
+      return ifAtOnce(readHistory(state, from, { wants: allEvents.wants, maxBytes }));
     } catch (error) {
       if (error instanceof RevisionTooLarge) return null;
       throw error;

@@ -177,7 +177,7 @@ const compactionAt = (revision: number): Uint8Array =>
 /** A machine with many versions of a key, which deletes useless ones by itself. */
 function withVersions(): StoreMachine {
   const machine = new StoreMachine();
-  machine.onCompacted = () => void collectGarbage(machine);
+  machine.onGarbage = () => void collectGarbage(machine);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
   }
@@ -206,7 +206,7 @@ test('a member goes on with a compaction that had not ended when its snapshot wa
   const machine = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
   const other = new StoreMachine();
-  other.onCompacted = () => void collectGarbage(other);
+  other.onGarbage = () => void collectGarbage(other);
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);
   for (let turns = 0; turns < 100; turns++) await setImmediate();

@@ -18,6 +18,7 @@ import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import { atOnce, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { changesBetween } from '../../../../src/store/mvcc/tree-changes.ts';
 import { isPair } from '../../../../src/store/mvcc/values.ts';
+import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
@@ -327,6 +328,30 @@ test('only commands for its keys wait for a large deletion, also after a restart
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
   }
+});
+
+test('a long command during a compacted deletion leaves the size right', async () => {
+  const [state, machine] = await open(new MemoryDisk(), null, 0);
+  const { keyspace } = machine;
+  const puts = Array.from({ length: 50 }, (_, at) =>
+    commandOf(commandKinds.put, putRequest.encode(putOf(`k${at}`, 'v'))),
+  );
+  const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
+  await apply(machine, [allAreNew, ...puts, commandOf(commandKinds.delete, deletion)]);
+  await apply(machine, [commandOf(commandKinds.put, putRequest.encode(putOf('other')))]);
+  assert.throws(() => keyspace.versions.live.get('other'), /not loaded/, 'it would keep memtables');
+  keyspace.compact(keyspace.revision);
+  const collect = async (): Promise<void> => {
+    while (await stepByStep(keyspace.collectInSteps(20), () => null));
+  };
+  await keyspace.inSteps(
+    (function* () {
+      yield collect();
+    })(),
+    () => null,
+  );
+  assert.equal(keyspace.bytes, bytesOf({ key: 'other', value: '' }));
+  await state.close();
 });
 
 test('a snapshot of level 5, as its first version wrote it, opens in memory and on disk', async () => {

@@ -129,7 +129,7 @@ class Cluster {
       if (await state.reclaim(machine.keyspace)) member.replica?.snapshotSoon();
     };
     // It fails when the member stops.
-    machine.onCompacted = () =>
+    machine.onGarbage = () =>
       void collectGarbage(machine)
         .then(reclaim)
         .catch(() => {});

@@ -322,7 +322,8 @@ export class Keyspace {
   }
 
   /**
-   * Goes on with a deferred deletion, and then deletes some compacted versions: see `Collector`. Commands may be applied between the steps.
+   * Goes on with a deferred deletion, and then deletes some compacted versions: see `Collector`. Commands may be
+   * applied between the steps.
    *
    * @returns whether there are more
    */

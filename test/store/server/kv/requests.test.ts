@@ -338,6 +338,8 @@ test('a client that sends nothing more is told of events', async () => {
   assert.equal((await next()).created, true);
   await call('kv/put', { key: 'last', value: 'news' });
   assert.equal((await next()).events[0]?.kv?.value, 'news');
+  // The tests below leave the first member alone. It must have applied the put by then.
+  await call('kv/range', { key: 'last' }, 0);
 });
 
 test('without a leader, only the streams that require one end', async () => {

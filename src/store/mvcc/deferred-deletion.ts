@@ -2,179 +2,114 @@
  * Deleting a million keys from a disk takes many seconds, and all later commands would wait. So such a command only
  * notes its range and revision. The keys then leave `live` in the background, in their order.
  *
- * Until that has ended, views show the maps as they will be, and commands that touch the remaining keys wait.
+ * Until that has ended, views show the maps as they will be: see deferred-views.ts. A command reads the maps
+ * themselves, so the keys that it touches leave out of turn, before it is applied.
  */
 
-import { deleted, type HistoryState } from './history.ts';
+import { changeEntry, oldEntry, type Remaining } from './deferred-views.ts';
+import { deleted } from './history.ts';
+import { MemoryMap } from './memory-map.ts';
 import {
   type Entries,
   intersection,
   isEmpty,
   isIn,
   type KeyRange,
-  mayHaveMore,
-  type View,
+  restOf,
+  stepBytes,
 } from './ordered-map.ts';
-import {
-  bytesOf,
-  type ChangeRecord,
-  delimited,
-  delimitedKeyIn,
-  oldKey,
-  sortable,
-  type Version,
-  type Versions,
-} from './versions.ts';
+import type { Steps } from './steps.ts';
+import { bytesOf, type Version, type Versions } from './versions.ts';
 
-export interface DeferredDeletion {
+/** The names of rewritten keys are in memory and in snapshots. They may take this many bytes. */
+const maxRewrittenBytes = 8 * 1024 * 1024;
+
+const rewrittenBytesOf = (key: string): number => 100 + key.length;
+
+/** The versions that a step has removed from `live`, and the part of its range that remains. */
+export interface Taken {
+  readonly taken: readonly Version[];
+  readonly rest: KeyRange | null;
+}
+
+export class DeferredDeletion {
   readonly revision: number;
-  /** The deleted keys that are still in `live`. */
-  readonly rest: KeyRange;
-}
+  /** The deleted keys that are still in `live` are within this range. */
+  #rest: KeyRange;
+  /** The other keys of `live` in that range. They were put after the deletion. */
+  readonly #rewritten = new MemoryMap<true>();
+  #rewrittenBytes = 0;
+  /** For each step that waits for the disk, the keys that other steps have taken meanwhile. */
+  readonly #missed = new Set<Set<string>>();
 
-type Entry<Value> = Entries<Value>[number];
+  constructor(revision: number, range: KeyRange) {
+    this.revision = revision;
+    this.#rest = range;
+  }
 
-export const oldEntry = (version: Version): Entry<Version> => [
-  oldKey(version.key, version.modRevision),
-  version,
-];
+  get remaining(): Remaining {
+    return { revision: this.revision, rest: this.#rest, rewritten: this.#rewritten.view() };
+  }
 
-/** Only a scan could tell the position of the change in its revision, so its key takes that place. */
-const changeEntry = (revision: number, { key, modRevision }: Version): Entry<ChangeRecord> => [
-  sortable(revision) + key,
-  { key, replaced: modRevision, isDeletion: true },
-];
+  get isDone(): boolean {
+    return isEmpty(this.#rest);
+  }
 
-/** Records that these versions are deleted. Returns the size of their tombstones. */
-export function writeTombstones(
-  { revision }: DeferredDeletion,
-  { old, changes }: Versions,
-  versions: readonly Version[],
-): number {
-  const tombstones = versions.map(({ key }) => deleted(key, revision));
-  old.write(tombstones.map(oldEntry));
-  changes.write(versions.map((version) => changeEntry(revision, version)));
-  return tombstones.reduce((sum, tombstone) => sum + bytesOf(tombstone), 0);
-}
+  /** Whether commands must wait until it has passed some of the rewritten keys. */
+  get isOverrun(): boolean {
+    return this.#rewrittenBytes > maxRewrittenBytes;
+  }
 
-type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
+  /** A later command has created a key. */
+  noteCreated(key: string): void {
+    if (!isIn(this.#rest, key)) return;
+    this.#rewritten.set(key, true);
+    this.#rewrittenBytes += rewrittenBytesOf(key);
+  }
 
-/** The maps as they will be when the deletion is carried out. */
-export const viewsAfter = (deletion: DeferredDeletion, { live, old, changes }: Views): Views => ({
-  live: liveAfter(deletion, live),
-  old: oldAfter(deletion, live, old),
-  changes: changesAfter(deletion, live, changes),
-});
+  /** A later command has deleted a key. */
+  noteDeleted(key: string): void {
+    if (this.#rewritten.get(key) === undefined) return;
+    this.#rewritten.delete(key);
+    this.#rewrittenBytes -= rewrittenBytesOf(key);
+  }
 
-/** `live` without the remaining keys. */
-function liveAfter({ rest }: DeferredDeletion, live: View<Version>): View<Version> {
-  const sides = [
-    { from: '', to: rest.from },
-    ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
-  ];
-  return union(sides.map((side) => within(side, live)));
-}
+  /** Removes the first deleted keys of a range from `live`. Several calls may be under way. */
+  *take({ live }: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
+    const range = intersection(wanted, this.#rest);
+    if (isEmpty(range)) return { taken: [], rest: null };
+    const view = live.view();
+    const reading = view.read(range, limit, false, stepBytes);
+    const missed = new Set<string>();
+    this.#missed.add(missed);
+    // Steps are not resumed after a failure.
+    if (reading instanceof Promise) reading.catch(() => this.#missed.delete(missed));
+    const found = (yield reading) as Entries<Version>;
+    view.release?.();
+    this.#missed.delete(missed);
+    const taken = found
+      .map(([, version]) => version)
+      .filter(({ key, modRevision }) => modRevision < this.revision && !missed.has(key));
+    for (const others of this.#missed) for (const { key } of taken) others.add(key);
+    live.write(taken.map(({ key }) => [key, undefined]));
+    const rest = restOf(range, found, limit);
+    if (range.from <= this.#rest.from) this.#pass(rest?.from ?? range.to);
+    return { taken, rest };
+  }
 
-const within = <Value>(part: KeyRange, view: View<Value>): View<Value> => ({
-  read(range, ...limits) {
-    const both = intersection(range, part);
-    return isEmpty(both) ? [] : view.read(both, ...limits);
-  },
-  count(range) {
-    const both = intersection(range, part);
-    return isEmpty(both) ? 0 : view.count(both);
-  },
-});
+  /** No deleted key is left before `end`; with null, none at all. */
+  #pass(end: string | null): void {
+    const passed = this.#rewritten.read({ from: '', to: end }, Number.POSITIVE_INFINITY);
+    for (const [key] of passed) this.noteDeleted(key);
+    const after = end === null ? { from: '', to: '' } : { from: end, to: null };
+    this.#rest = intersection(this.#rest, after);
+  }
 
-/** `old` with the versions and tombstones of the remaining keys. It counts only ranges of whole keys. */
-function oldAfter(
-  { revision, rest }: DeferredDeletion,
-  live: View<Version>,
-  old: View<Version>,
-): View<Version> {
-  const keysOf = ({ from, to }: KeyRange): KeyRange => {
-    const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
-    const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
-    // A range may begin behind the last entry of its first key, and end within the entries of its last key.
-    return {
-      from: from > oldKey(first, revision) ? `${first}\0` : first,
-      to: last === null || to === delimited(last) ? last : `${last}\0`,
-    };
-  };
-  const entriesOf = (version: Version): Entries<Version> =>
-    [version, deleted(version.key, revision)].map(oldEntry);
-  return union([old, derived(within(rest, live), keysOf, 2, entriesOf)]);
-}
-
-/** `changes` with those of the remaining keys. */
-function changesAfter(
-  { revision, rest }: DeferredDeletion,
-  live: View<Version>,
-  changes: View<ChangeRecord>,
-): View<ChangeRecord> {
-  const [first, next] = [sortable(revision), sortable(revision + 1)];
-  const keysOf = ({ from, to }: KeyRange): KeyRange => ({
-    from: from.slice(first.length),
-    to: to === null || to === next ? null : to.slice(first.length),
-  });
-  const added = derived(within(rest, live), keysOf, 1, (kv) => [changeEntry(revision, kv)]);
-  return union([changes, within({ from: first, to: next }, added)]);
-}
-
-/**
- * A view whose entries follow from versions, in the same order.
- *
- * @param keysOf the keys that have entries in a range
- */
-function derived<Value>(
-  live: View<Version>,
-  keysOf: (range: KeyRange) => KeyRange,
-  entriesPerKey: number,
-  entriesOf: (version: Version) => Entries<Value>,
-): View<Value> {
-  return {
-    read: (range, limit, isReverse = false, maxBytes) =>
-      // The key at either end may have no entry in the range.
-      whenAll([live.read(keysOf(range), limit + 1, isReverse, maxBytes)], ([found = []]) => {
-        const entries = found
-          .flatMap(([, version]) =>
-            isReverse ? entriesOf(version).toReversed() : entriesOf(version),
-          )
-          .filter(([at]) => isIn(range, at));
-        return Object.assign(entries.slice(0, limit), { isCut: mayHaveMore(found, limit + 1) });
-      }),
-    count: (range) => whenAll([live.count(keysOf(range))], ([keys = 0]) => entriesPerKey * keys),
-  };
-}
-
-/** The entries of views that have no key in common. */
-function union<Value>(views: readonly View<Value>[]): View<Value> {
-  return {
-    read(range, limit, isReverse = false, maxBytes) {
-      const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
-      const reads = views.map((view) => view.read(range, limit, isReverse, maxBytes));
-      return whenAll(reads, (parts) => {
-        // Behind the last entry of a part that has more, the entries are not all known.
-        const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
-        const [end] = ends.sort(([a], [b]) => order(a, b));
-        const all = parts.flat().sort(([a], [b]) => order(a, b));
-        const known = end === undefined ? all : all.slice(0, all.indexOf(end) + 1);
-        return Object.assign(known.slice(0, limit), { isCut: end !== undefined });
-      });
-    },
-    count: (range) =>
-      whenAll(
-        views.map((view) => view.count(range)),
-        (counts) => counts.reduce((sum, count) => sum + count, 0),
-      ),
-  };
-}
-
-/** A promise only if one of the values is. */
-function whenAll<Value, Result>(
-  values: readonly (Value | Promise<Value>)[],
-  next: (values: readonly Value[]) => Result,
-): Result | Promise<Result> {
-  const isWaiting = values.some((value) => value instanceof Promise);
-  return isWaiting ? Promise.all(values).then(next) : next(values as readonly Value[]);
+  /** Records that these versions are deleted. Returns the size of their tombstones. */
+  writeTombstones({ old, changes }: Versions, versions: readonly Version[]): number {
+    const tombstones = versions.map(({ key }) => deleted(key, this.revision));
+    old.write(tombstones.map(oldEntry));
+    changes.write(versions.map((version) => changeEntry(this.revision, version)));
+    return tombstones.reduce((sum, tombstone) => sum + bytesOf(tombstone), 0);
+  }
 }

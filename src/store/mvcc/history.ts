@@ -1,6 +1,6 @@
 /** Reads the events of the keyspace, revision by revision, for watches. */
 
-import { type Entries, mayHaveMore, stepBytes, type View } from './ordered-map.ts';
+import { type Entries, mayHaveMore, oneKey, stepBytes, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { pairOf } from './values.ts';
@@ -201,7 +201,7 @@ export function* versionAt(
 
 export function* valueAt(view: View<Version>, key: string): Steps<Version | undefined> {
   if (view.get !== undefined) return view.get(key);
-  const [found] = (yield view.read({ from: key, to: `${key}\0` }, 1)) as Entries<Version>;
+  const [found] = (yield view.read(oneKey(key), 1)) as Entries<Version>;
   return found?.[1];
 }
 

@@ -6,12 +6,8 @@
  */
 
 import { Collector } from './collector.ts';
-import {
-  type DeferredDeletion,
-  oldEntry,
-  viewsAfter,
-  writeTombstones,
-} from './deferred-deletion.ts';
+import { DeferredDeletion } from './deferred-deletion.ts';
+import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
@@ -188,7 +184,9 @@ export class Keyspace {
     if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
     const [state, changes] = [this.#storedView(), this.#versions.changes.view()];
     const stored = { ...state, changes, release: () => releaseAll([state, changes]) };
-    return this.deferred === null ? stored : { ...stored, ...viewsAfter(this.deferred, stored) };
+    return this.deferred === null
+      ? stored
+      : { ...stored, ...viewsAfter(this.deferred.remaining, stored) };
   }
 
   /** @throws RefusedRequest */
@@ -253,7 +251,7 @@ export class Keyspace {
     if (count > 0) {
       yield* this.leases.detach(range);
       this.#changes = count;
-      this.deferred = { revision: this.#revision + 1, rest: range };
+      this.deferred = new DeferredDeletion(this.#revision + 1, range);
     }
     return { deleted: count, prevKvs: [], revision: this.#now().revision };
   }
@@ -261,30 +259,33 @@ export class Keyspace {
   /**
    * Carries out a part of the deferred deletion. Commands may be applied between the steps.
    *
-   * @param compacted a deletion that is compacted, and before which all garbage is collected
-   * @returns false if there is nothing to do
+   * @param isCollected whether it is compacted, and all garbage before it is collected
+   * @returns the part of the range that remains, or null
    */
-  *deleteDeferredInSteps(limit: number = stepKeys, compacted?: DeferredDeletion): Steps<boolean> {
-    const { deferred } = this;
-    if (deferred === null) return false;
-    const live = this.#versions.live.view();
-    const found = (yield live.read(deferred.rest, limit, false, stepBytes)) as Entries<Version>;
-    live.release?.();
-    if (this.#versions.hasEnded) return false;
-    // Another caller may have been faster.
-    if (this.deferred !== deferred) return true;
-    const { live: newest, old } = this.#versions;
-    const versions = found.map(([, version]) => version);
-    newest.write(found.map(([key]) => [key, undefined]));
+  *deleteDeferredInSteps(
+    limit: number = stepKeys,
+    range: KeyRange = everything,
+    isCollected = false,
+  ): Steps<KeyRange | null> {
+    const { deferred, versions } = this;
+    if (deferred === null) return null;
+    const { taken, rest } = yield* deferred.take(versions, range, limit);
+    if (versions.hasEnded) return null;
     // What is compacted already need not be written first. But the compacted revision itself can still be watched.
-    const keepsVersions = deferred.revision !== compacted?.revision;
-    if (keepsVersions) old.write(versions.map(oldEntry));
-    else for (const version of versions) this.#collector.forget(version);
-    if (keepsVersions || deferred.revision === this.#compactRevision)
-      this.#bytes += writeTombstones(deferred, this.#versions, versions);
-    const rest = restOf(deferred.rest, found, limit);
-    this.deferred = rest && { revision: deferred.revision, rest };
-    return true;
+    if (isCollected) for (const version of taken) this.#collector.forget(version);
+    else versions.old.write(taken.map(oldEntry));
+    if (!isCollected || deferred.revision === this.#compactRevision)
+      this.#bytes += deferred.writeTombstones(versions, taken);
+    if (this.deferred?.isDone) this.deferred = null;
+    return rest;
+  }
+
+  /** Carries out as much of the deferred deletion as the commands need that touch these ranges. */
+  *makeWayInSteps(ranges: readonly KeyRange[]): Steps<void> {
+    while (this.deferred?.isOverrun && (yield* this.deleteDeferredInSteps()) !== null);
+    for (let rest of ranges as (KeyRange | null)[]) {
+      while (rest !== null) rest = yield* this.deleteDeferredInSteps(stepKeys, rest);
+    }
   }
 
   /** @throws RefusedRequest, and then nothing has changed */
@@ -333,7 +334,7 @@ export class Keyspace {
     if (deferred.revision > compactRevision) yield* this.deleteDeferredInSteps(limit);
     // The collector must not get to entries that are written only later.
     else if (!(yield* this.#collect(deferred.revision - 1, limit)))
-      yield* this.deleteDeferredInSteps(limit, deferred);
+      yield* this.deleteDeferredInSteps(limit, everything, this.deferred === deferred);
     return !this.#versions.hasEnded;
   }
 
@@ -413,6 +414,7 @@ export class Keyspace {
       this.#bytes -= bytesOf(deleted(key, revision));
       this.#versions.old.write([[oldKey(key, revision), undefined]]);
     }
+    if (before === undefined) this.deferred?.noteCreated(key);
     this.#bytes += bytesOf(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
     this.#versions.live.set(key, this.#stored(after));
@@ -477,6 +479,7 @@ export class Keyspace {
     const revision = this.#revision + 1;
     this.#record(key, before, true);
     this.leases.move(key, before.lease, 0n);
+    this.deferred?.noteDeleted(key);
     const mark = deleted(key, revision);
     this.#bytes += bytesOf(mark);
     if (this.#puts.has(key)) this.#puts.set(key, true);

@@ -1,6 +1,6 @@
 /** Computes the keys and ranges that commands will read, so that they can be loaded from disk first. */
 
-import { intersection, isEmpty, isIn, type KeyRange, type Needs } from './ordered-map.ts';
+import { type KeyRange, type Needs, oneKey } from './ordered-map.ts';
 import { hasFilter, readsValues } from './ranges.ts';
 import {
   type Compare,
@@ -43,13 +43,10 @@ interface Found extends Needs {
   readonly ranges: KeyRange[];
 }
 
-/** Whether these operations read or write a key of a range. */
-export function touches(operations: readonly Touched[], range: KeyRange): boolean {
+/** All that these operations read or write. */
+export function touchedBy(operations: readonly Touched[]): KeyRange[] {
   const { keys, ranges } = needsOf(operations, []).live;
-  return (
-    [...keys].some((key) => isIn(range, key)) ||
-    ranges.some((other) => !isEmpty(intersection(range, other)))
-  );
+  return [...Array.from(keys, oneKey), ...ranges];
 }
 
 /**

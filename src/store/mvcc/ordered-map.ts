@@ -11,6 +11,8 @@ export interface KeyRange {
 
 export const everything: KeyRange = { from: '', to: null };
 
+export const oneKey = (key: string): KeyRange => ({ from: key, to: `${key}\0` });
+
 export const isEmpty = ({ from, to }: KeyRange): boolean => to !== null && from >= to;
 
 export const intersection = (one: KeyRange, other: KeyRange): KeyRange => ({

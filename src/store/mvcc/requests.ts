@@ -1,6 +1,6 @@
 /** The requests to a keyspace, and its answers. Keys and values are byte strings: see ordered-map.ts. */
 
-import type { KeyRange } from './ordered-map.ts';
+import { type KeyRange, oneKey } from './ordered-map.ts';
 
 export interface KeyValue {
   readonly key: string;
@@ -163,6 +163,6 @@ export class RefusedRequest extends Error {
 
 /** The keys that a request means; see `Keys`. */
 export function rangeOf({ key, rangeEnd }: Keys): KeyRange {
-  if (rangeEnd === '') return { from: key, to: `${key}\0` };
+  if (rangeEnd === '') return oneKey(key);
   return { from: key, to: rangeEnd === '\0' ? null : rangeEnd };
 }

@@ -6,7 +6,7 @@
  * no values. The price is one more lookup for each value that is read.
  */
 
-import { type Entries, firstStepBytes, stepBytes, type View } from './ordered-map.ts';
+import { type Entries, firstStepBytes, oneKey, stepBytes, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { bytesOf, type Version, valueKey } from './versions.ts';
@@ -30,7 +30,7 @@ export function findPair(values: View<string>, version: Version): KeyValue | Pro
   if (isPair(version)) return version;
   const key = valueKey(version);
   if (values.get !== undefined) return paired(version, values.get(key));
-  const found = values.read({ from: key, to: `${key}\0` }, 1);
+  const found = values.read(oneKey(key), 1);
   const first = (entries: Entries<string>): KeyValue => paired(version, entries[0]?.[1]);
   return found instanceof Promise ? found.then(first) : first(found);
 }

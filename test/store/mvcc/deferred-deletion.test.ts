@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
+import { DeferredDeletion } from '../../../src/store/mvcc/deferred-deletion.ts';
 import { readHistory } from '../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import {
   type Entries,
   everything,
   type KeyRange,
+  oneKey,
   restOf,
   type View,
 } from '../../../src/store/mvcc/ordered-map.ts';
@@ -47,8 +49,21 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
   }
   atOnce(direct.deleteInSteps({ key: rest.from, rangeEnd: rest.to ?? '\0', prevKv: false }));
   keyspace.restore(direct.revision, 0);
-  keyspace.deferred = { revision: direct.revision, rest };
+  keyspace.deferred = new DeferredDeletion(direct.revision, rest);
   return [keyspace, direct];
+}
+
+/** Applies the same few puts and deletions to both. */
+function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: Keyspace): void {
+  for (let left = draw(4); left > 0; left--) {
+    const key = keys[draw(keys.length)] as string;
+    const put = draw(4) > 0 ? putOf(key, 'w'.repeat(draw(2000)), { prevKv: true }) : null;
+    atOnce(keyspace.makeWayInSteps([oneKey(key)]));
+    const [found, expected] = [keyspace, direct].map((each) =>
+      put ? each.put(put) : atOnce(each.deleteInSteps({ key, rangeEnd: '', prevKv: true })),
+    );
+    assert.deepEqual(found, expected);
+  }
 }
 
 test('a compaction during a deferred deletion leaves what it leaves after a direct one', () => {
@@ -57,14 +72,14 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
     const draw = (below: number): number => nextInteger(random, 0, below);
     const [keyspace, direct] = drawPair(draw);
     atOnce(keyspace.deleteDeferredInSteps(1));
-    const revision = direct.revision + 1 - draw(4);
-    for (const each of [keyspace, direct]) {
-      if (revision > each.revision) each.restore(revision, 0);
-      each.compact(revision);
-    }
+    writeSome(draw, keyspace, direct);
+    const revision = direct.revision - draw(4);
+    for (const each of [keyspace, direct]) each.compact(revision);
     const all = rangeOf('\0', '\0', { revision });
-    while (atOnce(keyspace.collectInSteps(1 + draw(3))))
+    while (atOnce(keyspace.collectInSteps(1 + draw(3)))) {
+      if (draw(3) === 0) writeSome(draw, keyspace, direct);
       assert.deepEqual(atOnce(readRange(keyspace.view(), all)), direct.range(all), `seed ${seed}`);
+    }
     while (atOnce(direct.collectInSteps()));
     const [found, expected] = [keyspace, direct].map(({ bytes, versions }) => [
       bytes,
@@ -91,30 +106,66 @@ test('garbage collection goes on when a command has finished the deletion meanwh
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
-test('at each step of a deferred deletion, views show the maps as they are at its end', () => {
-  for (let seed = 1; seed <= 60; seed++) {
+test('steps that wait side by side take each key once, and leave a key that was put again', () => {
+  const [keyspace, direct] = drawPair(() => 0);
+  const waiting = keyspace.deleteDeferredInSteps();
+  const { value } = waiting.next();
+  atOnce(keyspace.makeWayInSteps([oneKey('\0')]));
+  for (const each of [keyspace, direct]) each.put(putOf('\0', 'again'));
+  assert.equal(waiting.next(value).done, true);
+  assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
+  assert.equal(keyspace.bytes, direct.bytes);
+});
+
+test('many rewritten keys are skipped by reads, and make commands wait for the deletion', () => {
+  const keyspace = new Keyspace();
+  for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
+  keyspace.restore(5, 0);
+  const deferred = new DeferredDeletion(5, everything);
+  keyspace.deferred = deferred;
+  for (let at = 0; !deferred.isOverrun; at++) keyspace.put(putOf(`b${at}`.padEnd(4000)));
+  const { changes } = keyspace.historyView();
+  for (const isReverse of [false, true]) {
+    const found = changes.read({ from: sortable(5), to: sortable(6) }, 3, isReverse);
+    const names = (found as Entries<{ key: string }>).map(([, { key }]) => key);
+    assert.equal(names.join(''), isReverse ? 'zya' : 'ayz');
+  }
+  atOnce(keyspace.makeWayInSteps([]));
+  assert.deepEqual([deferred.isOverrun, deferred.isDone], [false, false]);
+});
+
+test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {
+  /** The two forms of a deletion give their changes other positions within the revision. */
+  const valuesOf = (entries: readonly unknown[]): unknown[] =>
+    (entries as Entries<unknown>).map(([, value]) => value);
+  for (let seed = 1; seed <= 100; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
     const [keyspace, direct] = drawPair(draw);
     const { revision } = direct;
-    const states = [keyspace.historyView()];
-    while (atOnce(keyspace.deleteDeferredInSteps(1 + draw(3)))) states.push(keyspace.historyView());
+    const states = [];
+    do {
+      writeSome(draw, keyspace, direct);
+      states.push([keyspace.historyView(), direct.historyView()] as const);
+    } while (atOnce(keyspace.deleteDeferredInSteps(1 + draw(3))));
+    assert.equal(keyspace.deferred, null);
     assert.equal(keyspace.bytes, direct.bytes);
-    for (const state of states) {
-      assert.deepEqual(atOnce(readHistory(state, 1)), atOnce(readHistory(direct.history, 1)));
+    for (const [state, expected] of states) {
+      assert.deepEqual(atOnce(readHistory(state, 1)), atOnce(readHistory(expected, 1)));
       const ranges = {
         live: drawRange(draw),
         old: oldRange(drawRange(draw)),
         changes: { from: sortable(revision - draw(3)), to: null },
       };
       for (const name of ['live', 'old', 'changes'] as const) {
-        const [view, end] = [state[name], keyspace.versions[name]];
         for (const range of [ranges[name], everything]) {
           const limit = 1 + draw(4);
-          assert.deepEqual(paged(view, range, limit), end.read(range, 1000), `${name}, ${seed}`);
-          const last = view.read(range, limit, true) as Entries<unknown>;
-          assert.deepEqual([...last], end.read(range, limit, true));
-          assert.equal(view.count(range), end.count(range));
+          const [found, wanted] = [state[name], expected[name]].map((view) => [
+            valuesOf(paged(view, range, limit)),
+            valuesOf(view.read(range, limit, true) as Entries<unknown>),
+            view.count(range),
+          ]);
+          assert.deepEqual(found, wanted, `${name}, ${seed}`);
         }
       }
     }

@@ -8,7 +8,7 @@ import type {
   ListRow,
 } from '../../api/browsing.ts';
 import { afterPrefix } from '../../api/prefix.ts';
-import type { KeyRange } from '../../mvcc/ordered-map.ts';
+import { type KeyRange, oneKey } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { findPair } from '../../mvcc/values.ts';
@@ -77,7 +77,7 @@ export async function listVersions(
   { live, old, values, compactRevision }: RangeState,
   key: string,
 ): Promise<Omit<HistoryResponse, 'header'>> {
-  const range = { from: key, to: `${key}\0` };
+  const range = oneKey(key);
   const earlier = new PairCursor(old, oldRange(range), sharedPauses(), true);
   const versions: Excerpt[] = [];
   let kv = (await live.read(range, 1))[0]?.[1] ?? (await earlier.next());

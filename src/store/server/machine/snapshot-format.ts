@@ -5,7 +5,8 @@
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
-import type { DeferredDeletion } from '../../mvcc/deferred-deletion.ts';
+import { DeferredDeletion } from '../../mvcc/deferred-deletion.ts';
+import type { Remaining } from '../../mvcc/deferred-views.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import {
@@ -30,7 +31,16 @@ const partBytes = 128 * 1024;
 const partEntries = 1000;
 
 /** The tags of entries. `kept` holds the size of the versions, if they are stored outside the snapshot. */
-const tags = { live: 1, old: 2, changes: 3, lease: 4, leaseTerm: 5, kept: 6, deferred: 7 } as const;
+const tags = {
+  live: 1,
+  old: 2,
+  changes: 3,
+  lease: 4,
+  leaseTerm: 5,
+  kept: 6,
+  deferred: 7,
+  rewritten: 8,
+} as const;
 
 /** The flags of a change, combined into one number. */
 const marks = { isDeletion: 1, hasHidden: 2 } as const;
@@ -50,8 +60,8 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
     size.varint(tags.kept);
     // Earlier releases could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
-    if (keyspace.deferred !== null) writeDeferred(size, keyspace.deferred);
-    return [header, ...leases, size.finish()];
+    const deferred = keyspace.deferred === null ? [] : deferredParts(keyspace.deferred.remaining);
+    return [header, ...leases, size.finish(), ...deferred];
   }
   const live = versions.live.view();
   const old = versions.old.view();
@@ -90,11 +100,17 @@ export function leaseParts(leases: Iterable<Pick<Lease, 'id' | 'ttl'>>): Iterabl
   });
 }
 
-function writeDeferred(writer: Writer, { revision, rest }: DeferredDeletion): void {
-  writer.varint(tags.deferred);
-  writer.varint(revision);
-  writer.byteString(rest.from);
-  writer.byteString(rest.to ?? '');
+function* deferredParts({ revision, rest, rewritten }: Remaining): Iterable<Uint8Array> {
+  const first = new Writer();
+  first.varint(tags.deferred);
+  first.varint(revision);
+  first.byteString(rest.from);
+  first.byteString(rest.to ?? '');
+  yield first.finish();
+  yield* encoded(entriesOf(rewritten), (writer, [key]) => {
+    writer.varint(tags.rewritten);
+    writer.byteString(key);
+  });
 }
 
 function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
@@ -219,8 +235,12 @@ export class SnapshotReader {
       }
       case tags.deferred: {
         const [revision, from, to] = [number(reader), text(reader), text(reader)];
-        this.#keyspace.deferred = { revision, rest: { from, to: to || null } };
+        this.#keyspace.deferred = new DeferredDeletion(revision, { from, to: to || null });
         return;
+      }
+      case tags.rewritten: {
+        const key = text(reader);
+        return this.#keyspace.deferred?.noteCreated(key);
       }
       default:
         throw new Error(`a snapshot has the unknown entry ${tag}`);

@@ -10,7 +10,7 @@
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
-import { touches } from '../../mvcc/needs.ts';
+import { touchedBy } from '../../mvcc/needs.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { commandsIn } from '../machine/batch.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
@@ -247,19 +247,15 @@ export class MemberState implements KeyStorage, MachineFiles {
       if (!this.#move(keyspace, this.#memory))
         return this.#slowDown(keyspace, this.#memory, commands);
     }
-    const waiting = keyspace.deferred === null ? this.#room() : this.#deleteFor(keyspace, commands);
+    const waiting = keyspace.deferred === null ? this.#room() : this.#makeWay(keyspace, commands);
     if (waiting === null) return this.#prefetch.prepare(keyspace, commands);
     return waiting.then(() => this.#prefetch.prepare(keyspace, commands) ?? undefined);
   }
 
-  /** Goes on with the deferred deletion until these commands touch none of its remaining keys. */
-  async #deleteFor(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
-    const outlines = commands.flatMap(commandsIn).map(outlineOf);
+  async #makeWay(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
+    const touched = touchedBy(commands.flatMap(commandsIn).map(outlineOf));
     await this.#room();
-    while (keyspace.deferred !== null && touches(outlines, keyspace.deferred.rest)) {
-      const hasWorked = await stepByStep(keyspace.deleteDeferredInSteps(), () => this.pause());
-      if (!hasWorked) return;
-    }
+    await stepByStep(keyspace.makeWayInSteps(touched), () => this.pause());
   }
 
   /**

@@ -58,7 +58,15 @@ interface Saved {
 }
 
 /** What has happened in all runs. */
-const seen = { moves: 0, returns: 0, deferred: 0, snapshots: 0, restarts: 0, valuesApart: 0 };
+const seen = {
+  moves: 0,
+  returns: 0,
+  deferred: 0,
+  rewritten: 0,
+  snapshots: 0,
+  restarts: 0,
+  valuesApart: 0,
+};
 
 /** @param memoryBytes a larger store moves to the disk while it runs */
 async function open(
@@ -112,6 +120,7 @@ async function run(seed: number, steps: number): Promise<void> {
     }
     if (machine.keyspace.deferred !== null) {
       seen.deferred++;
+      seen.rewritten += machine.keyspace.deferred.remaining.rewritten.count(everything);
       event %= 5;
     }
     if (event === 0) {
@@ -304,7 +313,7 @@ test('changes from before a snapshot of the leader are not written over it', asy
   await later.close();
 });
 
-test('only commands for its keys wait for a large deletion, also after a restart', async () => {
+test('commands do not wait for a large deletion, also for its keys and after a restart', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk, null, 0);
   const put = (key: string, lease = 0n): Uint8Array =>
@@ -312,11 +321,12 @@ test('only commands for its keys wait for a large deletion, also after a restart
   const grant = commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 }));
   const puts = Array.from({ length: 2000 }, (_, at) => put(`k${1000 + at}`, at % 9 ? 0n : 7n));
   const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
-  const log = [allAreNew, grant, ...puts, commandOf(commandKinds.delete, deletion), put('other')];
+  const log = [allAreNew, grant, ...puts, commandOf(commandKinds.delete, deletion)];
+  log.push(put('other'), put('k1200'), put('k1200a', 7n));
   const inMemory = new StoreMachine();
   for (const command of log) inMemory.apply(command);
   for (let at = 0; at < log.length; at += 50) await apply(machine, log.slice(at, at + 50));
-  assert.deepEqual(machine.keyspace.deferred?.rest, { from: 'k', to: 'l' });
+  assert.deepEqual(machine.keyspace.deferred?.remaining.rest, { from: 'k', to: 'l' });
   const saved = { disk, state: machine.snapshot(), files: await state.save(), applied: 0 } as Saved;
   await state.close();
   inMemory.apply(put('k1600'));
@@ -324,7 +334,7 @@ test('only commands for its keys wait for a large deletion, also after a restart
   for (const memoryBytes of [0, 1e9]) {
     const [later, restored] = await open(disk.copy(), saved, memoryBytes);
     await apply(restored, [put('k1600')]);
-    assert.equal(restored.keyspace.deferred?.rest.from, memoryBytes ? undefined : 'k1999\0');
+    assert.equal(restored.keyspace.deferred?.remaining.rest.from, memoryBytes ? undefined : 'k');
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
   }

@@ -1,0 +1,197 @@
+/** Views that show the maps as they will be when a deferred deletion is carried out. */
+
+import { deleted, type HistoryState } from './history.ts';
+import {
+  type Entries,
+  intersection,
+  isEmpty,
+  isIn,
+  type KeyRange,
+  mayHaveMore,
+  type OrderedMap,
+  oneKey,
+  type View,
+} from './ordered-map.ts';
+import {
+  type ChangeRecord,
+  delimited,
+  delimitedKeyIn,
+  oldKey,
+  sortable,
+  type Version,
+} from './versions.ts';
+
+/** A deferred deletion at one moment: see `DeferredDeletion`. */
+export interface Remaining {
+  readonly revision: number;
+  readonly rest: KeyRange;
+  readonly rewritten: Pick<OrderedMap<true>, 'read' | 'count'>;
+}
+
+type Entry<Value> = Entries<Value>[number];
+
+export const oldEntry = (version: Version): Entry<Version> => [
+  oldKey(version.key, version.modRevision),
+  version,
+];
+
+/** Only a scan could tell the position of the change in its revision, so its key takes that place. */
+export const changeEntry = (
+  revision: number,
+  { key, modRevision }: Version,
+): Entry<ChangeRecord> => [
+  sortable(revision) + key,
+  { key, replaced: modRevision, isDeletion: true },
+];
+
+export type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
+
+export function viewsAfter(remaining: Remaining, { live, old, changes }: Views): Views {
+  const gone = within(remaining.rest, deletedIn(remaining, live));
+  return {
+    live: liveAfter(remaining, live),
+    old: oldAfter(remaining.revision, gone, old),
+    changes: changesAfter(remaining.revision, gone, changes),
+  };
+}
+
+/** The keys on both sides of the deletion, and those within it that were put again. */
+function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Version> {
+  const sides = [
+    { from: '', to: rest.from },
+    ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
+  ];
+  const between: View<Version> = {
+    read: (range, limit, isReverse) =>
+      whenAll(
+        rewritten.read(range, limit, isReverse).map(([key]) => live.read(oneKey(key), 1)),
+        (found) => found.flat(),
+      ),
+    count: rewritten.count,
+  };
+  return union([...sides.map((side) => within(side, live)), between]);
+}
+
+/** The most rewritten keys that one read passes over. */
+const skippedKeys = 500;
+
+/** The versions in `live` that are older than the deletion. Only for ranges within it. */
+function deletedIn({ revision, rewritten }: Remaining, live: View<Version>): View<Version> {
+  return {
+    read(range, limit, isReverse = false, maxBytes) {
+      const wanted = limit + Math.min(skippedKeys, rewritten.count(range));
+      const older: Entry<Version>[] = [];
+      const readOn = (part: KeyRange): Entries<Version> | Promise<Entries<Version>> =>
+        whenAll([live.read(part, wanted, isReverse, maxBytes)], ([found = []]) => {
+          for (const entry of found) if (entry[1].modRevision < revision) older.push(entry);
+          const last = mayHaveMore(found, wanted) ? found.at(-1)?.[0] : undefined;
+          // The first key may have no entry for `derived`, so a read is cut after two at the earliest.
+          if (last === undefined || older.length >= (found.isCut ? 2 : limit))
+            return Object.assign(older.slice(0, limit), { isCut: last !== undefined });
+          return readOn(isReverse ? { ...part, to: last } : { ...part, from: `${last}\0` });
+        });
+      return readOn(range);
+    },
+    count: (range) => whenAll([live.count(range)], ([keys = 0]) => keys - rewritten.count(range)),
+  };
+}
+
+const within = <Value>(part: KeyRange, view: View<Value>): View<Value> => ({
+  read(range, ...limits) {
+    const both = intersection(range, part);
+    return isEmpty(both) ? [] : view.read(both, ...limits);
+  },
+  count(range) {
+    const both = intersection(range, part);
+    return isEmpty(both) ? 0 : view.count(both);
+  },
+});
+
+/** `old` with the versions and tombstones of the remaining keys. It counts only ranges of whole keys. */
+function oldAfter(revision: number, gone: View<Version>, old: View<Version>): View<Version> {
+  const keysOf = ({ from, to }: KeyRange): KeyRange => {
+    const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
+    const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
+    // A range may begin behind the last entry of its first key, and end within the entries of its last key.
+    return {
+      from: from > oldKey(first, revision) ? `${first}\0` : first,
+      to: last === null || to === delimited(last) ? last : `${last}\0`,
+    };
+  };
+  const entriesOf = (version: Version): Entries<Version> =>
+    [version, deleted(version.key, revision)].map(oldEntry);
+  return union([old, derived(gone, keysOf, 2, entriesOf)]);
+}
+
+/** `changes` with those of the remaining keys. */
+function changesAfter(
+  revision: number,
+  gone: View<Version>,
+  changes: View<ChangeRecord>,
+): View<ChangeRecord> {
+  const [first, next] = [sortable(revision), sortable(revision + 1)];
+  const keysOf = ({ from, to }: KeyRange): KeyRange => ({
+    from: from.slice(first.length),
+    to: to === null || to === next ? null : to.slice(first.length),
+  });
+  const added = derived(gone, keysOf, 1, (kv) => [changeEntry(revision, kv)]);
+  return union([changes, within({ from: first, to: next }, added)]);
+}
+
+/**
+ * A view whose entries follow from versions, in the same order.
+ *
+ * @param keysOf the keys that have entries in a range
+ */
+function derived<Value>(
+  live: View<Version>,
+  keysOf: (range: KeyRange) => KeyRange,
+  entriesPerKey: number,
+  entriesOf: (version: Version) => Entries<Value>,
+): View<Value> {
+  return {
+    read: (range, limit, isReverse = false, maxBytes) =>
+      // The key at either end may have no entry in the range.
+      whenAll([live.read(keysOf(range), limit + 1, isReverse, maxBytes)], ([found = []]) => {
+        const entries = found
+          .flatMap(([, version]) =>
+            isReverse ? entriesOf(version).toReversed() : entriesOf(version),
+          )
+          .filter(([at]) => isIn(range, at));
+        return Object.assign(entries.slice(0, limit), { isCut: mayHaveMore(found, limit + 1) });
+      }),
+    count: (range) => whenAll([live.count(keysOf(range))], ([keys = 0]) => entriesPerKey * keys),
+  };
+}
+
+/** The entries of views that have no key in common. */
+function union<Value>(views: readonly View<Value>[]): View<Value> {
+  return {
+    read(range, limit, isReverse = false, maxBytes) {
+      const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
+      const reads = views.map((view) => view.read(range, limit, isReverse, maxBytes));
+      return whenAll(reads, (parts) => {
+        // Behind the last entry of a part that has more, the entries are not all known.
+        const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
+        const [end] = ends.sort(([a], [b]) => order(a, b));
+        const all = parts.flat().sort(([a], [b]) => order(a, b));
+        const known = end === undefined ? all : all.slice(0, all.indexOf(end) + 1);
+        return Object.assign(known.slice(0, limit), { isCut: end !== undefined });
+      });
+    },
+    count: (range) =>
+      whenAll(
+        views.map((view) => view.count(range)),
+        (counts) => counts.reduce((sum, count) => sum + count, 0),
+      ),
+  };
+}
+
+/** A promise only if one of the values is. */
+function whenAll<Value, Result>(
+  values: readonly (Value | Promise<Value>)[],
+  next: (values: readonly Value[]) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  const isWaiting = values.some((value) => value instanceof Promise);
+  return isWaiting ? Promise.all(values).then(next) : next(values as readonly Value[]);
+}

@@ -75,10 +75,10 @@ export class DeferredDeletion {
   }
 
   /** Removes the first deleted keys of a range from `live`. Several calls may be under way. */
-  *take({ live }: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
+  *take(versions: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
     const range = intersection(wanted, this.#rest);
     if (isEmpty(range)) return { taken: [], rest: null };
-    const view = live.view();
+    const view = versions.live.view();
     const reading = view.read(range, limit, false, stepBytes);
     const missed = new Set<string>();
     this.#missed.add(missed);
@@ -87,11 +87,13 @@ export class DeferredDeletion {
     const found = (yield reading) as Entries<Version>;
     view.release?.();
     this.#missed.delete(missed);
+    if (versions.hasEnded) return { taken: [], rest: null };
     const taken = found
       .map(([, version]) => version)
       .filter(({ key, modRevision }) => modRevision < this.revision && !missed.has(key));
+    // This fails after a fault of the disk. The keys must then stay for the other steps.
+    versions.live.write(taken.map(({ key }) => [key, undefined]));
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
-    live.write(taken.map(({ key }) => [key, undefined]));
     const rest = restOf(range, found, limit);
     if (range.from <= this.#rest.from) this.#pass(rest?.from ?? range.to);
     return { taken, rest };

@@ -28,6 +28,9 @@ export interface Remaining {
   readonly rewritten: Pick<OrderedMap<true>, 'read' | 'count'>;
 }
 
+/** The most rewritten keys that one step looks up, or passes over. */
+const rewrittenKeys = 200;
+
 type Entry<Value> = Entries<Value>[number];
 
 export const oldEntry = (version: Version): Entry<Version> => [
@@ -62,24 +65,24 @@ function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Ve
     ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
   ];
   const between: View<Version> = {
-    read: (range, limit, isReverse) =>
-      whenAll(
-        rewritten.read(range, limit, isReverse).map(([key]) => live.read(oneKey(key), 1)),
-        (found) => found.flat(),
-      ),
+    read(range, limit, isReverse, maxBytes) {
+      const most = maxBytes === undefined ? limit : Math.min(limit, rewrittenKeys);
+      const keys = rewritten.read(range, most, isReverse);
+      return whenAll(
+        keys.map(([key]) => live.read(oneKey(key), 1)),
+        (found) => Object.assign(found.flat(), { isCut: mayHaveMore(keys, most) }),
+      );
+    },
     count: rewritten.count,
   };
   return union([...sides.map((side) => within(side, live)), between]);
 }
 
-/** The most rewritten keys that one read passes over. */
-const skippedKeys = 500;
-
 /** The versions in `live` that are older than the deletion. Only for ranges within it. */
 function deletedIn({ revision, rewritten }: Remaining, live: View<Version>): View<Version> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
-      const wanted = limit + Math.min(skippedKeys, rewritten.count(range));
+      const wanted = limit + Math.min(rewrittenKeys, rewritten.count(range));
       const older: Entry<Version>[] = [];
       const readOn = (part: KeyRange): Entries<Version> | Promise<Entries<Version>> =>
         whenAll([live.read(part, wanted, isReverse, maxBytes)], ([found = []]) => {

@@ -270,7 +270,6 @@ export class Keyspace {
     const { deferred, versions } = this;
     if (deferred === null) return null;
     const { taken, rest } = yield* deferred.take(versions, range, limit);
-    if (versions.hasEnded) return null;
     // What is compacted already need not be written first. But the compacted revision itself can still be watched.
     if (isCollected) for (const version of taken) this.#collector.forget(version);
     else versions.old.write(taken.map(oldEntry));

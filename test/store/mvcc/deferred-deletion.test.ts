@@ -10,6 +10,7 @@ import {
   type KeyRange,
   oneKey,
   restOf,
+  stepBytes,
   type View,
 } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
@@ -23,7 +24,7 @@ const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd'
 function paged(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   const all: unknown[] = [];
   for (let rest: KeyRange | null = range; rest !== null; ) {
-    const found = view.read(rest, limit) as Entries<unknown>;
+    const found = view.read(rest, limit, false, stepBytes) as Entries<unknown>;
     assert.ok(found.length <= limit);
     all.push(...found);
     rest = restOf(rest, found, limit);
@@ -117,6 +118,24 @@ test('steps that wait side by side take each key once, and leave a key that was 
   assert.equal(keyspace.bytes, direct.bytes);
 });
 
+test('a step whose write fails leaves its keys to a step that waits', (t) => {
+  const [keyspace, direct] = drawPair(() => 0);
+  const waiting = keyspace.makeWayInSteps([oneKey('\0')]);
+  const { value } = waiting.next();
+  t.mock.method(keyspace.versions.live, 'write', () => assert.fail('ENOSPC'), { times: 1 });
+  assert.throws(() => atOnce(keyspace.deleteDeferredInSteps()), /ENOSPC/);
+  waiting.next(value);
+  assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
+});
+
+test('a deletion stands still once a snapshot has replaced its versions', () => {
+  const [keyspace] = drawPair(() => 0);
+  const before = keyspace.deferred?.remaining.rest;
+  Object.assign(keyspace.versions, { hasEnded: true });
+  assert.equal(atOnce(keyspace.deleteDeferredInSteps()), null);
+  assert.deepEqual(keyspace.deferred?.remaining.rest, before);
+});
+
 test('many rewritten keys are skipped by reads, and make commands wait for the deletion', () => {
   const keyspace = new Keyspace();
   for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
@@ -130,6 +149,8 @@ test('many rewritten keys are skipped by reads, and make commands wait for the d
     const names = (found as Entries<{ key: string }>).map(([, { key }]) => key);
     assert.equal(names.join(''), isReverse ? 'zya' : 'ayz');
   }
+  const { live } = keyspace.view();
+  assert.equal(paged(live, everything, 1000).length, keyspace.keyCount - 3);
   atOnce(keyspace.makeWayInSteps([]));
   assert.deepEqual([deferred.isOverrun, deferred.isDone], [false, false]);
 });

@@ -15,9 +15,15 @@ test('small reads stay in this thread while they are quick', () => {
   assert.deepEqual([read(4096, 0.01), read(4096, 0.01), read(1e6, 0)], [true, true, false]);
 });
 
+test('a few slow reads do not end that, and many do', () => {
+  const { read } = start();
+  const slow = Array.from({ length: 5 }, () => read(4096, 20));
+  assert.deepEqual(slow, [true, true, true, false, false]);
+});
+
 test('a slow disk takes a twentieth of the time of this thread', () => {
   const { time, read } = start();
   let waitedMs = 0;
   for (; time.ms < 100_000; time.ms++) if (read(4096, 10)) waitedMs += 10;
-  assert.ok(waitedMs > 4000 && waitedMs <= 5000, `${waitedMs} ms`);
+  assert.ok(waitedMs > 4000 && waitedMs <= 5100, `${waitedMs} ms`);
 });

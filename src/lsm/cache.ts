@@ -18,6 +18,12 @@ const spareBytes = 8192;
 /** The most pieces of such memory to keep. */
 const maxSpares = 64;
 
+/**
+ * A read is recent within so small a part of as many reads as the cache has blocks. If reads are spread evenly over a
+ * state of some times the cache's size, few then qualify by chance.
+ */
+const recentDivisor = 8;
+
 /** A block in the cache. */
 export interface CachedBlock {
   readonly block: Block;
@@ -64,7 +70,7 @@ export class BlockCache {
     this.#reads = (this.#reads + 1) >>> 0;
     lastReads[at] = this.#reads;
     const hasRoom = this.#bytes + length + overheadBytes <= this.#maxBytes;
-    return hasRoom || (before !== 0 && this.#reads - before <= this.#count);
+    return hasRoom || (before !== 0 && this.#reads - before <= this.#count / recentDivisor);
   }
 
   /** Memory for a block that does not stay. `giveBack` ends its use. */

@@ -30,6 +30,8 @@ export interface TableOptions {
   createNumber(): number;
   /** The new tables have grown by so many bytes. */
   onWritten?(bytes: number): void;
+  /** A table of so many bytes has all its entries, and now waits for the disk. */
+  onEnded?(bytes: number): void;
   /** Lets others have their turn. */
   pause(): Promise<void>;
 }
@@ -48,6 +50,10 @@ export async function writeTables(
   const tables: TableInfo[] = [];
   let writer: TableWriter | null = null;
   let cut: Uint8Array | undefined;
+  const finish = async (full: TableWriter): Promise<void> => {
+    options.onEnded?.(full.size);
+    tables.push(await full.finish(pause));
+  };
   try {
     await source.start();
     while (!source.isAtEnd) {
@@ -59,14 +65,14 @@ export async function writeTables(
       await writer.write();
       const isCut = !source.isAtEnd && isBehind(source, cut);
       if (!writer.isEmpty && (isCut || writer.size >= tableBytes)) {
-        tables.push(await writer.finish(pause));
+        await finish(writer);
         writer = null;
       }
       await pause();
     }
     // All that was left may have been tombstones.
     if (writer?.isEmpty) await abandon(disk, writer);
-    else if (writer !== null) tables.push(await writer.finish(pause));
+    else if (writer !== null) await finish(writer);
     return tables;
   } catch (error) {
     if (writer !== null) await abandon(disk, writer);

@@ -52,9 +52,7 @@ export class Engine {
   #isClosed = false;
   /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
   #isReplacing = false;
-  readonly #room = new Room(
-    () => this.#flusher.memtables.length <= maxFull && !this.#compactor.isFarBehind,
-  );
+  readonly #room = new Room(() => !this.#isFlushBehind && !this.#compactor.isFarBehind);
 
   private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
     const { memtableBytes, tableBytes, pause } = options;
@@ -71,7 +69,12 @@ export class Engine {
       createNumber: () => levels.createNumber(),
       pause: stoppable,
     };
-    this.#flusher = new Flusher({ levels, tables, onFlushed: () => this.#onFlushed() });
+    this.#flusher = new Flusher({
+      levels,
+      tables,
+      onFlushed: () => this.#onFlushed(),
+      onProgress: () => this.#room.check(),
+    });
     this.#compactor = new Compactor({
       levels,
       shape: shapeFor(options),
@@ -205,6 +208,13 @@ export class Engine {
    */
   room(): Promise<void> | null {
     return this.#failure === null ? this.#room.wait() : Promise.reject(this.#failure);
+  }
+
+  /** Each part of a flush makes room for more writes. So they wait often and briefly, and not for a whole flush. */
+  get #isFlushBehind(): boolean {
+    const { memtables, owedBytes } = this.#flusher;
+    const owedAtMost = (maxFull + 1) * this.#memtableBytes;
+    return memtables.length > maxFull && owedBytes + this.#memtable.size > owedAtMost;
   }
 
   /** Whether compactions should hurry. Writes are slowed down to their pace. */

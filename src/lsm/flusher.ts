@@ -30,6 +30,8 @@ export interface FlusherOptions {
   readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** Called when a memtable is not needed any more. */
   onFlushed(): void;
+  /** `owedBytes` has fallen. */
+  onProgress(): void;
 }
 
 export class Flusher {
@@ -37,6 +39,8 @@ export class Flusher {
   /** The newest first. */
   #waiting: readonly Flush[] = [];
   #running: Promise<void> | null = null;
+  /** How much of the oldest memtable counts as flushed. */
+  #paidBytes = 0;
 
   constructor(options: FlusherOptions) {
     this.#options = options;
@@ -45,6 +49,14 @@ export class Flusher {
   /** The memtables that are not in tables yet, the newest first. */
   get memtables(): readonly Memtable[] {
     return this.#waiting.flatMap(({ memtable }) => memtable ?? []);
+  }
+
+  /**
+   * The size of the memtables that still has to be flushed. Half of an entry counts when it is written, and the other
+   * half when its table ends. So writers that wait for this can go on during the syncs, too.
+   */
+  get owedBytes(): number {
+    return this.memtables.reduce((sum, { size }) => sum + size, -this.#paidBytes);
   }
 
   add(memtable: Memtable, position: Position, onDurable: () => void = () => {}): void {
@@ -81,7 +93,9 @@ export class Flusher {
   async #run(): Promise<void> {
     try {
       for (let oldest = this.#waiting.at(-1); oldest !== undefined; oldest = this.#waiting.at(-1)) {
-        await this.#flushOne(oldest);
+        await this.#flushOne(oldest).finally(() => {
+          this.#paidBytes = 0;
+        });
         oldest.onDurable();
         this.#waiting = this.#waiting.slice(0, -1);
         this.#options.onFlushed();
@@ -94,8 +108,12 @@ export class Flusher {
     }
   }
 
-  async #flushOne({ source, position }: Flush): Promise<void> {
-    const { levels, tables } = this.#options;
+  async #flushOne({ memtable, source, position }: Flush): Promise<void> {
+    const { levels, tables, onProgress } = this.#options;
+    const payHalf = (bytes: number): void => {
+      if (memtable !== null) this.#paidBytes += bytes / 2;
+      onProgress();
+    };
     const older = levels.current;
     const { largest } = older;
     const written = await writeTables(source(), {
@@ -103,6 +121,8 @@ export class Flusher {
       tableBytes: Number.POSITIVE_INFINITY,
       cuts: largest === null ? [] : [largest],
       mayHide: (key) => older.mayHave(key, 0),
+      onWritten: payHalf,
+      onEnded: payHalf,
     });
     // A small table would never be merged with others in the deepest level.
     const isAppended = ({ info }: Table): boolean =>

@@ -282,6 +282,24 @@ test('writes do not wait for ever after a merge has failed', async () => {
   await engine.close();
 });
 
+test('writers that outrun a flush get room bit by bit, and their memory has a limit', async () => {
+  const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 1_000_000 });
+  /** For each wait, whether a flush has ended in it. */
+  const waits: boolean[] = [];
+  for (let index = 1; index <= 6000; index++) {
+    engine.write([[Buffer.from(`key ${index}`), new Uint8Array(1000)]], { index, metadata });
+    const durable = engine.durablePosition.index;
+    assert.ok(index - durable <= 3000, `${index - durable} entries are in memory`);
+    const room = engine.room();
+    if (room === null) continue;
+    await room;
+    waits.push(engine.durablePosition.index > durable);
+  }
+  const long = waits.filter((hasEnded) => hasEnded).length;
+  assert.ok(waits.length > 5 * long && long > 0, `${long} of ${waits.length} waits`);
+  await engine.close();
+});
+
 test('a key before a large entry is not mistaken for it', async () => {
   const engine = await Engine.open(new MemoryDisk());
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

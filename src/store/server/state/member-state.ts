@@ -35,6 +35,8 @@ interface Writing {
   readonly bytes: number;
   /** `changedBytes` of the versions in memory when it began. */
   readonly sinceBytes: number;
+  /** The changed and the copied bytes when commands began to be throttled. They do not make up for the time before. */
+  throttledAt?: readonly [changedBytes: number, copiedBytes: number];
 }
 
 /**
@@ -42,6 +44,10 @@ interface Writing {
  * several times as long.
  */
 const inBackground: Pace = { workMs: 1, restMs: 3 };
+
+/** The pace when no command has come for `quietMs`. */
+const whileQuiet: Pace = { workMs: 1, restMs: 0 };
+const quietMs = 10;
 
 /** The pace when writes wait for the background work, or soon will. */
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
@@ -80,6 +86,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #isOpening = false;
   /** Whether commands wait for the engine. */
   #isLate = false;
+  #lastCommandMs = 0;
   /** How many bytes the engine has taken since `#writing` began. */
   #copiedBytes = 0;
   /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
@@ -132,7 +139,8 @@ export class MemberState implements KeyStorage, MachineFiles {
       this.#isOvertaken ||
       this.#held !== null ||
       (this.#versions !== null && this.#files.engine.isLagging);
-    return isUrgent ? whileOthersWait : inBackground;
+    if (isUrgent) return whileOthersWait;
+    return performance.now() - this.#lastCommandMs < quietMs ? inBackground : whileQuiet;
   }
 
   /** The size of the engine's files. */
@@ -241,6 +249,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
+    this.#lastCommandMs = performance.now();
     if (this.#copy?.isFilled && keyspace.deferred === null) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
@@ -268,12 +277,14 @@ export class MemberState implements KeyStorage, MachineFiles {
     commands: readonly Uint8Array[],
   ): Promise<void> | null {
     if (this.#writing === null) return null;
-    const { bytes, sinceBytes } = this.#writing;
+    this.#writing.throttledAt ??= [memory.changedBytes, this.#copiedBytes];
+    const { bytes, throttledAt } = this.#writing;
     // A put changes the newest version, and keeps the one before.
     const coming = commands.reduce((sum, { length }) => sum + 2 * length, 0);
-    const changed = memory.changedBytes - sinceBytes + coming;
+    const changed = memory.changedBytes - throttledAt[0] + coming;
     const excess = keyspace.bytes / this.#memoryBytes;
-    const untilBytes = bytes > lastBytes ? 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
+    const untilBytes =
+      bytes > lastBytes ? throttledAt[1] + 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
     if (this.#copiedBytes >= untilBytes) return null;
     return new Promise<void>((goOn) => {
       this.#held = { untilBytes, goOn };

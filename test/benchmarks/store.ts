@@ -168,7 +168,7 @@ export const store: Benchmark = {
     const settings: Settings = {
       seed: setting('SEED', 1),
       scale: setting('SCALE', 1),
-      roundMs: setting('ROUND_MS', 1500),
+      roundMs: setting('ROUND_MS', 3000),
       programs: [own, ...(etcd ? [etcd] : [])],
       print,
     };

@@ -21,9 +21,6 @@ import {
 import type { Steps } from './steps.ts';
 import { bytesOf, type Version, type Versions } from './versions.ts';
 
-/** The names of rewritten keys are in memory and in snapshots. They may take this many bytes. */
-const maxRewrittenBytes = 8 * 1024 * 1024;
-
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
 /** The versions that a step has removed from `live`, and the part of its range that remains. */
@@ -51,13 +48,13 @@ export class DeferredDeletion {
     return { revision: this.revision, rest: this.#rest, rewritten: this.#rewritten.view() };
   }
 
-  get isDone(): boolean {
-    return isEmpty(this.#rest);
+  get rewrittenBytes(): number {
+    return this.#rewrittenBytes;
   }
 
-  /** Whether commands must wait until it has passed some of the rewritten keys. */
-  get isOverrun(): boolean {
-    return this.#rewrittenBytes > maxRewrittenBytes;
+  /** Whether a range may have deleted keys in `live`. */
+  meets(range: KeyRange): boolean {
+    return !isEmpty(intersection(range, this.#rest));
   }
 
   /** A later command has created a key. */
@@ -77,7 +74,6 @@ export class DeferredDeletion {
   /** Removes the first deleted keys of a range from `live`. Several calls may be under way. */
   *take(versions: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
     const range = intersection(wanted, this.#rest);
-    if (isEmpty(range)) return { taken: [], rest: null };
     const view = versions.live.view();
     const reading = view.read(range, limit, false, stepBytes);
     const missed = new Set<string>();

@@ -1,4 +1,4 @@
-/** Views that show the maps as they will be when a deferred deletion is carried out. */
+/** Views that show the maps as they will be when deferred deletions are carried out. */
 
 import { deleted, type HistoryState } from './history.ts';
 import {
@@ -47,15 +47,19 @@ export const changeEntry = (
   { key, replaced: modRevision, isDeletion: true },
 ];
 
-export type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
+type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
 
-export function viewsAfter(remaining: Remaining, { live, old, changes }: Views): Views {
-  const gone = within(remaining.rest, deletedIn(remaining, live));
-  return {
-    live: liveAfter(remaining, live),
-    old: oldAfter(remaining.revision, gone, old),
-    changes: changesAfter(remaining.revision, gone, changes),
-  };
+/** @param deletions whose ranges do not overlap */
+export function viewsAfter(deletions: readonly Remaining[], stored: Views): Views {
+  let { live } = stored;
+  const [old, changes] = [[stored.old], [stored.changes]];
+  for (const remaining of deletions) {
+    const gone = within(remaining.rest, deletedIn(remaining, stored.live));
+    live = liveAfter(remaining, live);
+    old.push(oldOf(remaining.revision, gone));
+    changes.push(changesOf(remaining.revision, gone));
+  }
+  return { live, old: union(old), changes: union(changes) };
 }
 
 /** The keys on both sides of the deletion, and those within it that were put again. */
@@ -110,8 +114,8 @@ const within = <Value>(part: KeyRange, view: View<Value>): View<Value> => ({
   },
 });
 
-/** `old` with the versions and tombstones of the remaining keys. It counts only ranges of whole keys. */
-function oldAfter(revision: number, gone: View<Version>, old: View<Version>): View<Version> {
+/** The versions and tombstones of the remaining keys, for `old`. It counts only ranges of whole keys. */
+function oldOf(revision: number, gone: View<Version>): View<Version> {
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
@@ -123,22 +127,18 @@ function oldAfter(revision: number, gone: View<Version>, old: View<Version>): Vi
   };
   const entriesOf = (version: Version): Entries<Version> =>
     [version, deleted(version.key, revision)].map(oldEntry);
-  return union([old, derived(gone, keysOf, 2, entriesOf)]);
+  return derived(gone, keysOf, 2, entriesOf);
 }
 
-/** `changes` with those of the remaining keys. */
-function changesAfter(
-  revision: number,
-  gone: View<Version>,
-  changes: View<ChangeRecord>,
-): View<ChangeRecord> {
+/** The changes of the remaining keys. */
+function changesOf(revision: number, gone: View<Version>): View<ChangeRecord> {
   const [first, next] = [sortable(revision), sortable(revision + 1)];
   const keysOf = ({ from, to }: KeyRange): KeyRange => ({
     from: from.slice(first.length),
     to: to === null || to === next ? null : to.slice(first.length),
   });
   const added = derived(gone, keysOf, 1, (kv) => [changeEntry(revision, kv)]);
-  return union([changes, within({ from: first, to: next }, added)]);
+  return within({ from: first, to: next }, added);
 }
 
 /**

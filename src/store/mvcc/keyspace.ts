@@ -6,8 +6,8 @@
  */
 
 import { Collector } from './collector.ts';
-import { DeferredDeletion } from './deferred-deletion.ts';
-import { oldEntry, viewsAfter } from './deferred-views.ts';
+import { DeferredDeletions, stepKeys } from './deferred-deletions.ts';
+import { viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState, valueAt } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest } from './needs.ts';
@@ -59,9 +59,6 @@ import {
   versionsInMemory,
 } from './versions.ts';
 
-/** How many keys are deleted in one step. */
-const stepKeys = 500;
-
 function releaseAll(views: readonly Partial<Held>[]): void {
   for (const view of views) view.release?.();
 }
@@ -71,8 +68,15 @@ export class Keyspace {
   readonly leases: Leases = new Leases();
   /** Whether it may keep values apart, and defer deletions. Earlier releases cannot read the snapshots then. */
   usesNewForms = false;
-  /** The deletion that is being carried out in the background. Only a keyspace on disk has one. */
-  deferred: DeferredDeletion | null = null;
+  /** The deletions that are being carried out in the background. Only a keyspace on disk has any. */
+  readonly deferred: DeferredDeletions = new DeferredDeletions({
+    versions: () => this.#versions,
+    compactRevision: () => this.#compactRevision,
+    noteTombstones: (bytes) => {
+      this.#bytes += bytes;
+    },
+    forget: (version) => this.#collector.forget(version),
+  });
   /** The size of the versions that garbage collection has deleted, and whose space on disk is not back yet. */
   collectedBytes = 0;
   #bytes = 0;
@@ -156,9 +160,7 @@ export class Keyspace {
 
   /** The current state, which later requests do not change. For `readRange`. */
   view(): RangeState & Held {
-    return this.#before === null && this.deferred === null
-      ? this.#storedView()
-      : this.historyView();
+    return this.#before === null && this.deferred.isEmpty ? this.#storedView() : this.historyView();
   }
 
   #storedView(): RangeState & Held {
@@ -184,7 +186,7 @@ export class Keyspace {
     if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
     const [state, changes] = [this.#storedView(), this.#versions.changes.view()];
     const stored = { ...state, changes, release: () => releaseAll([state, changes]) };
-    return this.deferred === null
+    return this.deferred.isEmpty
       ? stored
       : { ...stored, ...viewsAfter(this.deferred.remaining, stored) };
   }
@@ -233,14 +235,10 @@ export class Keyspace {
 
   /** Run it with `inSteps` or `atOnce`, like the other methods whose names end in `InSteps`. */
   *deleteInSteps(request: DeleteRequest): Steps<DeleteResult> {
-    const isDeferred =
-      this.usesNewForms &&
-      this.isOnDisk &&
-      this.isChanging &&
-      this.deferred === null &&
-      !request.prevKv;
-    const result = yield* isDeferred
-      ? this.#defer(rangeOf(request))
+    const range = rangeOf(request);
+    const isLong = this.usesNewForms && this.isOnDisk && this.isChanging;
+    const result = yield* isLong && !request.prevKv && this.deferred.mayAdd(range)
+      ? this.#defer(range)
       : this.#delete(request, this.#newest());
     this.#endRevision();
     return result;
@@ -251,40 +249,9 @@ export class Keyspace {
     if (count > 0) {
       yield* this.leases.detach(range);
       this.#changes = count;
-      this.deferred = new DeferredDeletion(this.#revision + 1, range);
+      this.deferred.add(this.#revision + 1, range);
     }
     return { deleted: count, prevKvs: [], revision: this.#now().revision };
-  }
-
-  /**
-   * Carries out a part of the deferred deletion. Commands may be applied between the steps.
-   *
-   * @param isCollected whether it is compacted, and all garbage before it is collected
-   * @returns the part of the range that remains, or null
-   */
-  *deleteDeferredInSteps(
-    limit: number = stepKeys,
-    range: KeyRange = everything,
-    isCollected = false,
-  ): Steps<KeyRange | null> {
-    const { deferred, versions } = this;
-    if (deferred === null) return null;
-    const { taken, rest } = yield* deferred.take(versions, range, limit);
-    // What is compacted already need not be written first. But the compacted revision itself can still be watched.
-    if (isCollected) for (const version of taken) this.#collector.forget(version);
-    else versions.old.write(taken.map(oldEntry));
-    if (!isCollected || deferred.revision === this.#compactRevision)
-      this.#bytes += deferred.writeTombstones(versions, taken);
-    if (this.deferred?.isDone) this.deferred = null;
-    return rest;
-  }
-
-  /** Carries out as much of the deferred deletion as the commands need that touch these ranges. */
-  *makeWayInSteps(ranges: readonly KeyRange[]): Steps<void> {
-    while (this.deferred?.isOverrun && (yield* this.deleteDeferredInSteps()) !== null);
-    for (let rest of ranges as (KeyRange | null)[]) {
-      while (rest !== null) rest = yield* this.deleteDeferredInSteps(stepKeys, rest);
-    }
   }
 
   /** @throws RefusedRequest, and then nothing has changed */
@@ -322,18 +289,19 @@ export class Keyspace {
   }
 
   /**
-   * Goes on with a deferred deletion, and then deletes some compacted versions: see `Collector`. Commands may be
+   * Goes on with deferred deletions, and then deletes some compacted versions: see `Collector`. Commands may be
    * applied between the steps.
    *
    * @returns whether there are more
    */
   *collectInSteps(limit = 500): Steps<boolean> {
     const { deferred, compactRevision } = this;
-    if (deferred === null) return yield* this.#collect(compactRevision, limit);
-    if (deferred.revision > compactRevision) yield* this.deleteDeferredInSteps(limit);
+    const oldest = deferred.oldestRevision;
+    if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
+    if (oldest > compactRevision) yield* deferred.carryOut(limit);
     // The collector must not get to entries that are written only later.
-    else if (!(yield* this.#collect(deferred.revision - 1, limit)))
-      yield* this.deleteDeferredInSteps(limit, everything, this.deferred === deferred);
+    else if (!(yield* this.#collect(oldest - 1, limit)))
+      yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
     return !this.#versions.hasEnded;
   }
 
@@ -413,7 +381,7 @@ export class Keyspace {
       this.#bytes -= bytesOf(deleted(key, revision));
       this.#versions.old.write([[oldKey(key, revision), undefined]]);
     }
-    if (before === undefined) this.deferred?.noteCreated(key);
+    if (before === undefined) this.deferred.noteCreated(key);
     this.#bytes += bytesOf(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
     this.#versions.live.set(key, this.#stored(after));
@@ -478,7 +446,7 @@ export class Keyspace {
     const revision = this.#revision + 1;
     this.#record(key, before, true);
     this.leases.move(key, before.lease, 0n);
-    this.deferred?.noteDeleted(key);
+    this.deferred.noteDeleted(key);
     const mark = deleted(key, revision);
     this.#bytes += bytesOf(mark);
     if (this.#puts.has(key)) this.#puts.set(key, true);

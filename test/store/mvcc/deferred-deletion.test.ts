@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
-import { DeferredDeletion } from '../../../src/store/mvcc/deferred-deletion.ts';
 import { readHistory } from '../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import {
@@ -37,7 +36,7 @@ function drawRange(draw: (below: number) => number): KeyRange {
   return { from: keys[from] as string, to: keys[from + 1 + draw(keys.length)] ?? null };
 }
 
-/** Two keyspaces with the same history. The first has deferred the deletion at its end. */
+/** Two keyspaces with the same history. The first has deferred the deletions at its end. */
 function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
   const [keyspace, direct] = [new Keyspace(), new Keyspace()];
   const rest = drawRange(draw);
@@ -48,9 +47,12 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
       each.put(put);
     }
   }
-  atOnce(direct.deleteInSteps({ key: rest.from, rangeEnd: rest.to ?? '\0', prevKv: false }));
-  keyspace.restore(direct.revision, 0);
-  keyspace.deferred = new DeferredDeletion(direct.revision, rest);
+  for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
+    if (!keyspace.deferred.mayAdd(range) || direct.count(range) === 0) continue;
+    atOnce(direct.deleteInSteps({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
+    keyspace.restore(direct.revision, 0);
+    keyspace.deferred.add(direct.revision, range);
+  }
   return [keyspace, direct];
 }
 
@@ -59,7 +61,7 @@ function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: 
   for (let left = draw(4); left > 0; left--) {
     const key = keys[draw(keys.length)] as string;
     const put = draw(4) > 0 ? putOf(key, 'w'.repeat(draw(2000)), { prevKv: true }) : null;
-    atOnce(keyspace.makeWayInSteps([oneKey(key)]));
+    atOnce(keyspace.deferred.makeWay([oneKey(key)]));
     const [found, expected] = [keyspace, direct].map((each) =>
       put ? each.put(put) : atOnce(each.deleteInSteps({ key, rangeEnd: '', prevKv: true })),
     );
@@ -72,7 +74,7 @@ test('a compaction during a deferred deletion leaves what it leaves after a dire
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);
     const [keyspace, direct] = drawPair(draw);
-    atOnce(keyspace.deleteDeferredInSteps(1));
+    atOnce(keyspace.deferred.carryOut(1));
     writeSome(draw, keyspace, direct);
     const revision = direct.revision - draw(4);
     for (const each of [keyspace, direct]) each.compact(revision);
@@ -96,7 +98,7 @@ test('garbage collection goes on when a command has finished the deletion meanwh
   for (const each of [keyspace, direct]) each.compact(each.revision);
   while (atOnce(direct.collectInSteps()));
   const finish = (): void => {
-    while (atOnce(keyspace.deleteDeferredInSteps()));
+    while (atOnce(keyspace.deferred.carryOut()));
   };
   atOnce(keyspace.collectInSteps());
   const steps = keyspace.collectInSteps();
@@ -109,9 +111,9 @@ test('garbage collection goes on when a command has finished the deletion meanwh
 
 test('steps that wait side by side take each key once, and leave a key that was put again', () => {
   const [keyspace, direct] = drawPair(() => 0);
-  const waiting = keyspace.deleteDeferredInSteps();
+  const waiting = keyspace.deferred.carryOut();
   const { value } = waiting.next();
-  atOnce(keyspace.makeWayInSteps([oneKey('\0')]));
+  atOnce(keyspace.deferred.makeWay([oneKey('\0')]));
   for (const each of [keyspace, direct]) each.put(putOf('\0', 'again'));
   assert.equal(waiting.next(value).done, true);
   assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
@@ -120,28 +122,28 @@ test('steps that wait side by side take each key once, and leave a key that was 
 
 test('a step whose write fails leaves its keys to a step that waits', (t) => {
   const [keyspace, direct] = drawPair(() => 0);
-  const waiting = keyspace.makeWayInSteps([oneKey('\0')]);
+  const waiting = keyspace.deferred.makeWay([oneKey('\0')]);
   const { value } = waiting.next();
   t.mock.method(keyspace.versions.live, 'write', () => assert.fail('ENOSPC'), { times: 1 });
-  assert.throws(() => atOnce(keyspace.deleteDeferredInSteps()), /ENOSPC/);
+  assert.throws(() => atOnce(keyspace.deferred.carryOut()), /ENOSPC/);
   waiting.next(value);
   assert.deepEqual(keyspace.range(rangeOf('\0')), direct.range(rangeOf('\0')));
 });
 
 test('a deletion stands still once a snapshot has replaced its versions', () => {
   const [keyspace] = drawPair(() => 0);
-  const before = keyspace.deferred?.remaining.rest;
+  const before = keyspace.deferred.remaining[0]?.rest;
   Object.assign(keyspace.versions, { hasEnded: true });
-  assert.equal(atOnce(keyspace.deleteDeferredInSteps()), null);
-  assert.deepEqual(keyspace.deferred?.remaining.rest, before);
+  assert.equal(atOnce(keyspace.deferred.carryOut()), false);
+  assert.deepEqual(keyspace.deferred.remaining[0]?.rest, before);
 });
 
 test('many rewritten keys are skipped by reads, and make commands wait for the deletion', () => {
   const keyspace = new Keyspace();
   for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
   keyspace.restore(5, 0);
-  const deferred = new DeferredDeletion(5, everything);
-  keyspace.deferred = deferred;
+  const { deferred } = keyspace;
+  deferred.add(5, everything);
   for (let at = 0; !deferred.isOverrun; at++) keyspace.put(putOf(`b${at}`.padEnd(4000)));
   const { changes } = keyspace.historyView();
   for (const isReverse of [false, true]) {
@@ -151,8 +153,8 @@ test('many rewritten keys are skipped by reads, and make commands wait for the d
   }
   const { live } = keyspace.view();
   assert.equal(paged(live, everything, 1000).length, keyspace.keyCount - 3);
-  atOnce(keyspace.makeWayInSteps([]));
-  assert.deepEqual([deferred.isOverrun, deferred.isDone], [false, false]);
+  atOnce(keyspace.deferred.makeWay([]));
+  assert.deepEqual([deferred.isOverrun, deferred.isEmpty], [false, false]);
 });
 
 test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {
@@ -168,8 +170,8 @@ test('at each step of a deferred deletion, views show the maps as they are after
     do {
       writeSome(draw, keyspace, direct);
       states.push([keyspace.historyView(), direct.historyView()] as const);
-    } while (atOnce(keyspace.deleteDeferredInSteps(1 + draw(3))));
-    assert.equal(keyspace.deferred, null);
+    } while (atOnce(keyspace.deferred.carryOut(1 + draw(3))));
+    assert.ok(keyspace.deferred.isEmpty);
     assert.equal(keyspace.bytes, direct.bytes);
     for (const [state, expected] of states) {
       assert.deepEqual(atOnce(readHistory(state, 1)), atOnce(readHistory(expected, 1)));

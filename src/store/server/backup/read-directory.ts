@@ -83,7 +83,7 @@ export async function restoredFrom(
   access: AccessState,
   source: string,
 ): Promise<RestoredState> {
-  while (await stepByStep(keyspace.deleteDeferredInSteps(), () => files.pause()));
+  while (await stepByStep(keyspace.deferred.carryOut(), () => files.pause()));
   // It has the same versions, and no members.
   const machine = files.createMachine();
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);

@@ -10,7 +10,7 @@ export const clusterVersion = (level: number): string => `3.6.${level}`;
  */
 export const ownLevel = 5;
 
-/** From this level on, snapshots may have large values apart from their keys, and a deferred deletion. */
+/** From this level on, snapshots may have large values apart from their keys, and deferred deletions. */
 export const newFormsLevel = 5;
 
 /** @throws Error when the cluster's level is higher than this version understands */

@@ -5,7 +5,6 @@
 
 import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
-import { DeferredDeletion } from '../../mvcc/deferred-deletion.ts';
 import type { Remaining } from '../../mvcc/deferred-views.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
@@ -60,7 +59,7 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
     size.varint(tags.kept);
     // Earlier releases could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
-    const deferred = keyspace.deferred === null ? [] : deferredParts(keyspace.deferred.remaining);
+    const deferred = keyspace.deferred.remaining.flatMap((each) => [...deferredParts(each)]);
     return [header, ...leases, size.finish(), ...deferred];
   }
   const live = versions.live.view();
@@ -186,7 +185,7 @@ export class SnapshotReader {
     const { versions, leases } = this.#keyspace;
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
     // This member may have more memory than the one that took the snapshot.
-    if (!this.#keyspace.isOnDisk) while (atOnce(this.#keyspace.deleteDeferredInSteps()));
+    if (!this.#keyspace.isOnDisk) while (atOnce(this.#keyspace.deferred.carryOut()));
   }
 
   /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
@@ -235,13 +234,10 @@ export class SnapshotReader {
       }
       case tags.deferred: {
         const [revision, from, to] = [number(reader), text(reader), text(reader)];
-        this.#keyspace.deferred = new DeferredDeletion(revision, { from, to: to || null });
-        return;
+        return this.#keyspace.deferred.add(revision, { from, to: to || null });
       }
-      case tags.rewritten: {
-        const key = text(reader);
-        return this.#keyspace.deferred?.noteCreated(key);
-      }
+      case tags.rewritten:
+        return this.#keyspace.deferred.noteCreated(text(reader));
       default:
         throw new Error(`a snapshot has the unknown entry ${tag}`);
     }

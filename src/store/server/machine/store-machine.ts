@@ -235,7 +235,7 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
-        if (keyspace.deferred !== null) this.onGarbage();
+        if (!keyspace.deferred.isEmpty) this.onGarbage();
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {

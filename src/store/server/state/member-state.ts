@@ -250,13 +250,13 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
     this.#lastCommandMs = performance.now();
-    if (this.#copy?.isFilled && keyspace.deferred === null) this.#moveBack(keyspace, this.#copy);
+    if (this.#copy?.isFilled && keyspace.deferred.isEmpty) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
       if (!this.#move(keyspace, this.#memory))
         return this.#slowDown(keyspace, this.#memory, commands);
     }
-    const waiting = keyspace.deferred === null ? this.#room() : this.#makeWay(keyspace, commands);
+    const waiting = keyspace.deferred.isEmpty ? this.#room() : this.#makeWay(keyspace, commands);
     if (waiting === null) return this.#prefetch.prepare(keyspace, commands);
     return waiting.then(() => this.#prefetch.prepare(keyspace, commands) ?? undefined);
   }
@@ -264,7 +264,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   async #makeWay(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
     const touched = touchedBy(commands.flatMap(commandsIn).map(outlineOf));
     await this.#room();
-    await stepByStep(keyspace.makeWayInSteps(touched), () => this.pause());
+    await stepByStep(keyspace.deferred.makeWay(touched), () => this.pause());
   }
 
   /**

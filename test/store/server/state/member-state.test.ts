@@ -62,6 +62,7 @@ const seen = {
   moves: 0,
   returns: 0,
   deferred: 0,
+  several: 0,
   rewritten: 0,
   snapshots: 0,
   restarts: 0,
@@ -111,16 +112,21 @@ async function run(seed: number, steps: number): Promise<void> {
     await both(batch, step);
     let event = nextInteger(random, 0, 40);
     if (event === 5) {
-      const [key, rangeEnd] = [`k${nextInteger(random, 0, 200)}`, `k${nextInteger(random, 5, 10)}`];
-      await both([commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd }))]);
-      await stepByStep(
-        machine.keyspace.deleteDeferredInSteps(nextInteger(random, 1, 9)),
-        () => null,
+      const middle = `k${nextInteger(random, 2, 5)}`;
+      const deletions = [
+        { key: `k${nextInteger(random, 0, 200)}`, rangeEnd: middle },
+        { key: middle, rangeEnd: `k${nextInteger(random, 5, 10)}` },
+      ];
+      await both(
+        deletions.map((it) => commandOf(commandKinds.delete, deleteRangeRequest.encode(it))),
       );
+      await stepByStep(machine.keyspace.deferred.carryOut(nextInteger(random, 1, 9)), () => null);
     }
-    if (machine.keyspace.deferred !== null) {
+    if (!machine.keyspace.deferred.isEmpty) {
       seen.deferred++;
-      seen.rewritten += machine.keyspace.deferred.remaining.rewritten.count(everything);
+      const { remaining } = machine.keyspace.deferred;
+      if (remaining.length > 1) seen.several++;
+      for (const { rewritten } of remaining) seen.rewritten += rewritten.count(everything);
       event %= 5;
     }
     if (event === 0) {
@@ -173,7 +179,7 @@ async function run(seed: number, steps: number): Promise<void> {
       };
       assert.deepEqual(found, others, `step ${step}`);
       // A deferred deletion counts its tombstones as it writes them.
-      if (machine.keyspace.deferred === null)
+      if (machine.keyspace.deferred.isEmpty)
         assert.ok(bytes >= expected, `${bytes} bytes, and ${expected} in memory`);
     }
   }
@@ -326,7 +332,7 @@ test('commands do not wait for a large deletion, also for its keys and after a r
   const inMemory = new StoreMachine();
   for (const command of log) inMemory.apply(command);
   for (let at = 0; at < log.length; at += 50) await apply(machine, log.slice(at, at + 50));
-  assert.deepEqual(machine.keyspace.deferred?.remaining.rest, { from: 'k', to: 'l' });
+  assert.deepEqual(machine.keyspace.deferred.remaining[0]?.rest, { from: 'k', to: 'l' });
   const saved = { disk, state: machine.snapshot(), files: await state.save(), applied: 0 } as Saved;
   await state.close();
   inMemory.apply(put('k1600'));
@@ -334,7 +340,7 @@ test('commands do not wait for a large deletion, also for its keys and after a r
   for (const memoryBytes of [0, 1e9]) {
     const [later, restored] = await open(disk.copy(), saved, memoryBytes);
     await apply(restored, [put('k1600')]);
-    assert.equal(restored.keyspace.deferred?.remaining.rest.from, memoryBytes ? undefined : 'k');
+    assert.equal(restored.keyspace.deferred.remaining[0]?.rest.from, memoryBytes ? undefined : 'k');
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
   }

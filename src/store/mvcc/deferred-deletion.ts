@@ -75,14 +75,15 @@ export class DeferredDeletion {
   *take(versions: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
     const range = intersection(wanted, this.#rest);
     const view = versions.live.view();
-    const reading = view.read(range, limit, false, stepBytes);
     const missed = new Set<string>();
     this.#missed.add(missed);
-    // Steps are not resumed after a failure.
-    if (reading instanceof Promise) reading.catch(() => this.#missed.delete(missed));
-    const found = (yield reading) as Entries<Version>;
-    view.release?.();
-    this.#missed.delete(missed);
+    let found: Entries<Version>;
+    try {
+      found = (yield view.read(range, limit, false, stepBytes)) as Entries<Version>;
+    } finally {
+      view.release?.();
+      this.#missed.delete(missed);
+    }
     if (versions.hasEnded) return { taken: [], rest: null };
     const taken = found
       .map(([, version]) => version)

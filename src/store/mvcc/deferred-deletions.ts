@@ -80,7 +80,10 @@ export class DeferredDeletions {
 
   /** Carries out as much as the commands need that touch these ranges. */
   *makeWay(ranges: readonly KeyRange[]): Steps<void> {
-    while (this.isOverrun && (yield* this.carryOut()));
+    while (this.isOverrun && !this.#owner.versions().hasEnded) {
+      const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
+      yield* this.#carryOut(fullest, everything, stepKeys, false);
+    }
     for (const deletion of this.#all) {
       for (let rest of ranges as (KeyRange | null)[]) {
         while (rest !== null && deletion.meets(rest))

@@ -298,10 +298,10 @@ export class Keyspace {
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
     if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
-    if (oldest > compactRevision) yield* deferred.carryOut(limit);
     // The collector must not get to entries that are written only later.
-    else if (!(yield* this.#collect(oldest - 1, limit)))
-      yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
+    const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
+    if (oldest > compactRevision) yield* deferred.carryOut(limit);
+    else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
     return !this.#versions.hasEnded;
   }
 

@@ -24,17 +24,21 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   return step.value;
 }
 
-/** Runs steps one by one. `pause` is called between them, and may wait. */
+/** Runs steps one by one. `pause` is called between them, and may wait. After a failure, their `finally` blocks run. */
 export async function stepByStep<Result>(
   steps: Steps<Result>,
   pause: () => Promise<void> | null,
 ): Promise<Result> {
   let step = steps.next();
-  while (!step.done) {
-    const value = await step.value;
-    const waiting = pause();
-    if (waiting !== null) await waiting;
-    step = steps.next(value);
+  try {
+    while (!step.done) {
+      const value = await step.value;
+      const waiting = pause();
+      if (waiting !== null) await waiting;
+      step = steps.next(value);
+    }
+  } finally {
+    if (!step.done) steps.return(undefined as never);
   }
   return step.value;
 }

@@ -13,7 +13,7 @@ import {
   type View,
 } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
-import { atOnce } from '../../../src/store/mvcc/steps.ts';
+import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import { oldRange, sortable } from '../../../src/store/mvcc/versions.ts';
 import { putOf, rangeOf } from './requests.ts';
 
@@ -138,12 +138,32 @@ test('a deletion stands still once a snapshot has replaced its versions', () => 
   assert.deepEqual(keyspace.deferred.remaining[0]?.rest, before);
 });
 
+test('a step whose pause fails releases its view', async (t) => {
+  const [keyspace] = drawPair(() => 0);
+  const { live } = keyspace.versions;
+  const release = t.mock.fn();
+  const view = { ...live.view(), release };
+  t.mock.method(live, 'view', () => view);
+  const failing = (): Promise<void> => Promise.reject(new Error('EIO'));
+  await assert.rejects(stepByStep(keyspace.deferred.carryOut(), failing), /EIO/);
+  assert.equal(release.mock.callCount(), 1);
+});
+
+test('compacted versions are collected while a later deletion is carried out', () => {
+  const [keyspace] = drawPair(() => 0);
+  keyspace.compact(keyspace.revision - 1);
+  keyspace.deferred.add(keyspace.revision, oneKey('z'));
+  atOnce(keyspace.collectInSteps());
+  assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
+});
+
 test('many rewritten keys are skipped by reads, and make commands wait for the deletion', () => {
   const keyspace = new Keyspace();
   for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
-  deferred.add(5, everything);
+  deferred.add(4, oneKey('0'));
+  deferred.add(5, { from: 'a', to: null });
   for (let at = 0; !deferred.isOverrun; at++) keyspace.put(putOf(`b${at}`.padEnd(4000)));
   const { changes } = keyspace.historyView();
   for (const isReverse of [false, true]) {
@@ -154,7 +174,7 @@ test('many rewritten keys are skipped by reads, and make commands wait for the d
   const { live } = keyspace.view();
   assert.equal(paged(live, everything, 1000).length, keyspace.keyCount - 3);
   atOnce(keyspace.deferred.makeWay([]));
-  assert.deepEqual([deferred.isOverrun, deferred.isEmpty], [false, false]);
+  assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
 test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {

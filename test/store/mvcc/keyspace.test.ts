@@ -6,7 +6,11 @@ import { checkTxn } from '../../../src/store/mvcc/checks.ts';
 import { Collector } from '../../../src/store/mvcc/collector.ts';
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
-import { RefusedRequest, type TxnRequest } from '../../../src/store/mvcc/requests.ts';
+import {
+  compareTargets,
+  RefusedRequest,
+  type TxnRequest,
+} from '../../../src/store/mvcc/requests.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from './requests.ts';
 
@@ -209,4 +213,17 @@ test('a key is written once in a branch, and operations are limited', () => {
   }
   const compare = [compareOf('a', {}), compareOf('b', {})];
   assert.throws(() => checkTxn(txnOf({ compare }), 1), refused('tooManyOperations'));
+});
+
+test('a comparison of many large values reads them in steps', () => {
+  const keyspace = new Keyspace();
+  keyspace.usesNewForms = true;
+  const value = 'v'.repeat(100_000);
+  for (let at = 0; at < 100; at++) keyspace.put(putOf(`k${at}`, value));
+  const compare = [compareOf('k', { rangeEnd: 'l', target: compareTargets.value, value })];
+  const steps = keyspace.transactInSteps(txnOf({ compare }));
+  let count = 0;
+  let step = steps.next();
+  for (; !step.done; count++) step = steps.next(step.value);
+  assert.ok(step.value.succeeded && count > 10, `${count} steps`);
 });

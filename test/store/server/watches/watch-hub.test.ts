@@ -11,8 +11,11 @@ import { type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.t
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import type { Watch } from '../../../../src/store/server/watches/watch-hub.ts';
 import { isDeep } from '../../../deep.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { allAreNew } from '../all-are-new.ts';
 import { createHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {
@@ -247,4 +250,24 @@ test('a watch goes on when the disk can be read again, and the log has both once
     'error: watches wait, because the disk cannot be read',
     'info: no watch waits for the disk any more',
   ]);
+});
+
+test('many megabytes of events on disk are delivered in steps', async () => {
+  const state = new MemberState(new MemoryDisk(), { memoryBytes: 0 });
+  const machine = state.createMachine();
+  await state.open(null);
+  const apply = async (commands: readonly Uint8Array[]): Promise<void> => {
+    await machine.prepare?.(commands);
+    for (const command of commands) machine.apply(command);
+  };
+  await apply([allAreNew, commandOf(commandKinds.put, putRequest.encode({ key: 'other' }))]);
+  const hub = createHub(machine);
+  const client = new WatchingClient('a', 'b');
+  client.moveTo(hub);
+  const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });
+  await apply(Array.from({ length: 20 }, () => commandOf(commandKinds.put, put)));
+  hub.advance();
+  assert.ok(machine.keyspace.isOnDisk && client.seen.length < 10, `${client.seen.length} at once`);
+  while (client.seen.length < 20) await turn();
+  await state.close();
 });

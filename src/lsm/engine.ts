@@ -52,6 +52,8 @@ export class Engine {
   #isClosed = false;
   /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
   #isReplacing = false;
+  /** See `ReceivedFiles`. */
+  readonly #checkedFiles = new Set<string>();
   readonly #room = new Room(() => !this.#isFlushBehind && !this.#compactor.isFarBehind);
 
   private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
@@ -365,6 +367,8 @@ export class Engine {
    */
   receive(manifest: Uint8Array): Promise<Receiving> {
     return SnapshotReceiver.start(this.#disk, manifest, {
+      tables: this.#levels.current.tables.flat().map(({ info }) => info),
+      checked: this.#checkedFiles,
       adopt: (...received) => this.#levels.adopt(...received),
       replace: async (adopted) => (await this.#replace(adopted)).release(),
     });

@@ -2,19 +2,25 @@
  * Receives the files of another engine's snapshot, while this engine still shows its old contents.
  *
  * Each file is checked when it is complete. After a restart, `Engine.receive` with the same manifest
- * finds the complete ones, and goes on with the others.
+ * finds the complete ones, and goes on with the others. A later snapshot of the same engine has mostly
+ * the same files. These are not needed again, also if they have become tables of this engine meanwhile.
  */
 
 import type { Disk, DiskFile } from '../storage/disk.ts';
+import { compareKeys } from './bytes.ts';
 import { faultOf } from './checking.ts';
 import { EngineFault, placeIn } from './fault.ts';
 import type { Receiving, SnapshotFile } from './handles.ts';
 import { decodeManifest, encodeManifest, type Manifest, type Position } from './manifest.ts';
 import { fileOf } from './snapshot.ts';
-import type { TableInfo } from './table-format.ts';
+import { type TableInfo, tableName } from './table-format.ts';
 
-/** What the engine does with complete files. */
+/** What the engine has, and does with complete files. */
 export interface ReceivedFiles {
+  /** Its present tables. */
+  readonly tables: readonly TableInfo[];
+  /** The names of files that it has checked since it was opened. To read them all again could take minutes. */
+  readonly checked: Set<string>;
   /** Gives them names of this engine. `parts` are the files, in the order of the manifest. */
   adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest>;
   /** Replaces the contents by adopted files. */
@@ -66,14 +72,28 @@ export class SnapshotReceiver implements Receiving {
   ): Promise<SnapshotReceiver> {
     const receiving = new SnapshotReceiver(disk, decodeManifest(manifest), engine);
     const left = new Set((await disk.list()).filter(isPart));
+    const checked = new Set(engine.checked);
+    engine.checked.clear();
     for (const part of receiving.#parts.values()) {
       const name = partName(part.info);
-      if (!left.delete(name)) continue;
-      if (await isComplete(disk, part.info)) part.received = part.info.bytes;
-      else await disk.remove(name);
+      if (!left.delete(name) && !(await receiving.#linkOwn(part.info))) continue;
+      if (checked.has(name) || (await isComplete(disk, part.info))) {
+        part.received = part.info.bytes;
+        engine.checked.add(name);
+      } else await disk.remove(name);
     }
     for (const name of left) await disk.remove(name);
     return receiving;
+  }
+
+  /** Makes an equal table of this engine the received file. False if there is none, or the disk cannot do that. */
+  async #linkOwn(info: TableInfo): Promise<boolean> {
+    const own = this.#engine.tables.find((table) => areEqual(table, info));
+    if (own === undefined || this.#disk.link === undefined) return false;
+    return this.#disk.link(tableName(own.number), partName(info)).then(
+      () => true,
+      () => false,
+    );
   }
 
   get position(): Position {
@@ -103,7 +123,7 @@ export class SnapshotReceiver implements Receiving {
     if (part.received < info.bytes) return;
     await part.file.sync();
     await this.#closePart(part);
-    if (await isComplete(this.#disk, info)) return;
+    if (await isComplete(this.#disk, info)) return void this.#engine.checked.add(partName(info));
     await this.#disk.remove(partName(info));
     part.received = 0;
     const where = placeIn(this.#disk.path, partName(info));
@@ -140,3 +160,10 @@ export class SnapshotReceiver implements Receiving {
 async function isComplete(disk: Disk, info: TableInfo): Promise<boolean> {
   return (await faultOf(disk, info, partName(info))) === null;
 }
+
+/** The checksum covers the index, which has the checksum of each block. */
+const areEqual = (a: TableInfo, b: TableInfo): boolean =>
+  a.checksum === b.checksum &&
+  a.bytes === b.bytes &&
+  compareKeys(a.smallest, b.smallest) === 0 &&
+  compareKeys(a.largest, b.largest) === 0;

@@ -72,6 +72,13 @@ export type Input<Command> =
     }
   /** The snapshot that `readSnapshot` asked for is gone, replaced by a newer one. */
   | { readonly kind: 'snapshotLost'; readonly peer: NodeId; readonly snapshotIndex: LogIndex }
+  /** The driver already has these bytes of the snapshot that is arriving. They follow the part that it has just written. */
+  | {
+      readonly kind: 'snapshotKnown';
+      readonly index: LogIndex;
+      readonly from: number;
+      readonly to: number;
+    }
   /** The connection to a peer was lost, perhaps with messages on their way. */
   | { readonly kind: 'peerUnreachable'; readonly peer: NodeId };
 

@@ -50,6 +50,7 @@ import {
   noteSnapshotTaken,
   restartSnapshot,
   sendPart,
+  skipKnown,
   takeRestore,
   takeSnapshot,
   wantSnapshot,
@@ -305,6 +306,9 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       break;
     case 'snapshotWanted':
       wantSnapshot(state);
+      break;
+    case 'snapshotKnown':
+      skipKnown(state, input);
       break;
     case 'snapshotTaken':
       noteSnapshotTaken(state, input.index);

@@ -167,6 +167,19 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
   sendWithNextWrite(state, answer(state, message, { kind: 'expects', offset: nextOffset }));
 }
 
+/**
+ * The follower expects the part behind bytes that it has from an earlier snapshot. Under load, a large snapshot is
+ * replaced before it has arrived. Without this, the leader would begin again for ever.
+ */
+export function skipKnown(
+  { snapshots }: RaftState<unknown>,
+  { index, from, to }: Extract<Input<unknown>, { kind: 'snapshotKnown' }>,
+): void {
+  const { receiving } = snapshots;
+  if (receiving?.snapshot.index !== index || receiving.nextOffset !== from) return;
+  snapshots.receiving = { snapshot: receiving.snapshot, nextOffset: to };
+}
+
 function install(state: RaftState<unknown>, chunk: SnapshotChunk): void {
   const { snapshots } = state;
   const { snapshot } = chunk;

@@ -18,11 +18,23 @@ export class ArrivingFiles {
   /** The files that are still to come. The first may have begun. */
   #expected: StateFile[] = [];
   #received = 0;
+  /** Where the last part has ended. */
+  #offset = 0;
   /** The names of files that are needed. Others are here from an earlier attempt. */
   #needed: ReadonlySet<string> = new Set();
 
   constructor(files: MachineFiles) {
     this.#files = files;
+  }
+
+  /** The offset behind the next files that are here already; null if there are none. The last file always comes. */
+  get skipsTo(): number | null {
+    let offset = this.#offset - this.#received;
+    for (const { name, bytes } of this.#expected.slice(0, -1)) {
+      if (this.#needed.has(name)) break;
+      offset += bytes;
+    }
+    return offset > this.#offset ? offset : null;
   }
 
   /** Returns what the store has to write: null, or the whole rest when this was the last part. */
@@ -32,6 +44,8 @@ export class ArrivingFiles {
       this.#dataBytes = dataBytesIn(chunk.data);
     }
     if (this.#dataBytes === null) return chunk;
+    this.#skipTo(chunk.offset);
+    this.#offset += chunk.data.length;
     let rest = chunk.data;
     if (this.#receiving === null) rest = await this.#takeData(rest, this.#dataBytes);
     while (rest.length > 0) rest = await this.#takeFile(rest);
@@ -43,6 +57,16 @@ export class ArrivingFiles {
     const data = Buffer.concat([this.#state, tail]);
     await this.close();
     return { ...chunk, offset: 0, data };
+  }
+
+  #skipTo(offset: number): void {
+    while (this.#offset !== offset) {
+      const file = this.#expected.shift();
+      if (file === undefined || this.#needed.has(file.name))
+        throw new Error('a part of a snapshot from the leader is missing');
+      this.#offset += file.bytes - this.#received;
+      this.#received = 0;
+    }
   }
 
   /** Takes the state and the manifest, and returns what comes after them. */
@@ -84,6 +108,7 @@ export class ArrivingFiles {
     this.#receiving = null;
     this.#expected = [];
     this.#received = 0;
+    this.#offset = 0;
     this.#known = new Uint8Array(0);
     this.#state = new Uint8Array(0);
     await receiving?.close();

@@ -51,6 +51,11 @@ export class StoreWithFiles<Command> implements Store<Command> {
     this.#arriving = new ArrivingFiles(files);
   }
 
+  /** See `ArrivingFiles`. */
+  get skipsTo(): number | null {
+    return this.#arriving.skipsTo;
+  }
+
   async load(): Promise<StoredState<Command>> {
     throw new Error('a machine with files needs restoreParts, as a SessionMachine has it');
   }

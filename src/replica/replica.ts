@@ -15,6 +15,7 @@ import {
   type Refusal,
   type RequestId,
   type RoleChange,
+  type SnapshotChunk,
   type SnapshotMeta,
 } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
@@ -24,6 +25,7 @@ import { type ControlOutcome, Controls } from './controls.ts';
 import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
+import { StoreWithFiles } from './log-store-with-files.ts';
 import type { Operation, Outcome } from './operation.ts';
 import {
   checked,
@@ -334,9 +336,16 @@ export class Replica<Command, Query, Result> {
     this.#options.store.write(effect, (failure) => {
       if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
       if (this.#isStopped) return;
+      if (effect.snapshotChunk !== null) this.#skipKnownFiles(effect.snapshotChunk);
       for (const message of effect.messages) this.#send(message);
       this.#step({ kind: 'persisted', token: effect.token });
     });
+  }
+
+  #skipKnownFiles({ snapshot: { index }, offset, data }: SnapshotChunk): void {
+    const { store } = this.#options;
+    const to = store instanceof StoreWithFiles ? store.skipsTo : null;
+    if (to !== null) this.#step({ kind: 'snapshotKnown', index, from: offset + data.length, to });
   }
 
   #takeSnapshot(snapshot: SnapshotMeta): void {

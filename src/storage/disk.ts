@@ -31,6 +31,8 @@ export interface Disk {
   openToRead?(name: string): Promise<ReadableFile>;
   /** Renames a file in one step. Replaces any file that had the new name. */
   rename(from: string, to: string): Promise<void>;
+  /** Gives a file a second name: a hard link. Optional. */
+  link?(from: string, to: string): Promise<void>;
   /** Removes a file. Rejects when it does not exist. */
   remove(name: string): Promise<void>;
   /** Makes all created, renamed and removed names durable. */

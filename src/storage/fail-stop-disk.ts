@@ -9,6 +9,7 @@ import type { Disk, DiskFile } from './disk.ts';
 
 export function failStopDisk(disk: Disk): Disk {
   const openToRead = disk.openToRead?.bind(disk);
+  const link = disk.link?.bind(disk);
   let failure: Error | null = null;
   const check = (): void => {
     if (failure !== null) throw failure;
@@ -20,6 +21,7 @@ export function failStopDisk(disk: Disk): Disk {
     list: () => disk.list(),
     read: (...where) => disk.read(...where),
     ...(openToRead && { openToRead }),
+    ...(link && { link }),
     async open(name) {
       check();
       return failStopFile(await disk.open(name), () => failure);

@@ -81,6 +81,7 @@ export function nodeDisk(
     openToRead: async (name) =>
       new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads),
     rename: (from, to) => fs.promises.rename(at(from), at(to)),
+    link: (from, to) => fs.promises.link(at(from), at(to)),
     remove: (name) => fs.promises.unlink(at(name)),
     syncNames: () => syncDirectory(directory),
   };

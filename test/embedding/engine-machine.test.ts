@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { LocalNetwork, type RaftNode, startNode } from '../../src/embedding/index.ts';
+import { type TestContext, test } from 'node:test';
+import { LocalNetwork, type Network, type RaftNode, startNode } from '../../src/embedding/index.ts';
 import { type Loaded, MachineEngine, nodeDisk } from '../../src/lsm/index.ts';
 import type { StateMachine } from '../../src/machine/machine.ts';
 
@@ -22,7 +22,7 @@ class Words implements StateMachine<Write, string, string | null, number> {
   writes = 0;
 
   constructor(directory: string) {
-    this.files = new MachineEngine(nodeDisk(directory), { memtableBytes: 2000 });
+    this.files = new MachineEngine(nodeDisk(directory), { memtableBytes: 2000, tableBytes: 8000 });
   }
 
   prepare(writes: readonly Write[]): Promise<void> | null {
@@ -66,10 +66,10 @@ class Words implements StateMachine<Write, string, string | null, number> {
   }
 }
 
-test('its files are the snapshots, after a restart and for a node that was away', async (t) => {
+/** Starts and stops the nodes a, b and c. */
+function clusterFor(t: TestContext, network: Network) {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-words-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
-  const network = new LocalNetwork({ delayMs: 0 });
   const machines = new Map<string, Words>();
   const start = async (id: string): Promise<RaftNode<Write, string, string | null>> => {
     const node = await startNode<Write, string, string | null, number>({
@@ -94,6 +94,11 @@ test('its files are the snapshots, after a restart and for a node that was away'
     await machines.get(id)?.files.close();
     machines.delete(id);
   };
+  return { directory, machines, start, stop };
+}
+
+test('its files are the snapshots, after a restart and for a node that was away', async (t) => {
+  const { directory, machines, start, stop } = clusterFor(t, new LocalNetwork({ delayMs: 0 }));
   const [a, b, c] = [await start('a'), await start('b'), await start('c')];
   const write = async (node: typeof a, from: number, to: number): Promise<void> => {
     for (let at = from; at < to; at++) {
@@ -123,4 +128,35 @@ test('its files are the snapshots, after a restart and for a node that was away'
     await stop(id, node);
   const restarted = [await start('a'), await start('b')];
   for (const node of restarted) assert.equal(await node.query('key 5'), 'value 125');
+});
+
+test('a node that needs a second snapshot gets only the files that are new', async (t) => {
+  const inner = new LocalNetwork({ delayMs: 0 });
+  let bytesForC = 0;
+  const { start, stop } = clusterFor(t, {
+    maxMessageBytes: inner.maxMessageBytes,
+    open: (place) =>
+      inner.open({
+        ...place,
+        receive(from, message) {
+          if (place.id === 'c') bytesForC += message.length;
+          place.receive(from, message);
+        },
+      }),
+  });
+  let [a, , c] = [await start('a'), await start('b'), await start('c')];
+  // Each leader has other files.
+  await a.changeMembership(['a'], ['b', 'c']);
+  const catchUp = async (prefix: string, value: string): Promise<number> => {
+    await stop('c', c);
+    for (let at = 100; at < 150; at++) await a.command([`${prefix} ${at}`, value]);
+    bytesForC = 0;
+    c = await start('c');
+    assert.equal(await c.query(`${prefix} 100`), value);
+    return bytesForC;
+  };
+  const first = await catchUp('large', 'x'.repeat(5000));
+  const second = await catchUp('a small', 'x');
+  assert.equal((await c.query('large 120'))?.length, 5000);
+  assert.ok(first > 200_000 && second < first / 2, `${first} bytes, and then ${second}`);
 });

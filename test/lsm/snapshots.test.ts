@@ -90,6 +90,34 @@ test('a follower receives a snapshot in parts, through a restart', async () => {
   await leader.close();
 });
 
+test('files of an earlier snapshot are not received again, and are checked once', async (t) => {
+  const plain = new PlainEngine();
+  const leader = await Engine.open(new MemoryDisk(), options);
+  await fill(leader, plain, 1, 300);
+  await leader.flush();
+  await leader.compacted();
+  const snapshot = await leader.snapshot();
+  const disk = new MemoryDisk();
+  let follower = await Engine.open(disk, options);
+  const first = await follower.receive(snapshot.manifest);
+  await send(snapshot, first, Number.POSITIVE_INFINITY);
+  await first.finish();
+  const opened = t.mock.method(disk, 'openToRead');
+  assert.deepEqual((await follower.receive(snapshot.manifest)).missing, []);
+  assert.equal(opened.mock.callCount(), 0);
+  await follower.close();
+
+  // A later process does not trust them.
+  const [part = ''] = [...disk.files.keys()].filter((name) => name.endsWith('.part'));
+  disk.files.set(part, Buffer.alloc(disk.files.get(part)?.length ?? 0));
+  follower = await Engine.open(disk, options);
+  const last = await follower.receive(snapshot.manifest);
+  assert.equal(last.missing.length, 1);
+  await send(snapshot, last, Number.POSITIVE_INFINITY);
+  await last.finish();
+  assert.deepEqual(await contentsOf(follower), contents(plain));
+});
+
 test('a file that has changed on its way is needed again', async () => {
   const plain = new PlainEngine();
   const disk = new MemoryDisk();

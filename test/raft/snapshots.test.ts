@@ -109,6 +109,22 @@ test('a follower that crashes while it receives a snapshot gets it from the begi
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
+test('a follower skips what its driver has, but only behind the part that it has written', () => {
+  const { world, behind } = leftBehind();
+  const receiving = () => behind.raft.save().snapshots.receiving;
+  for (let i = 0; i < 40 && receiving() === null; i++) {
+    for (const node of world.nodes) node.tick();
+    world.deliverRound();
+  }
+  const { snapshot, nextOffset: from } = receiving() ?? assert.fail('no part has arrived');
+  const known = { kind: 'snapshotKnown', index: snapshot.index, from, to: from + 9 } as const;
+  behind.step({ ...known, from: from + 1 });
+  behind.step({ ...known, index: asLogIndex(snapshot.index - 1) });
+  assert.equal(receiving()?.nextOffset, from);
+  behind.step(known);
+  assert.equal(receiving()?.nextOffset, from + 9);
+});
+
 test('a snapshot is restored when it is durable, and not before', () => {
   const { world, leader, behind } = leftBehind();
   behind.instantDisk = false;

@@ -74,3 +74,30 @@ test('a snapshot with files arrives whole, wherever the one before it has stoppe
     assert.deepEqual(written, [...nextTable], `after ${stop} bytes`);
   }
 });
+
+test('files that are here may be skipped, or come anyway, but no other may be left out', async () => {
+  const files = ['known', 'also known', 'new', 'last'].map((name) => ({ name, bytes: 10 }));
+  const data = tailOf(Uint8Array.of(1));
+  const start = headBytes + data.length;
+  const sent = Buffer.concat([headOf(data.length), data, Buffer.alloc(40)]);
+  const receiveFrom = async (offset: number): Promise<readonly string[]> => {
+    const written: string[] = [];
+    const receive = async (manifest: Uint8Array): Promise<ReceivingFiles> => ({
+      ...{ files, missing: files.slice(2, 3), keep: async () => manifest, close: async () => {} },
+      write: async (name, at, { length }) => void written.push(`${name} ${at} ${length}`),
+    });
+    const arriving = new ArrivingFiles({ receive } as Partial<MachineFiles> as MachineFiles);
+    const take = (from: number, to: number): Promise<unknown> => {
+      const part = { offset: from, data: sent.subarray(from, to), isLast: to === sent.length };
+      return arriving.take({ snapshot: {} as SnapshotMeta, ...part });
+    };
+    await take(0, start + 3);
+    assert.equal(arriving.skipsTo, start + 20);
+    await take(start + offset, start + 30);
+    assert.equal(arriving.skipsTo, null);
+    assert.notEqual(await take(start + 30, start + 40), null);
+    return written;
+  };
+  for (const offset of [3, 20]) assert.deepEqual(await receiveFrom(offset), ['new 0 10']);
+  await assert.rejects(receiveFrom(25), /is missing/);
+});

@@ -98,6 +98,10 @@ export class MemoryDisk implements Disk {
     this.files.delete(from);
   }
 
+  async link(from: string, to: string): Promise<void> {
+    this.files.set(to, this.#get(from));
+  }
+
   async remove(name: string): Promise<void> {
     this.onChange('remove');
     this.#get(name);

@@ -96,6 +96,7 @@ export class Narrator {
         return this.say(`unreachable ${node} ${input.peer}`);
       case 'applied':
       case 'snapshotWanted':
+      case 'snapshotKnown':
       case 'storageFailed':
         return;
     }

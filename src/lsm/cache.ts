@@ -19,8 +19,8 @@ const spareBytes = 8192;
 const maxSpares = 64;
 
 /**
- * A read is recent within so small a part of as many reads as the cache has blocks. If reads are spread evenly over a
- * state of some times the cache's size, few then qualify by chance.
+ * With n blocks in the cache, the last n / 8 reads are recent. If reads are spread evenly over a larger state, few blocks
+ * then qualify by chance.
  */
 const recentDivisor = 8;
 

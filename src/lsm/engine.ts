@@ -31,7 +31,7 @@ import { decodeManifest, type Manifest, type Position } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
-import { SnapshotReceiver } from './receiving.ts';
+import { type EarlierFiles, SnapshotReceiver } from './receiving.ts';
 import { Room } from './room.ts';
 import { StoredSnapshot } from './snapshot.ts';
 import { SortedChanges } from './sorted-changes.ts';
@@ -52,8 +52,7 @@ export class Engine {
   #isClosed = false;
   /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
   #isReplacing = false;
-  /** See `ReceivedFiles`. */
-  readonly #checkedFiles = new Set<string>();
+  readonly #earlierFiles: EarlierFiles = { checked: new Set(), adopted: [] };
   readonly #room = new Room(() => !this.#isFlushBehind && !this.#compactor.isFarBehind);
 
   private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
@@ -368,7 +367,7 @@ export class Engine {
   receive(manifest: Uint8Array): Promise<Receiving> {
     return SnapshotReceiver.start(this.#disk, manifest, {
       tables: this.#levels.current.tables.flat().map(({ info }) => info),
-      checked: this.#checkedFiles,
+      earlier: this.#earlierFiles,
       adopt: (...received) => this.#levels.adopt(...received),
       replace: async (adopted) => (await this.#replace(adopted)).release(),
     });

@@ -123,4 +123,6 @@ export interface Receiving {
   keep(): Promise<Uint8Array>;
   /** Closes its files. What has arrived is kept, for the same snapshot. */
   close(): Promise<void>;
+  /** Removes what has arrived, because the snapshot is not needed any more. */
+  discard(): Promise<void>;
 }

@@ -15,12 +15,19 @@ import { decodeManifest, encodeManifest, type Manifest, type Position } from './
 import { fileOf } from './snapshot.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 
+/** What the receivers of an engine leave to the next one. */
+export interface EarlierFiles {
+  /** The names of files that were checked. To read them all again could take minutes. */
+  checked: Set<string>;
+  /** The tables of the last complete snapshot. The engine may not show them yet. */
+  adopted: readonly TableInfo[];
+}
+
 /** What the engine has, and does with complete files. */
 export interface ReceivedFiles {
   /** Its present tables. */
   readonly tables: readonly TableInfo[];
-  /** The names of files that it has checked since it was opened. To read them all again could take minutes. */
-  readonly checked: Set<string>;
+  readonly earlier: EarlierFiles;
   /** Gives them names of this engine. `parts` are the files, in the order of the manifest. */
   adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest>;
   /** Replaces the contents by adopted files. */
@@ -72,14 +79,14 @@ export class SnapshotReceiver implements Receiving {
   ): Promise<SnapshotReceiver> {
     const receiving = new SnapshotReceiver(disk, decodeManifest(manifest), engine);
     const left = new Set((await disk.list()).filter(isPart));
-    const checked = new Set(engine.checked);
-    engine.checked.clear();
+    const { checked } = engine.earlier;
+    engine.earlier.checked = new Set();
     for (const part of receiving.#parts.values()) {
       const name = partName(part.info);
       if (!left.delete(name) && !(await receiving.#linkOwn(part.info))) continue;
       if (checked.has(name) || (await isComplete(disk, part.info))) {
         part.received = part.info.bytes;
-        engine.checked.add(name);
+        engine.earlier.checked.add(name);
       } else await disk.remove(name);
     }
     for (const name of left) await disk.remove(name);
@@ -88,7 +95,8 @@ export class SnapshotReceiver implements Receiving {
 
   /** Makes an equal table of this engine the received file. False if there is none, or the disk cannot do that. */
   async #linkOwn(info: TableInfo): Promise<boolean> {
-    const own = this.#engine.tables.find((table) => areEqual(table, info));
+    const { tables, earlier } = this.#engine;
+    const own = [...tables, ...earlier.adopted].find((table) => areEqual(table, info));
     if (own === undefined || this.#disk.link === undefined) return false;
     return this.#disk.link(tableName(own.number), partName(info)).then(
       () => true,
@@ -123,7 +131,10 @@ export class SnapshotReceiver implements Receiving {
     if (part.received < info.bytes) return;
     await part.file.sync();
     await this.#closePart(part);
-    if (await isComplete(this.#disk, info)) return void this.#engine.checked.add(partName(info));
+    if (await isComplete(this.#disk, info)) {
+      this.#engine.earlier.checked.add(partName(info));
+      return;
+    }
     await this.#disk.remove(partName(info));
     part.received = 0;
     const where = placeIn(this.#disk.path, partName(info));
@@ -144,11 +155,18 @@ export class SnapshotReceiver implements Receiving {
     return encodeManifest(await this.#adopt());
   }
 
-  #adopt(): Promise<Manifest> {
+  async #adopt(): Promise<Manifest> {
     const [first] = this.missing;
     if (first !== undefined) throw new RangeError(`${first.name} is not complete`);
     const parts = [...this.#parts.values()].map(({ info }) => partName(info));
-    return this.#engine.adopt(this.#manifest, parts);
+    const adopted = await this.#engine.adopt(this.#manifest, parts);
+    this.#engine.earlier.adopted = adopted.levels.flat();
+    return adopted;
+  }
+
+  async discard(): Promise<void> {
+    await this.close();
+    for (const name of (await this.#disk.list()).filter(isPart)) await this.#disk.remove(name);
   }
 
   async close(): Promise<void> {

@@ -35,6 +35,8 @@ export interface ReceivingFiles {
   keep(): Promise<Uint8Array>;
   /** Closes them. They are not wanted any more, or not now. */
   close(): Promise<void>;
+  /** Removes what has arrived, because the snapshot is not needed any more. Optional. */
+  discard?(): Promise<void>;
 }
 
 /**

@@ -4,15 +4,24 @@
  */
 
 import type { MachineFiles, ReceivingFiles, StateFile } from '../machine/machine.ts';
-import type { SnapshotChunk } from '../raft/index.ts';
+import type { LogIndex, SnapshotChunk } from '../raft/index.ts';
 import { dataBytesIn, headBytes, partsOf, tailOf } from './files-format.ts';
 
+/** Bytes of a snapshot that need not be sent. */
+export interface KnownBytes {
+  readonly index: LogIndex;
+  readonly from: number;
+  readonly to: number;
+}
+
 export class ArrivingFiles {
+  /** The files behind the last part that are here already. */
+  known: KnownBytes | null = null;
   readonly #files: MachineFiles;
   /** Null while a snapshot without files arrives. */
   #dataBytes: number | null = null;
   /** What has arrived of the head and the data. */
-  #known: Uint8Array = new Uint8Array(0);
+  #beginning: Uint8Array = new Uint8Array(0);
   #state: Uint8Array = new Uint8Array(0);
   #receiving: ReceivingFiles | null = null;
   /** The files that are still to come. The first may have begun. */
@@ -22,24 +31,20 @@ export class ArrivingFiles {
   #offset = 0;
   /** The names of files that are needed. Others are here from an earlier attempt. */
   #needed: ReadonlySet<string> = new Set();
+  /** The index of the snapshot that has last been arriving. */
+  #index = 0;
+  #discarding: Promise<void> | undefined;
 
   constructor(files: MachineFiles) {
     this.#files = files;
   }
 
-  /** The offset behind the next files that are here already; null if there are none. The last file always comes. */
-  get skipsTo(): number | null {
-    let offset = this.#offset - this.#received;
-    for (const { name, bytes } of this.#expected.slice(0, -1)) {
-      if (this.#needed.has(name)) break;
-      offset += bytes;
-    }
-    return offset > this.#offset ? offset : null;
-  }
-
   /** Returns what the store has to write: null, or the whole rest when this was the last part. */
   async take(chunk: SnapshotChunk): Promise<SnapshotChunk | null> {
+    this.known = null;
+    this.#index = chunk.snapshot.index;
     if (chunk.offset === 0) {
+      await this.#discarding;
       await this.close();
       this.#dataBytes = dataBytesIn(chunk.data);
     }
@@ -49,6 +54,7 @@ export class ArrivingFiles {
     let rest = chunk.data;
     if (this.#receiving === null) rest = await this.#takeData(rest, this.#dataBytes);
     while (rest.length > 0) rest = await this.#takeFile(rest);
+    this.known = this.#knownIn(chunk.snapshot.index);
     if (!chunk.isLast) return null;
     if (this.#receiving === null || this.#expected.length > 0) {
       throw new Error('a snapshot from the leader ends before its last file');
@@ -57,6 +63,16 @@ export class ArrivingFiles {
     const data = Buffer.concat([this.#state, tail]);
     await this.close();
     return { ...chunk, offset: 0, data };
+  }
+
+  /** The last file always comes, because its last part ends the snapshot. */
+  #knownIn(index: LogIndex): KnownBytes | null {
+    let to = this.#offset - this.#received;
+    for (const { name, bytes } of this.#expected.slice(0, -1)) {
+      if (this.#needed.has(name)) break;
+      to += bytes;
+    }
+    return to > this.#offset ? { index, from: this.#offset, to } : null;
   }
 
   #skipTo(offset: number): void {
@@ -72,10 +88,10 @@ export class ArrivingFiles {
   /** Takes the state and the manifest, and returns what comes after them. */
   async #takeData(part: Uint8Array, dataBytes: number): Promise<Uint8Array> {
     const end = headBytes + dataBytes;
-    const taken = part.subarray(0, end - this.#known.length);
-    this.#known = Buffer.concat([this.#known, taken]);
-    if (this.#known.length < end) return part.subarray(taken.length);
-    const data = this.#known.subarray(headBytes);
+    const taken = part.subarray(0, end - this.#beginning.length);
+    this.#beginning = Buffer.concat([this.#beginning, taken]);
+    if (this.#beginning.length < end) return part.subarray(taken.length);
+    const data = this.#beginning.subarray(headBytes);
     const read = async (at: number, bytes: number): Promise<Uint8Array> =>
       data.subarray(at, at + bytes);
     const { stateBytes, manifest } = await partsOf({ bytes: data.length, read });
@@ -102,6 +118,16 @@ export class ArrivingFiles {
     return part.subarray(data.length);
   }
 
+  /** This node has an own snapshot up to an index. So an unfinished one up to there will not go on. */
+  discardUpTo(index: LogIndex): void {
+    const receiving = this.#receiving;
+    if (receiving === null || this.#index > index) return;
+    // Files that cannot be removed only use space.
+    this.#discarding = this.close()
+      .then(() => receiving.discard?.())
+      .catch(() => {});
+  }
+
   /** Ends the work on a snapshot, complete or not. */
   async close(): Promise<void> {
     const receiving = this.#receiving;
@@ -109,7 +135,7 @@ export class ArrivingFiles {
     this.#expected = [];
     this.#received = 0;
     this.#offset = 0;
-    this.#known = new Uint8Array(0);
+    this.#beginning = new Uint8Array(0);
     this.#state = new Uint8Array(0);
     await receiving?.close();
   }

@@ -16,7 +16,7 @@ import type {
   StoredState,
   StoreWrite,
 } from '../storage/store.ts';
-import { ArrivingFiles } from './arriving-files.ts';
+import { ArrivingFiles, type KnownBytes } from './arriving-files.ts';
 import { headBytes, headOf, partsOf, tailOf } from './files-format.ts';
 
 type Done = (failure: Error | null) => void;
@@ -52,8 +52,8 @@ export class StoreWithFiles<Command> implements Store<Command> {
   }
 
   /** See `ArrivingFiles`. */
-  get skipsTo(): number | null {
-    return this.#arriving.skipsTo;
+  get known(): KnownBytes | null {
+    return this.#arriving.known;
   }
 
   async load(): Promise<StoredState<Command>> {
@@ -128,6 +128,7 @@ export class StoreWithFiles<Command> implements Store<Command> {
         const isNewer = index > (this.#current?.index ?? 0);
         if (failure === null && isNewer) this.#show({ index, dataBytes, files });
         else files?.release();
+        this.#arriving.discardUpTo(index);
         done(failure);
       });
     }, done);

@@ -15,7 +15,6 @@ import {
   type Refusal,
   type RequestId,
   type RoleChange,
-  type SnapshotChunk,
   type SnapshotMeta,
 } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
@@ -336,16 +335,16 @@ export class Replica<Command, Query, Result> {
     this.#options.store.write(effect, (failure) => {
       if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
       if (this.#isStopped) return;
-      if (effect.snapshotChunk !== null) this.#skipKnownFiles(effect.snapshotChunk);
+      if (effect.snapshotChunk !== null) this.#skipKnownFiles();
       for (const message of effect.messages) this.#send(message);
       this.#step({ kind: 'persisted', token: effect.token });
     });
   }
 
-  #skipKnownFiles({ snapshot: { index }, offset, data }: SnapshotChunk): void {
+  #skipKnownFiles(): void {
     const { store } = this.#options;
-    const to = store instanceof StoreWithFiles ? store.skipsTo : null;
-    if (to !== null) this.#step({ kind: 'snapshotKnown', index, from: offset + data.length, to });
+    const known = store instanceof StoreWithFiles ? store.known : null;
+    if (known !== null) this.#step({ kind: 'snapshotKnown', ...known });
   }
 
   #takeSnapshot(snapshot: SnapshotMeta): void {

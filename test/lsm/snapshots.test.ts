@@ -101,7 +101,12 @@ test('files of an earlier snapshot are not received again, and are checked once'
   let follower = await Engine.open(disk, options);
   const first = await follower.receive(snapshot.manifest);
   await send(snapshot, first, Number.POSITIVE_INFINITY);
-  await first.finish();
+  const kept = await first.keep();
+  const early = await follower.receive(snapshot.manifest);
+  assert.deepEqual(early.missing, [], 'also before they are restored');
+  await early.discard();
+  assert.ok(![...disk.files.keys()].some((name) => name.endsWith('.part')));
+  (await follower.restore(kept)).release();
   const opened = t.mock.method(disk, 'openToRead');
   assert.deepEqual((await follower.receive(snapshot.manifest)).missing, []);
   assert.equal(opened.mock.callCount(), 0);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
 import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
 import { ArrivingFiles } from '../../src/replica/arriving-files.ts';
@@ -92,12 +93,35 @@ test('files that are here may be skipped, or come anyway, but no other may be le
       return arriving.take({ snapshot: {} as SnapshotMeta, ...part });
     };
     await take(0, start + 3);
-    assert.equal(arriving.skipsTo, start + 20);
+    assert.equal(arriving.known?.to, start + 20);
     await take(start + offset, start + 30);
-    assert.equal(arriving.skipsTo, null);
+    assert.equal(arriving.known, null);
     assert.notEqual(await take(start + 30, start + 40), null);
     return written;
   };
   for (const offset of [3, 20]) assert.deepEqual(await receiveFrom(offset), ['new 0 10']);
   await assert.rejects(receiveFrom(25), /is missing/);
+});
+
+test('an unfinished snapshot is discarded when the node has come as far by itself', async (t) => {
+  const discard = t.mock.fn(async () => {});
+  const files = [{ name: 'table', bytes: 10 }];
+  const receiving = { files, missing: files, close: async () => {}, discard };
+  const machine = { receive: async () => receiving, save: async () => null };
+  const inner = {
+    saveSnapshot: (_meta: SnapshotMeta, _data: Uint8Array, done: Done) => done(null),
+    write: (_write: StoreWrite<string>, done: Done) => done(null),
+  } as Partial<Store<string>> as Store<string>;
+  const store = new StoreWithFiles(inner, machine as unknown as MachineFiles);
+  const tail = tailOf(Uint8Array.of(1));
+  const data = Buffer.concat([headOf(tail.length), tail]);
+  const snapshotChunk = { snapshot: { index: 5 }, offset: 0, data, isLast: false };
+  await new Promise((done) =>
+    store.write({ snapshotChunk } as unknown as StoreWrite<string>, done),
+  );
+  for (const index of [4, 5]) {
+    await new Promise((done) => store.saveSnapshot({ index } as SnapshotMeta, data, done));
+    await setImmediate();
+    assert.equal(discard.mock.callCount(), index - 4);
+  }
 });

@@ -142,7 +142,9 @@ function createDecompression(): (block: Uint8Array) => string {
       if (distance === 0 || distance > written || written + length > maxTextBytes) break;
       // A match may overlap its own result. That repeats the bytes.
       if (distance >= 4) copy(plainWords, written - distance, written, length);
-      else for (let to = written; to < written + length; to++) plain[to] = plain[to - distance] as number;
+      else
+        for (let to = written; to < written + length; to++)
+          plain[to] = plain[to - distance] as number;
       written += length;
     }
     throw new Error('a compressed value is damaged');

@@ -39,6 +39,8 @@ interface Part {
   readonly info: TableInfo;
   received: number;
   file: DiskFile | null;
+  /** It is a table of this engine. A caller that does not look at `missing` may send it anyway. */
+  isOwn?: boolean;
 }
 
 /** The contents of a file decide its name, so that no other snapshot can take it for its own. */
@@ -83,9 +85,11 @@ export class SnapshotReceiver implements Receiving {
     engine.earlier.checked = new Set();
     for (const part of receiving.#parts.values()) {
       const name = partName(part.info);
-      if (!left.delete(name) && !(await receiving.#linkOwn(part.info))) continue;
+      const wasLeft = left.delete(name);
+      if (!wasLeft && !(await receiving.#linkOwn(part.info))) continue;
       if (checked.has(name) || (await isComplete(disk, part.info))) {
         part.received = part.info.bytes;
+        part.isOwn = !wasLeft;
         engine.earlier.checked.add(name);
       } else await disk.remove(name);
     }
@@ -121,7 +125,8 @@ export class SnapshotReceiver implements Receiving {
   async write(name: string, offset: number, data: Uint8Array): Promise<void> {
     const part = this.#parts.get(name);
     if (part === undefined) throw new RangeError(`the snapshot has no file ${name}`);
-    const { info, received } = part;
+    const { info, received, isOwn } = part;
+    if (isOwn) return;
     if (offset !== received || offset + data.length > info.bytes) {
       throw new RangeError(`${name} is needed from byte ${received} on, and not from ${offset}`);
     }

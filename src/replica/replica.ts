@@ -335,8 +335,8 @@ export class Replica<Command, Query, Result> {
     this.#options.store.write(effect, (failure) => {
       if (failure !== null) return this.#step({ kind: 'storageFailed', reason: failure.message });
       if (this.#isStopped) return;
-      if (effect.snapshotChunk !== null) this.#skipKnownFiles();
       for (const message of effect.messages) this.#send(message);
+      if (effect.snapshotChunk !== null) this.#skipKnownFiles();
       this.#step({ kind: 'persisted', token: effect.token });
     });
   }

@@ -7,6 +7,7 @@ import { checkOptionsOf } from '../common/options.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
+import { PooledReads, type Read } from './pooled-reads.ts';
 import { QuickReads } from './quick-reads.ts';
 import { StoreRefusal } from './refusal.ts';
 import { WriteWitness } from './write-witness.ts';
@@ -59,6 +60,7 @@ export function nodeDisk(
   const at = (name: string): string => join(directory, name);
   const mayWait = options.neverWaits !== true;
   const quickReads = mayWait ? new QuickReads() : null;
+  const pooledReads = new PooledReads();
   return {
     path,
     async acquire() {
@@ -79,7 +81,7 @@ export function nodeDisk(
       return new NodeFile({ fd, durableFd, mayWait, observer, witness });
     },
     openToRead: async (name) =>
-      new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads),
+      new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads, pooledReads),
     rename: (from, to) => fs.promises.rename(at(from), at(to)),
     link: (from, to) => fs.promises.link(at(from), at(to)),
     remove: (name) => fs.promises.unlink(at(name)),
@@ -105,7 +107,7 @@ async function readPart(path: string, offset: number, length?: number): Promise<
   try {
     const { size } = await file.stat();
     const bytes = Math.max(0, Math.min(length ?? size, size - offset));
-    return await new NodeReader(file.fd, null).read(offset, bytes);
+    return await readAll(file.fd, offset, bytes);
   } finally {
     await file.close();
   }
@@ -154,11 +156,13 @@ async function openForDurableWrites(path: string): Promise<number | null> {
 class NodeReader implements ReadableFile {
   readonly #fd: number;
   readonly #quickReads: QuickReads | null;
+  readonly #pooledReads: PooledReads;
   #closing: Promise<void> | null = null;
 
-  constructor(fd: number, quickReads: QuickReads | null) {
+  constructor(fd: number, quickReads: QuickReads | null, pooledReads: PooledReads) {
     this.#fd = fd;
     this.#quickReads = quickReads;
+    this.#pooledReads = pooledReads;
   }
 
   readAtOnce(offset: number, length: number, into: Uint8Array): Uint8Array | null {
@@ -174,29 +178,41 @@ class NodeReader implements ReadableFile {
     return bytesRead === length ? into.subarray(0, length) : null;
   }
 
-  read(
-    offset: number,
-    length: number,
-    bytes: Uint8Array = Buffer.allocUnsafeSlow(length),
-  ): Promise<Uint8Array> {
-    return new Promise((resolve, reject) => {
-      const readFrom = (done: number): void => {
-        const count = Math.min(length - done, maxOperationBytes);
-        fs.read(this.#fd, bytes, done, count, offset + done, (failure, bytesRead) => {
-          if (failure !== null) reject(failure);
-          else if (bytesRead === 0 || done + bytesRead === length) {
-            resolve(bytes.subarray(0, done + bytesRead));
-          } else readFrom(done + bytesRead);
-        });
-      };
-      readFrom(0);
-    });
+  read(offset: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    return this.#pooledReads.run(this.#readNow, offset, length, into);
   }
+
+  /** The file may have been closed while the read waited, and its number may belong to another one. */
+  readonly #readNow: Read = (offset, length, into) =>
+    this.#closing === null
+      ? readAll(this.#fd, offset, length, into)
+      : Promise.reject(new Error('the file is closed'));
 
   close(): Promise<void> {
     this.#closing ??= closeAll([this.#fd]);
     return this.#closing;
   }
+}
+
+/** Reads fewer bytes only at the end of the file. */
+function readAll(
+  fd: number,
+  offset: number,
+  length: number,
+  bytes: Uint8Array = Buffer.allocUnsafeSlow(length),
+): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    const readFrom = (done: number): void => {
+      const count = Math.min(length - done, maxOperationBytes);
+      fs.read(fd, bytes, done, count, offset + done, (failure, bytesRead) => {
+        if (failure !== null) reject(failure);
+        else if (bytesRead === 0 || done + bytesRead === length) {
+          resolve(bytes.subarray(0, done + bytesRead));
+        } else readFrom(done + bytesRead);
+      });
+    };
+    readFrom(0);
+  });
 }
 
 interface NodeFileSetup {

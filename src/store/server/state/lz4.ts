@@ -34,7 +34,7 @@ function createCompression(): (text: string) => Uint8Array {
   const packed = Buffer.alloc(maxTextBytes + slackBytes);
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
-  /** By the hash of four bytes, where they were last seen. */
+  /** By the hash of six bytes, where they were last seen. Shorter matches save little, and take as long as others. */
   const hashBits = 11;
   const positions = new Uint16Array(1 << hashBits);
 
@@ -80,7 +80,8 @@ function createCompression(): (text: string) => Uint8Array {
     const [lastStart, lastEnd] = [end - lastMatchStart, end - lastLiterals];
     for (let at = 1; at < lastStart; ) {
       const word = plainWords.getInt32(at, true);
-      const hash = Math.imul(word, 0x9e37_79b1) >>> (32 - hashBits);
+      const sixBytes = word ^ Math.imul(plainWords.getUint16(at + 4, true), 0x85eb_ca6b);
+      const hash = Math.imul(sixBytes, 0x9e37_79b1) >>> (32 - hashBits);
       const earlier = positions[hash] as number;
       positions[hash] = at;
       if (plainWords.getInt32(earlier, true) !== word) {

@@ -7,7 +7,7 @@ import type { Disk } from '../storage/disk.ts';
 import type { BlockCache } from './cache.ts';
 import { removeTables } from './compaction.ts';
 import { EngineFault, placeIn } from './fault.ts';
-import { Levels, type Tables } from './levels.ts';
+import { bytesOf, Levels, type Tables } from './levels.ts';
 import {
   installManifest,
   type Manifest,
@@ -53,8 +53,8 @@ export class DurableLevels {
   #committing: Promise<void> = Promise.resolve();
   /** All tables whose files are open. Some may only be in the levels of readers. */
   readonly #open: Set<Table>;
-  /** Removals under way. */
-  readonly #removing = new Set<Promise<void>>();
+  /** The last removal. Each waits for the one before, because many at once would take all threads from the log. */
+  #removing: Promise<void> = Promise.resolve();
 
   private constructor(
     disk: Disk,
@@ -118,6 +118,11 @@ export class DurableLevels {
   /** Everything up to here is in the tables. */
   get position(): Position {
     return this.#position;
+  }
+
+  /** The length of all tables, including those that only readers still have. */
+  get openBytes(): number {
+    return bytesOf([...this.#open]);
   }
 
   createNumber(): number {
@@ -212,18 +217,16 @@ export class DurableLevels {
   /** Removes a table that no levels have any more. */
   #remove(table: Table): void {
     if (!this.#open.delete(table)) return;
-    const removing = table
-      .close()
+    this.#removing = this.#removing
+      .then(() => table.close())
       .then(() => removeTables(this.#disk, [table.info.number]))
-      .catch(() => {})
-      .finally(() => this.#removing.delete(removing));
-    this.#removing.add(removing);
+      .catch(() => {});
   }
 
   /** Closes all files. Later reads fail. */
   async close(): Promise<void> {
     await this.#committing;
-    await Promise.all(this.#removing);
+    await this.#removing;
     const tables = [...this.#open];
     this.#open.clear();
     for (const table of tables) await table.close();

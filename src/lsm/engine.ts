@@ -135,7 +135,7 @@ export class Engine {
     return this.#levels.position;
   }
 
-  /** The length of all tables that have the present contents. Views may need others, too. */
+  /** The length of all tables that have the present contents. */
   get diskBytes(): number {
     return bytesOf(this.#levels.current.tables.flat());
   }
@@ -143,6 +143,11 @@ export class Engine {
   /** The number of these tables. Each has an open file. */
   get tableCount(): number {
     return this.#levels.current.tables.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** The length of the other tables. Merges have replaced them, but views or snapshots still keep them. */
+  get replacedBytes(): number {
+    return Math.max(0, this.#levels.openBytes - this.diskBytes);
   }
 
   /**

@@ -176,6 +176,29 @@ test('a purge gives the space of a few deleted keys back', async () => {
   await engine.close();
 });
 
+test('replaced tables count while a snapshot keeps them, and are then removed one at a time', async (t) => {
+  const disk = new MemoryDisk();
+  const engine = await Engine.open(disk, small);
+  await fill(engine, allKeys, new Uint8Array(1000));
+  const snapshot = await engine.snapshot();
+  const { diskBytes, replacedBytes } = engine;
+  await fill(engine, allKeys);
+  await engine.purge();
+  assert.deepEqual([replacedBytes, engine.replacedBytes], [0, diskBytes]);
+  let running = 0;
+  const atOnce: number[] = [];
+  t.mock.method(disk, 'remove', async () => {
+    atOnce.push(++running);
+    await new Promise((resolve) => setImmediate(resolve));
+    running--;
+  });
+  snapshot.release();
+  assert.equal(engine.replacedBytes, 0);
+  await engine.close();
+  assert.ok(snapshot.files.length > 1 && atOnce.length >= snapshot.files.length);
+  assert.equal(Math.max(...atOnce), 1);
+});
+
 test('a read goes on when its view is released, and its tables are replaced', async () => {
   const engine = await Engine.open(new MemoryDisk(), {
     ...small,

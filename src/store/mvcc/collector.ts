@@ -41,10 +41,14 @@ export class Collector {
       return (yield state.changes.read(range, limit)) as Entries<ChangeRecord>;
     };
     const useless = yield* read({ from: this.#collectedUntil, to: compacted });
+    // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
+    const deletedAt = new Map<string, number>();
     for (const [at, { key, replaced, isDeletion, hidden }] of useless) {
       // A hidden version was never kept.
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
-      if (isDeletion) yield* this.#drop(state, key, revisionOf(at), true);
+      if (!isDeletion || deletedAt.get(key) === revisionOf(at)) continue;
+      deletedAt.set(key, revisionOf(at));
+      yield* this.#drop(state, key, revisionOf(at), true);
     }
     this.#versions().changes.write(useless.map(([at]) => [at, undefined]));
     const end = useless.at(-1)?.[0];

@@ -2,11 +2,14 @@
  * Deleting a million keys from a disk takes many seconds, and all later commands would wait. So such a command only
  * notes its range and revision. The keys then leave `live` in the background, in their order.
  *
- * Until that has ended, views show the maps as they will be: see deferred-views.ts. A command reads the maps
- * themselves, so the keys that it touches leave out of turn, before it is applied.
+ * Before a compaction, they must be copied to `old`. Afterwards they can just be dropped. So a very large deletion waits
+ * for one, and needs no space.
+ *
+ * Until it has ended, views show the maps as they will be: see deferred-views.ts. A command reads its single
+ * keys from the maps themselves, so these leave out of turn, before it is applied.
  */
 
-import { changeEntry, oldEntry, type Remaining } from './deferred-views.ts';
+import { changeEntry, oldEntry, type Place, type Remaining } from './deferred-views.ts';
 import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
 import {
@@ -23,14 +26,13 @@ import { bytesOf, type Version, type Versions } from './versions.ts';
 
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
-/** The versions that a step has removed from `live`, and the part of its range that remains. */
-export interface Taken {
-  readonly taken: readonly Version[];
-  readonly rest: KeyRange | null;
-}
+/** With this many bytes of rewritten keys, a deletion stops waiting for a compaction. */
+const refilledBytes = 512 * 1024;
 
 export class DeferredDeletion {
-  readonly revision: number;
+  readonly place: Place;
+  /** Whether the background leaves it alone until its revision is compacted. */
+  awaitsCompaction: boolean;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
   /** The other keys of `live` in that range. They were put after the deletion. */
@@ -39,13 +41,15 @@ export class DeferredDeletion {
   /** For each step that waits for the disk, the keys that other steps have taken meanwhile. */
   readonly #missed = new Set<Set<string>>();
 
-  constructor(revision: number, range: KeyRange) {
-    this.revision = revision;
+  constructor(place: Place, range: KeyRange, awaitsCompaction: boolean) {
+    this.place = place;
+    this.awaitsCompaction = awaitsCompaction;
     this.#rest = range;
   }
 
   get remaining(): Remaining {
-    return { revision: this.revision, rest: this.#rest, rewritten: this.#rewritten.view() };
+    const { place, awaitsCompaction } = this;
+    return { ...place, awaitsCompaction, rest: this.#rest, rewritten: this.#rewritten.view() };
   }
 
   get rewrittenBytes(): number {
@@ -62,6 +66,7 @@ export class DeferredDeletion {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
     this.#rewrittenBytes += rewrittenBytesOf(key);
+    if (this.#rewrittenBytes > refilledBytes) this.awaitsCompaction = false;
   }
 
   /** A later command has deleted a key. */
@@ -71,8 +76,8 @@ export class DeferredDeletion {
     this.#rewrittenBytes -= rewrittenBytesOf(key);
   }
 
-  /** Removes the first deleted keys of a range from `live`. Several calls may be under way. */
-  *take(versions: Versions, wanted: KeyRange, limit: number): Steps<Taken> {
+  /** Removes the first deleted keys of a range from `live`, and returns them. Several calls may be under way. */
+  *take(versions: Versions, wanted: KeyRange, limit: number): Steps<readonly Version[]> {
     const range = intersection(wanted, this.#rest);
     const view = versions.live.view();
     const missed = new Set<string>();
@@ -84,16 +89,16 @@ export class DeferredDeletion {
       view.release?.();
       this.#missed.delete(missed);
     }
-    if (versions.hasEnded) return { taken: [], rest: null };
+    if (versions.hasEnded) return [];
     const taken = found
       .map(([, version]) => version)
-      .filter(({ key, modRevision }) => modRevision < this.revision && !missed.has(key));
+      .filter(({ key, modRevision }) => modRevision < this.place.revision && !missed.has(key));
     // This fails after a fault of the disk. The keys must then stay for the other steps.
     versions.live.write(taken.map(({ key }) => [key, undefined]));
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);
     if (range.from <= this.#rest.from) this.#pass(rest?.from ?? range.to);
-    return { taken, rest };
+    return taken;
   }
 
   /** No deleted key is left before `end`; with null, none at all. */
@@ -106,9 +111,9 @@ export class DeferredDeletion {
 
   /** Records that these versions are deleted. Returns the size of their tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): number {
-    const tombstones = versions.map(({ key }) => deleted(key, this.revision));
+    const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
     old.write(tombstones.map(oldEntry));
-    changes.write(versions.map((version) => changeEntry(this.revision, version)));
+    changes.write(versions.map((version) => changeEntry(this.place, version)));
     return tombstones.reduce((sum, tombstone) => sum + bytesOf(tombstone), 0);
   }
 }

@@ -1,25 +1,33 @@
 /** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be carried out by itself. */
 
 import { DeferredDeletion } from './deferred-deletion.ts';
-import { oldEntry, type Remaining } from './deferred-views.ts';
-import { everything, type KeyRange } from './ordered-map.ts';
+import type { Place, Remaining } from './deferred-views.ts';
+import { everything, isIn, type KeyRange } from './ordered-map.ts';
+import { stepKeys } from './scan.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
 /** Each deletion makes reads a little slower. */
 const maxDeletions = 64;
 
-/** The names of rewritten keys are in memory and in snapshots. They may take this many bytes. */
-const maxRewrittenBytes = 8 * 1024 * 1024;
+/** A deletion of this many keys waits for a compaction, unless `maxAwaiting` others do. */
+const manyKeys = 10_000;
+const maxAwaiting = 4;
 
-/** How many keys are deleted in one step. */
-export const stepKeys = 500;
+/** The names of rewritten keys are in memory and in snapshots. At these sizes, writes slow down, and stop. */
+const slowRewrittenBytes = 4 * 1024 * 1024;
+const maxRewrittenBytes = 16 * 1024 * 1024;
+
+/** In between, a command carries this many keys out for each one that it may rewrite. */
+const keysPerRewrite = 10;
 
 /** The keyspace, as its deletions use it. */
 export interface Owner {
   versions(): Versions;
   compactRevision(): number;
   noteTombstones(bytes: number): void;
+  /** Adds versions that have left `live` to `old`. */
+  keep(versions: readonly Version[]): void;
   /** Drops a version that no map has any more. */
   forget(version: Version): void;
 }
@@ -38,7 +46,7 @@ export class DeferredDeletions {
   }
 
   get oldestRevision(): number | undefined {
-    return this.#all[0]?.revision;
+    return this.#all[0]?.place.revision;
   }
 
   get remaining(): Remaining[] {
@@ -47,15 +55,50 @@ export class DeferredDeletions {
 
   /** Whether commands must wait until the deletions have passed some of the rewritten keys. */
   get isOverrun(): boolean {
-    return this.#all.reduce((sum, each) => sum + each.rewrittenBytes, 0) > maxRewrittenBytes;
+    return this.#rewrittenBytes > maxRewrittenBytes;
+  }
+
+  get #rewrittenBytes(): number {
+    return this.#all.reduce((sum, each) => sum + each.rewrittenBytes, 0);
+  }
+
+  /** Whether the background has a deletion to carry out. */
+  get isDue(): boolean {
+    return this.#next !== undefined;
+  }
+
+  get #next(): DeferredDeletion | undefined {
+    const compacted = this.#owner.compactRevision();
+    return this.#all.find((each) => !each.awaitsCompaction || each.place.revision <= compacted);
+  }
+
+  /** Whether a range may have deleted keys in `live`. */
+  meets(range: KeyRange): boolean {
+    return this.#all.some((each) => each.meets(range));
+  }
+
+  /** Cuts a range wherever a deletion or one of the `others` begins or ends. The parts are in their order. */
+  split(range: KeyRange, others: readonly KeyRange[]): KeyRange[] {
+    const borders = [...this.remaining.map(({ rest }) => rest), ...others]
+      .flatMap(({ from, to }) => (to === null ? [from] : [from, to]))
+      .filter((key) => isIn(range, key));
+    const starts = [...new Set([range.from, ...borders])].sort();
+    return starts.map((from, at) => ({ from, to: starts[at + 1] ?? range.to }));
   }
 
   mayAdd(range: KeyRange): boolean {
-    return this.#all.length < maxDeletions && !this.#all.some((each) => each.meets(range));
+    return this.#all.length < maxDeletions && !this.meets(range);
   }
 
-  add(revision: number, range: KeyRange): void {
-    this.#all = [...this.#all, new DeferredDeletion(revision, range)];
+  /** Whether a new deletion of this many keys should wait for a compaction. */
+  shouldAwait(keys: number): boolean {
+    return (
+      keys >= manyKeys && this.#all.filter((each) => each.awaitsCompaction).length < maxAwaiting
+    );
+  }
+
+  add(place: Place, range: KeyRange, awaitsCompaction = false): void {
+    this.#all = [...this.#all, new DeferredDeletion(place, range, awaitsCompaction)];
   }
 
   noteCreated(key: string): void {
@@ -67,47 +110,48 @@ export class DeferredDeletions {
   }
 
   /**
-   * Carries out a part of the oldest deletion. Commands may be applied between the steps.
+   * Carries out a part of the oldest deletion that is due, or else of the oldest. Commands may be applied between the steps.
    *
    * @param isCollected whether it is compacted, and all garbage before it is collected
    * @returns whether more can be done
    */
   *carryOut(limit: number = stepKeys, isCollected = false): Steps<boolean> {
-    const [oldest] = this.#all;
+    const oldest = this.#next ?? this.#all[0];
     if (oldest !== undefined) yield* this.#carryOut(oldest, everything, limit, isCollected);
     return !this.isEmpty && !this.#owner.versions().hasEnded;
   }
 
-  /** Carries out as much as the commands need that touch these ranges. */
-  *makeWay(ranges: readonly KeyRange[]): Steps<void> {
-    while (this.isOverrun && !this.#owner.versions().hasEnded) {
+  /** Carries out as much as the commands need that name these keys. */
+  *makeWay(singleKeys: readonly KeyRange[]): Steps<void> {
+    const isSlow = this.#rewrittenBytes > slowRewrittenBytes;
+    let owedKeys = isSlow ? keysPerRewrite * singleKeys.filter((key) => this.meets(key)).length : 0;
+    while ((owedKeys > 0 || this.isOverrun) && !this.isEmpty && !this.#owner.versions().hasEnded) {
       const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
-      yield* this.#carryOut(fullest, everything, stepKeys, false);
+      const limit = this.isOverrun ? stepKeys : Math.min(owedKeys, stepKeys);
+      yield* this.#carryOut(fullest, everything, limit, false);
+      owedKeys -= limit;
     }
     for (const deletion of this.#all) {
-      for (let rest of ranges as (KeyRange | null)[]) {
-        while (rest !== null && deletion.meets(rest))
-          rest = yield* this.#carryOut(deletion, rest, stepKeys, false);
+      for (const key of singleKeys) {
+        if (deletion.meets(key)) yield* this.#carryOut(deletion, key, stepKeys, false);
       }
     }
   }
 
-  /** Returns the part of the range that remains. */
   *#carryOut(
     deletion: DeferredDeletion,
     range: KeyRange,
     limit: number,
     isCollected: boolean,
-  ): Steps<KeyRange | null> {
+  ): Steps<void> {
     const owner = this.#owner;
     const versions = owner.versions();
-    const { taken, rest } = yield* deletion.take(versions, range, limit);
+    const taken = yield* deletion.take(versions, range, limit);
     // What is compacted already need not be written first. But the compacted revision itself can still be watched.
     if (isCollected) for (const version of taken) owner.forget(version);
-    else versions.old.write(taken.map(oldEntry));
-    if (!isCollected || deletion.revision === owner.compactRevision())
+    else owner.keep(taken);
+    if (!isCollected || deletion.place.revision === owner.compactRevision())
       owner.noteTombstones(deletion.writeTombstones(versions, taken));
     this.#all = this.#all.filter((each) => each.meets(everything));
-    return rest;
   }
 }

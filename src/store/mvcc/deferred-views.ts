@@ -14,17 +14,24 @@ import {
 } from './ordered-map.ts';
 import {
   type ChangeRecord,
+  changeKey,
   delimited,
   delimitedKeyIn,
   oldKey,
-  sortable,
   type Version,
 } from './versions.ts';
 
-/** A deferred deletion at one moment: see `DeferredDeletion`. */
-export interface Remaining {
+/** Where a deletion stands in the history. */
+export interface Place {
   readonly revision: number;
+  /** Among the changes of its revision. The whole deletion counts as one. */
+  readonly position: number;
+}
+
+/** A deferred deletion at one moment: see `DeferredDeletion`. */
+export interface Remaining extends Place {
   readonly rest: KeyRange;
+  readonly awaitsCompaction: boolean;
   readonly rewritten: Pick<OrderedMap<true>, 'read' | 'count'>;
 }
 
@@ -38,12 +45,12 @@ export const oldEntry = (version: Version): Entry<Version> => [
   version,
 ];
 
-/** Only a scan could tell the position of the change in its revision, so its key takes that place. */
+/** Only a scan could number the changes of a deletion. So they share its position, and their keys give their order. */
 export const changeEntry = (
-  revision: number,
+  { revision, position }: Place,
   { key, modRevision }: Version,
 ): Entry<ChangeRecord> => [
-  sortable(revision) + key,
+  changeKey(revision, position) + key,
   { key, replaced: modRevision, isDeletion: true },
 ];
 
@@ -57,7 +64,7 @@ export function viewsAfter(deletions: readonly Remaining[], stored: Views): View
     const gone = within(remaining.rest, deletedIn(remaining, stored.live));
     live = liveAfter(remaining, live);
     old.push(oldOf(remaining.revision, gone));
-    changes.push(changesOf(remaining.revision, gone));
+    changes.push(changesOf(remaining, gone));
   }
   return { live, old: union(old), changes: union(changes) };
 }
@@ -79,7 +86,13 @@ function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Ve
     },
     count: rewritten.count,
   };
-  return union([...sides.map((side) => within(side, live)), between]);
+  const all = union([...sides.map((side) => within(side, live)), between]);
+  const viewOf = (range: KeyRange): View<Version> =>
+    isEmpty(intersection(range, rest)) ? live : all;
+  return {
+    read: (range, ...limits) => viewOf(range).read(range, ...limits),
+    count: (range) => viewOf(range).count(range),
+  };
 }
 
 /** The versions in `live` that are older than the deletion. Only for ranges within it. */
@@ -131,13 +144,14 @@ function oldOf(revision: number, gone: View<Version>): View<Version> {
 }
 
 /** The changes of the remaining keys. */
-function changesOf(revision: number, gone: View<Version>): View<ChangeRecord> {
-  const [first, next] = [sortable(revision), sortable(revision + 1)];
+function changesOf(place: Place, gone: View<Version>): View<ChangeRecord> {
+  const first = changeKey(place.revision, place.position);
+  const next = changeKey(place.revision, place.position + 1);
   const keysOf = ({ from, to }: KeyRange): KeyRange => ({
     from: from.slice(first.length),
     to: to === null || to === next ? null : to.slice(first.length),
   });
-  const added = derived(gone, keysOf, 1, (kv) => [changeEntry(revision, kv)]);
+  const added = derived(gone, keysOf, 1, (kv) => [changeEntry(place, kv)]);
   return within({ from: first, to: next }, added);
 }
 

@@ -6,30 +6,13 @@
  */
 
 import { Collector } from './collector.ts';
-import { DeferredDeletions, stepKeys } from './deferred-deletions.ts';
-import { viewsAfter } from './deferred-views.ts';
-import { deleted, type HistoryState, valueAt } from './history.ts';
+import { DeferredDeletions } from './deferred-deletions.ts';
+import { oldEntry, viewsAfter } from './deferred-views.ts';
+import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
-import { isOneNewest } from './needs.ts';
-import {
-  type Entries,
-  everything,
-  type Held,
-  type KeyRange,
-  type OrderedMap,
-  restOf,
-  stepBytes,
-  type View,
-} from './ordered-map.ts';
-import {
-  type Checked,
-  checkLease,
-  checkPath,
-  checkPut,
-  choosePath,
-  type Newest,
-  type Path,
-} from './paths.ts';
+import { isOneNewest, singleKeysOf } from './needs.ts';
+import { everything, type Held, isOneKey, type KeyRange, oneKey } from './ordered-map.ts';
+import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
   type DeleteRequest,
@@ -45,16 +28,18 @@ import {
   type TxnRequest,
   type TxnResult,
 } from './requests.ts';
+import { pairsIn, scan, stepKeys } from './scan.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
 import { UseCount } from './use-count.ts';
-import { apartBytes, isPair, pairIn, takePairs, withValue } from './values.ts';
+import { apartBytes, isPair, pairIn, withValue } from './values.ts';
 import {
   bytesOf,
   changeKey,
   oldKey,
   type Version,
   type Versions,
+  type VersionsView,
   valueKey,
   versionsInMemory,
 } from './versions.ts';
@@ -68,16 +53,21 @@ export class Keyspace {
   readonly leases: Leases = new Leases();
   /** Whether it may keep values apart, and defer deletions. Earlier releases cannot read the snapshots then. */
   usesNewForms = false;
-  /** The deletions that are being carried out in the background. Only a keyspace on disk has any. */
+  /** The deletions that are left to the background. Only a keyspace on disk has any. */
   readonly deferred: DeferredDeletions = new DeferredDeletions({
     versions: () => this.#versions,
     compactRevision: () => this.#compactRevision,
     noteTombstones: (bytes) => {
       this.#bytes += bytes;
     },
+    keep: (versions) => {
+      this.#versions.old.write(versions.map(oldEntry));
+      // Small values are on the disk twice now, until a merge drops those of `live`.
+      for (const version of versions) if (isPair(version)) this.collectedBytes += bytesOf(version);
+    },
     forget: (version) => this.#collector.forget(version),
   });
-  /** The size of the versions that garbage collection has deleted, and whose space on disk is not back yet. */
+  /** The size of the versions that were collected or moved, and whose space on disk is not back yet. */
   collectedBytes = 0;
   #bytes = 0;
   #revision = 1;
@@ -96,7 +86,7 @@ export class Keyspace {
   /** The state before the request that is being applied in steps. */
   #before: (HistoryState & RangeState & { readonly uses: UseCount }) | null = null;
   /** The views that this request has taken. */
-  readonly #stepViews: View<unknown>[] = [];
+  readonly #stepViews: Held[] = [];
 
   constructor(versions: Versions = versionsInMemory()) {
     this.#versions = versions;
@@ -184,6 +174,11 @@ export class Keyspace {
 
   historyView(): HistoryState & RangeState & Held {
     if (this.#before !== null) return { ...this.#before, release: this.#before.uses.add() };
+    return this.#presentView();
+  }
+
+  /** The maps as they will be when deferred deletions are carried out. */
+  #presentView(): HistoryState & RangeState & Held {
     const [state, changes] = [this.#storedView(), this.#versions.changes.view()];
     const stored = { ...state, changes, release: () => releaseAll([state, changes]) };
     return this.deferred.isEmpty
@@ -235,30 +230,17 @@ export class Keyspace {
 
   /** Run it with `inSteps` or `atOnce`, like the other methods whose names end in `InSteps`. */
   *deleteInSteps(request: DeleteRequest): Steps<DeleteResult> {
-    const range = rangeOf(request);
-    const isLong = this.usesNewForms && this.isOnDisk && this.isChanging;
-    const result = yield* isLong && !request.prevKv && this.deferred.mayAdd(range)
-      ? this.#defer(range)
-      : this.#delete(request, this.#newest());
+    const result = yield* this.#delete(request, []);
     this.#endRevision();
     return result;
-  }
-
-  *#defer(range: KeyRange): Steps<DeleteResult> {
-    const count = (yield this.#newest().live.count(range)) as number;
-    if (count > 0) {
-      yield* this.leases.detach(range);
-      this.#changes = count;
-      this.deferred.add(this.#revision + 1, range);
-    }
-    return { deleted: count, prevKvs: [], revision: this.#now().revision };
   }
 
   /** @throws RefusedRequest, and then nothing has changed */
   *transactInSteps(request: TxnRequest): Steps<TxnResult> {
     const path = yield* choosePath(this.#newest(), request);
     this.#puts = checkPath(this.#checked, request, path);
-    const result = yield* this.#applyPath(request, path);
+    const singleKeys = this.#mayDefer ? singleKeysOf([{ requestTxn: request }]) : [];
+    const result = yield* this.#applyPath(request, path, singleKeys);
     const { revision } = this.#now();
     this.#endRevision();
     return { ...result, revision };
@@ -297,10 +279,12 @@ export class Keyspace {
   *collectInSteps(limit = 500): Steps<boolean> {
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
-    if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
+    if (oldest === undefined || !deferred.isDue)
+      return yield* this.#collect(compactRevision, limit);
     // The collector must not get to entries that are written only later.
     const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
-    if (oldest > compactRevision) yield* deferred.carryOut(limit);
+    // Before its compaction, a key takes five writes.
+    if (oldest > compactRevision) yield* deferred.carryOut(Math.ceil(limit / 5));
     else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);
     return !this.#versions.hasEnded;
   }
@@ -344,7 +328,7 @@ export class Keyspace {
     for (const { keys } of leases) {
       let deletedKeys = 0;
       for (const key of yield* sortSteps([...keys])) {
-        yield* this.#delete({ key, rangeEnd: '', prevKv: false }, newest);
+        yield* this.#deleteNow(oneKey(key), newest);
         if (++deletedKeys % stepKeys === 0) yield;
       }
       this.#endRevision();
@@ -398,48 +382,55 @@ export class Keyspace {
   /** Reads a range, including the earlier writes of the same transaction. */
   *#read(request: RangeRequest): Steps<RangeResult> {
     if (this.#before === null || isOneNewest(request)) return this.range(request);
-    const state = { ...this.#now(), ...this.#newest(), old: this.#stepView(this.#versions.old) };
-    return yield* readRange(state, request);
+    return yield* readRange({ ...this.#now(), ...this.#newest() }, request);
   }
 
   /**
    * The newest versions, for a request to read. Between steps, the maps only have the loaded keys, so it uses a view.
    */
-  #newest(): Newest {
-    const { live, values } = this.#versions;
-    return this.#before === null
-      ? this.#versions
-      : { live: this.#stepView(live), values: this.#stepView(values) };
+  #newest(): VersionsView {
+    if (this.#before === null) return this.#versions;
+    const { live, old, values, release } = this.#presentView();
+    this.#stepViews.push({ release });
+    return { live, old, values };
   }
 
-  #stepView<Value>(map: OrderedMap<Value>): View<Value> {
-    const view = map.view();
-    this.#stepViews.push(view);
-    return view;
+  get #mayDefer(): boolean {
+    return this.usesNewForms && this.isOnDisk && this.isChanging;
   }
 
-  /** @param newest has the present versions of these keys */
-  *#delete(request: DeleteRequest, { live, values }: Newest): Steps<DeleteResult> {
-    const prevKvs: KeyValue[] = [];
+  /** @param singleKeys those of the whole request. It reads them from the maps, so their deletion cannot be deferred */
+  *#delete(request: DeleteRequest, singleKeys: readonly KeyRange[]): Steps<DeleteResult> {
+    const range = rangeOf(request);
+    const newest = this.#newest();
+    const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
     let deletedKeys = 0;
-    for (let rest: KeyRange | null = rangeOf(request); rest !== null; ) {
-      let found: Entries<Version>;
-      if (request.rangeEnd === '') {
-        const kv = yield* valueAt(live, request.key);
-        found = kv === undefined ? [] : [[request.key, kv]];
-      } else found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
-      if (request.prevKv)
-        yield* takePairs(
-          values,
-          found.map(([, kv]) => kv),
-          (kvs) => void prevKvs.push(...kvs),
-        );
-      for (const [key, before] of found) this.#deleteOne(key, before);
-      this.#versions.live.write(found.map(([key]) => [key, undefined]));
-      deletedKeys += found.length;
-      rest = restOf(rest, found, stepKeys);
+    for (const part of this.#mayDefer ? this.deferred.split(range, singleKeys) : [range]) {
+      const isDeferred = this.#mayDefer && !isOneKey(part) && this.deferred.mayAdd(part);
+      deletedKeys += yield* isDeferred ? this.#defer(part, newest) : this.#deleteNow(part, newest);
     }
     return { deleted: deletedKeys, prevKvs, revision: this.#now().revision };
+  }
+
+  /** Returns the number of keys. */
+  *#defer(range: KeyRange, { live }: VersionsView): Steps<number> {
+    const count = (yield live.count(range)) as number;
+    if (count === 0) return 0;
+    yield* this.leases.detach(range);
+    const place = { revision: this.#revision + 1, position: this.#changes++ };
+    this.deferred.add(place, range, this.deferred.shouldAwait(count));
+    return count;
+  }
+
+  /** Returns the number of keys. */
+  *#deleteNow(range: KeyRange, { live }: VersionsView): Steps<number> {
+    let count = 0;
+    yield* scan(live, range, (versions) => {
+      for (const before of versions) this.#deleteOne(before.key, before);
+      this.#versions.live.write(versions.map(({ key }) => [key, undefined]));
+      count += versions.length;
+    });
+    return count;
   }
 
   #deleteOne(key: string, before: Version): void {
@@ -468,7 +459,11 @@ export class Keyspace {
     changes.set(changeKey(revision, this.#changes++), record);
   }
 
-  *#applyPath(request: TxnRequest, { succeeded, within }: Path): Steps<TxnResult> {
+  *#applyPath(
+    request: TxnRequest,
+    { succeeded, within }: Path,
+    singleKeys: readonly KeyRange[],
+  ): Steps<TxnResult> {
     const responses: OperationResult[] = [];
     for (const [at, operation] of (succeeded ? request.success : request.failure).entries()) {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
@@ -476,10 +471,13 @@ export class Keyspace {
       if (requestRange) responses.push({ kind: 'range', result: yield* this.#read(requestRange) });
       else if (requestPut) responses.push({ kind: 'put', result: this.#put(requestPut) });
       else if (requestDeleteRange) {
-        const result = yield* this.#delete(requestDeleteRange, this.#newest());
+        const result = yield* this.#delete(requestDeleteRange, singleKeys);
         responses.push({ kind: 'delete', result });
       } else if (requestTxn && path) {
-        responses.push({ kind: 'txn', result: yield* this.#applyPath(requestTxn, path) });
+        responses.push({
+          kind: 'txn',
+          result: yield* this.#applyPath(requestTxn, path, singleKeys),
+        });
       } else throw new Error('an operation of no kind was not refused');
     }
     // Only the outermost transaction reports its revision, as in etcd.

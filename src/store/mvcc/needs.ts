@@ -1,6 +1,6 @@
 /** Computes the keys and ranges that commands will read, so that they can be loaded from disk first. */
 
-import { type KeyRange, type Needs, oneKey } from './ordered-map.ts';
+import { isOneKey, type KeyRange, type Needs, oneKey } from './ordered-map.ts';
 import { hasFilter, readsValues } from './ranges.ts';
 import {
   type Compare,
@@ -43,10 +43,10 @@ interface Found extends Needs {
   readonly ranges: KeyRange[];
 }
 
-/** All that these operations read or write. */
-export function touchedBy(operations: readonly Touched[]): KeyRange[] {
+/** The keys that these operations name one by one. */
+export function singleKeysOf(operations: readonly Touched[]): KeyRange[] {
   const { keys, ranges } = needsOf(operations, []).live;
-  return [...Array.from(keys, oneKey), ...ranges];
+  return [...Array.from(keys, oneKey), ...ranges.filter(isOneKey)];
 }
 
 /**
@@ -69,8 +69,11 @@ export function needsOf(
     live.ranges.push(rangeOf(request));
     if (hasValues) valued.ranges.push(rangeOf(request));
   };
-  const add = (request: Keys, hasValues: boolean): void =>
-    request.rangeEnd === '' ? addKey(request.key, hasValues) : addRange(request, hasValues);
+  const add = (request: Keys, hasValues: boolean): void => {
+    // A deletion looks a single key up, also if it is given as a range.
+    if (isOneKey(rangeOf(request))) addKey(request.key, hasValues);
+    if (request.rangeEnd !== '') addRange(request, hasValues);
+  };
   const visit = (operation: Touched, isLong: boolean): void => {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     if (requestPut !== undefined)

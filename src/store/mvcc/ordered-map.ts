@@ -13,6 +13,9 @@ export const everything: KeyRange = { from: '', to: null };
 
 export const oneKey = (key: string): KeyRange => ({ from: key, to: `${key}\0` });
 
+export const isOneKey = ({ from, to }: KeyRange): boolean =>
+  to !== null && to.length === from.length + 1 && to.endsWith('\0') && to.startsWith(from);
+
 export const isEmpty = ({ from, to }: KeyRange): boolean => to !== null && from >= to;
 
 export const intersection = (one: KeyRange, other: KeyRange): KeyRange => ({

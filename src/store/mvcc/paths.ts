@@ -37,7 +37,7 @@ export interface Checked {
 }
 
 /** The newest versions. */
-export type Newest = Pick<VersionsView, 'live' | 'values'>;
+type Newest = Pick<VersionsView, 'live' | 'values'>;
 
 const missing = deleted('', 0);
 

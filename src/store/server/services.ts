@@ -43,12 +43,13 @@ import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
+import { limitReplacedTables } from './state/replaced-tables.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
 export interface ServicesOptions {
   readonly member: Member;
-  readonly state: Pick<MemberState, 'reclaim'>;
+  readonly state: Pick<MemberState, 'reclaim' | 'diskBytes' | 'replacedBytes'>;
   readonly flags: MemberFlags;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   /** The longest message of a client, in bytes. */
@@ -136,6 +137,7 @@ export class Services {
     keepCollecting(machine, clock, async () => {
       if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
     });
+    limitReplacedTables(state, clock, () => member.renewSnapshot());
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;

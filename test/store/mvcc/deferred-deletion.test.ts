@@ -51,7 +51,7 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
     if (!keyspace.deferred.mayAdd(range) || direct.count(range) === 0) continue;
     atOnce(direct.deleteInSteps({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
     keyspace.restore(direct.revision, 0);
-    keyspace.deferred.add(direct.revision, range);
+    keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);
   }
   return [keyspace, direct];
 }
@@ -152,7 +152,7 @@ test('a step whose pause fails releases its view', async (t) => {
 test('compacted versions are collected while a later deletion is carried out', () => {
   const [keyspace] = drawPair(() => 0);
   keyspace.compact(keyspace.revision - 1);
-  keyspace.deferred.add(keyspace.revision, oneKey('z'));
+  keyspace.deferred.add({ revision: keyspace.revision, position: 0 }, oneKey('z'));
   atOnce(keyspace.collectInSteps());
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
@@ -162,8 +162,8 @@ test('many rewritten keys are skipped by reads, and make commands wait for the d
   for (const key of ['a', 'y', 'z']) keyspace.put(putOf(key));
   keyspace.restore(5, 0);
   const { deferred } = keyspace;
-  deferred.add(4, oneKey('0'));
-  deferred.add(5, { from: 'a', to: null });
+  deferred.add({ revision: 4, position: 0 }, oneKey('0'));
+  deferred.add({ revision: 5, position: 0 }, { from: 'a', to: null });
   for (let at = 0; !deferred.isOverrun; at++) keyspace.put(putOf(`b${at}`.padEnd(4000)));
   const { changes } = keyspace.historyView();
   for (const isReverse of [false, true]) {
@@ -175,6 +175,22 @@ test('many rewritten keys are skipped by reads, and make commands wait for the d
   assert.equal(paged(live, everything, 1000).length, keyspace.keyCount - 3);
   atOnce(keyspace.deferred.makeWay([]));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
+});
+
+test('writes into its range first wake a deletion, and then carry out a part of it each', () => {
+  const keyspace = new Keyspace();
+  for (let at = 100; at < 200; at++) keyspace.put(putOf(`a${at}`));
+  const { deferred, revision } = keyspace;
+  keyspace.restore(revision + 1, 0);
+  deferred.add({ revision: revision + 1, position: 0 }, { from: 'a', to: 'c' }, true);
+  const after = (puts: number): unknown[] => {
+    for (let at = 0; at < puts; at++) keyspace.put(putOf(`b${puts} ${at}`.padEnd(10_000)));
+    atOnce(deferred.makeWay([oneKey('b'), oneKey('other')]));
+    return [deferred.isDue, keyspace.count({ from: 'a', to: 'b' })];
+  };
+  assert.deepEqual(after(10), [false, 100]);
+  assert.deepEqual(after(100), [true, 100]);
+  assert.deepEqual(after(400), [true, 90]);
 });
 
 test('at each step of a deferred deletion, views show the maps as they are after a direct one', () => {

@@ -37,8 +37,8 @@ const tags = {
   lease: 4,
   leaseTerm: 5,
   kept: 6,
-  deferred: 7,
   rewritten: 8,
+  deferred: 9,
 } as const;
 
 /** The flags of a change, combined into one number. */
@@ -99,10 +99,18 @@ export function leaseParts(leases: Iterable<Pick<Lease, 'id' | 'ttl'>>): Iterabl
   });
 }
 
-function* deferredParts({ revision, rest, rewritten }: Remaining): Iterable<Uint8Array> {
+function* deferredParts({
+  revision,
+  position,
+  awaitsCompaction,
+  rest,
+  rewritten,
+}: Remaining): Iterable<Uint8Array> {
   const first = new Writer();
   first.varint(tags.deferred);
   first.varint(revision);
+  first.varint(position);
+  first.varint(awaitsCompaction ? 1 : 0);
   first.byteString(rest.from);
   first.byteString(rest.to ?? '');
   yield first.finish();
@@ -233,8 +241,10 @@ export class SnapshotReader {
         return this.#keyspace.noteRestored(bytes);
       }
       case tags.deferred: {
-        const [revision, from, to] = [number(reader), text(reader), text(reader)];
-        return this.#keyspace.deferred.add(revision, { from, to: to || null });
+        const place = { revision: number(reader), position: number(reader) };
+        const awaitsCompaction = number(reader) === 1;
+        const [from, to] = [text(reader), text(reader)];
+        return this.#keyspace.deferred.add(place, { from, to: to || null }, awaitsCompaction);
       }
       case tags.rewritten:
         return this.#keyspace.deferred.noteCreated(text(reader));

@@ -190,6 +190,7 @@ export class StoreMachine
     try {
       const steps = this.#applyWrite(this.#permitted(command));
       const result = await this.#keyspace.inSteps(steps, pause);
+      if (this.#keyspace.deferred.isDue) this.onGarbage();
       this.onChanged();
       return result;
     } catch (error) {
@@ -235,7 +236,6 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
-        if (!keyspace.deferred.isEmpty) this.onGarbage();
         return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
       }
       case commandKinds.txn: {

@@ -11,6 +11,7 @@ import {
   type Change,
   type Entries,
   everything,
+  isOneKey,
   type KeyRange,
   type OrderedMap,
   restOf,
@@ -175,6 +176,3 @@ export class CountedMap extends EngineMap<Version> {
     return { read: view.read, count: this.counts.view(keys), release };
   }
 }
-
-const isOneKey = ({ from, to }: KeyRange): boolean =>
-  to !== null && to.length === from.length + 1 && to.endsWith('\0') && to.startsWith(from);

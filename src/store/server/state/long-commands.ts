@@ -19,6 +19,8 @@ export function countKeys(keyspace: Keyspace, outline: Outline): number | Promis
   const leased = (outline.endedLeases ?? []).map((id) => keyspace.leases.get(id)?.keys.size ?? 0);
   const ranges = requests.filter(({ rangeEnd }) => rangeEnd !== '').map(rangeOf);
   if (ranges.length === 0) return sum(leased);
+  // The maps still have deleted keys there. Only a command in steps reads views, which hide them.
+  if (ranges.some((range) => keyspace.deferred.meets(range))) return Number.POSITIVE_INFINITY;
   const view = keyspace.isOnDisk ? keyspace.view() : null;
   const { live } = view ?? keyspace.versions;
   const counts = [...leased, ...ranges.map((range) => live.count(range))];

@@ -10,7 +10,7 @@
 import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
-import { touchedBy } from '../../mvcc/needs.ts';
+import { singleKeysOf } from '../../mvcc/needs.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { commandsIn } from '../machine/batch.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
@@ -27,7 +27,7 @@ import { storedChanges } from './stored-changes.ts';
 const fewBytes = 128 * 1024;
 
 /** At the end of a move to the engine, commands wait while the last changes are written, up to this size. */
-const lastBytes = 4 * 1024 * 1024;
+const lastBytes = 1024 * 1024;
 
 /** Changes on their way from memory to the engine. */
 interface Writing {
@@ -45,9 +45,12 @@ interface Writing {
  */
 const inBackground: Pace = { workMs: 1, restMs: 3 };
 
-/** The pace when no command has come for `quietMs`. */
-const whileQuiet: Pace = { workMs: 1, restMs: 0 };
+/** The pace when no command has come for `quietMs`, and for a long purge. */
+const withoutRests: Pace = { workMs: 1, restMs: 0 };
 const quietMs = 10;
+
+/** A purge stops resting after this time, so that the space is back within a minute. In milliseconds. */
+const restingPurgeMs = 5000;
 
 /** The pace when writes wait for the background work, or soon will. */
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
@@ -87,6 +90,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Whether commands wait for the engine. */
   #isLate = false;
   #lastCommandMs = 0;
+  #purgingSinceMs = Number.POSITIVE_INFINITY;
   /** How many bytes the engine has taken since `#writing` began. */
   #copiedBytes = 0;
   /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
@@ -140,12 +144,19 @@ export class MemberState implements KeyStorage, MachineFiles {
       this.#held !== null ||
       (this.#versions !== null && this.#files.engine.isLagging);
     if (isUrgent) return whileOthersWait;
-    return performance.now() - this.#lastCommandMs < quietMs ? inBackground : whileQuiet;
+    const nowMs = performance.now();
+    const isQuiet = nowMs - this.#lastCommandMs >= quietMs;
+    return isQuiet || nowMs - this.#purgingSinceMs > restingPurgeMs ? withoutRests : inBackground;
   }
 
   /** The size of the engine's files. */
   get diskBytes(): number {
     return this.#versions === null ? 0 : this.#files.engine.diskBytes;
+  }
+
+  /** See `Engine.replacedBytes`. A state in memory is small, so its replaced tables do not count. */
+  get replacedBytes(): number {
+    return this.#memory === null ? this.#files.engine.replacedBytes : 0;
   }
 
   get tableCount(): number {
@@ -262,9 +273,9 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   async #makeWay(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> {
-    const touched = touchedBy(commands.flatMap(commandsIn).map(outlineOf));
+    const keys = singleKeysOf(commands.flatMap(commandsIn).map(outlineOf));
     await this.#room();
-    await stepByStep(keyspace.deferred.makeWay(touched), () => this.pause());
+    await stepByStep(keyspace.deferred.makeWay(keys), () => this.pause());
   }
 
   /**
@@ -333,6 +344,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     if (collectedBytes < Math.max(this.#leastGarbageBytes, bytes / 4)) return false;
     if (!this.#has(keyspace)) return false;
     keyspace.collectedBytes = 0;
+    this.#purgingSinceMs = Math.min(this.#purgingSinceMs, performance.now());
     try {
       if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
       await this.#files.engine.purge();
@@ -340,6 +352,8 @@ export class MemberState implements KeyStorage, MachineFiles {
     } catch (error) {
       keyspace.collectedBytes += collectedBytes;
       if (this.#has(keyspace)) throw error;
+    } finally {
+      this.#purgingSinceMs = Number.POSITIVE_INFINITY;
     }
     return this.#has(keyspace);
   }

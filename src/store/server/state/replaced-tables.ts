@@ -1,0 +1,29 @@
+/**
+ * The last snapshot keeps its tables on the disk, also those that merges have replaced. Snapshots follow the growth of
+ * the log, but one short command, such as a deletion, can replace all tables.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { MemberState } from './member-state.ts';
+
+const checkMs = 1000;
+
+/** Fewer bytes are not worth a snapshot. */
+const leastBytes = 32 * 1024 * 1024;
+
+/** Asks for a snapshot whenever the replaced tables have grown by a quarter of the others. */
+export function limitReplacedTables(
+  state: Pick<MemberState, 'diskBytes' | 'replacedBytes'>,
+  clock: Pick<Clock, 'every'>,
+  renewSnapshot: () => void,
+): void {
+  /** What the last snapshot has not freed. A backup or a long read may keep these tables. */
+  let keptBytes = 0;
+  clock.every(checkMs, () => {
+    const { diskBytes, replacedBytes } = state;
+    keptBytes = Math.min(keptBytes, replacedBytes);
+    if (replacedBytes - keptBytes < Math.max(leastBytes, diskBytes / 4)) return;
+    keptBytes = replacedBytes;
+    renewSnapshot();
+  });
+}

@@ -1,0 +1,172 @@
+/** Large deletions on disk, in all their forms. A machine in memory, which defers nothing, is the reference. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { compactionRequest, deleteRangeRequest, txnRequest } from '../../../../src/store/api/kv.ts';
+import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
+import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { isDeep } from '../../../deep.ts';
+import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
+import { allAreNew } from '../all-are-new.ts';
+import { visible } from '../store-commands.ts';
+
+type Operation = ReturnType<typeof operationOf>;
+
+const put = (key: string, value = 'v'): Operation =>
+  operationOf({ requestPut: putOf(key, value, { prevKv: true }) });
+const remove = (key: string, rangeEnd: string, prevKv = false): Operation =>
+  operationOf({ requestDeleteRange: { key, rangeEnd, prevKv } });
+const txn = (success: Operation[], compare: ReturnType<typeof compareOf>[] = []): Uint8Array =>
+  commandOf(commandKinds.txn, txnRequest.encode(txnOf({ compare, success }) as never));
+const deletion = (key: string, rangeEnd: string, prevKv = false): Uint8Array =>
+  commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd, prevKv }));
+
+const compaction = (revision: number): Uint8Array =>
+  commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
+
+const options = { memoryBytes: 0, memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
+
+class Twins {
+  readonly #disk = new MemoryDisk();
+  #state = new MemberState(this.#disk, options);
+  machine = this.#state.createMachine();
+  readonly reference = new StoreMachine();
+
+  /** Both have the keys k100 to k199. */
+  static async start(): Promise<Twins> {
+    const twins = new Twins();
+    await twins.#state.open(null);
+    await twins.apply(allAreNew);
+    await twins.apply(txn(Array.from({ length: 100 }, (_, at) => put(`k${100 + at}`))));
+    return twins;
+  }
+
+  async apply(command: Uint8Array): Promise<void> {
+    await this.machine.prepare?.([command]);
+    const result = (await this.machine.applyInSteps?.(command)) ?? [];
+    assert.deepEqual(Buffer.from(result), Buffer.from(this.reference.apply(command)));
+  }
+
+  async restart(): Promise<void> {
+    const [snapshot, files] = [this.machine.snapshot(), await this.#state.save()];
+    await this.#state.close();
+    this.#state = new MemberState(this.#disk, options);
+    this.machine = this.#state.createMachine();
+    await this.#state.open(files?.manifest ?? null);
+    this.machine.restore(snapshot);
+  }
+
+  /** Their sizes differ until all garbage is collected. */
+  async assertSame(): Promise<void> {
+    const seen = async (machine: StoreMachine): Promise<object> => ({
+      ...((await visible(machine)) as object),
+      bytes: 0,
+    });
+    assert.deepEqual(await seen(this.machine), await seen(this.reference));
+  }
+
+  async collect(): Promise<void> {
+    for (const { keyspace } of [this.machine, this.reference]) {
+      while (await stepByStep(keyspace.collectInSteps(), () => null));
+    }
+  }
+
+  async finish(): Promise<void> {
+    await this.collect();
+    assert.deepEqual(await visible(this.machine), await visible(this.reference));
+    await this.#state.close();
+  }
+}
+
+const forms = {
+  'returns its pairs': [deletion('k', 'l', true)],
+  'stands between other writes': [
+    txn([put('z'), remove('k15', 'l'), remove('k', 'k15'), put('a')]),
+  ],
+  'has a key that its transaction reads': [
+    txn([remove('k', 'l'), operationOf({ requestRange: rangeOf('k150') })]),
+  ],
+  'is repeated': [deletion('k', 'l'), txn([put('k150')]), deletion('k', 'l')],
+  'covers an unfinished one': [deletion('k12', 'k17'), deletion('\0', '\0')],
+  'is compared by a later transaction': [
+    deletion('k', 'l'),
+    txn([put('a')], [compareOf('k', { rangeEnd: 'l', target: 0, version: 0 })]),
+  ],
+};
+
+for (const [form, commands] of Object.entries(forms)) {
+  test(`nobody waits for the keys of a deletion that ${form}`, async () => {
+    const twins = await Twins.start();
+    let isCollecting = false;
+    twins.machine.onGarbage = () => (isCollecting = true);
+    for (const command of commands) await twins.apply(command);
+    const left = await twins.machine.keyspace.versions.live.view().count(everything);
+    assert.ok(left >= 99 && isCollecting, `${left} keys are left for the background`);
+    await twins.restart();
+    await twins.assertSame();
+    await twins.finish();
+    assert.ok(twins.machine.keyspace.collectedBytes > 0, 'the moved values count for a purge');
+  });
+}
+
+test('a very large deletion writes nothing until it is compacted, also after a restart', async () => {
+  const twins = await Twins.start();
+  await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
+  await twins.apply(deletion('m', 'n'));
+  await twins.apply(deletion('k', 'l'));
+  await twins.restart();
+  await twins.collect();
+  const { deferred, versions, revision } = twins.machine.keyspace;
+  assert.equal(await versions.old.view().count(everything), 200, 'only of the small deletion');
+  await twins.apply(compaction(revision));
+  await twins.finish();
+  assert.ok(deferred.isEmpty);
+});
+
+test('a key that a transaction deletes twice leaves the size right', async () => {
+  const twins = await Twins.start();
+  await twins.apply(txn([remove('k199', '\0'), put('k199'), remove('k199', '\0')]));
+  await twins.apply(txn([put('a')]));
+  await twins.apply(compaction(twins.reference.keyspace.revision));
+  await twins.finish();
+});
+
+for (let seed = 1; seed <= (isDeep ? 12 : 3); seed++) {
+  test(`overlapping deletions, beside their background work and restarts, seed ${seed}`, async () => {
+    const random = createRandom(seed);
+    const draw = (below: number): number => nextInteger(random, 0, below);
+    const drawKey = (): string => `k${100 + draw(100)}`;
+    const drawRange = (key = drawKey()): [string, string] => [
+      key,
+      ['', '\0', `${key}\0`][draw(12)] ?? drawKey(),
+    ];
+    const twins = await Twins.start();
+    const drawRevision = (): number => Math.max(1, twins.reference.keyspace.revision - draw(4));
+    const drawOperation = (key: string): Operation => {
+      const kind = draw(12);
+      if (kind === 0) return remove(...drawRange(), draw(3) === 0);
+      if (kind > 1) return put(key, 'v'.repeat(draw(1200)));
+      const options = { revision: draw(2) * drawRevision(), countOnly: draw(3) === 0 };
+      return operationOf({ requestRange: rangeOf(...drawRange(), options) });
+    };
+    for (let step = 0; step < 60; step++) {
+      const { keyspace } = twins.machine;
+      keyspace.deferred.shouldAwait = () => draw(2) === 0;
+      const background = stepByStep(keyspace.collectInSteps(1 + draw(5)), () => null);
+      // A transaction may put each key once.
+      const keys = new Set(Array.from({ length: 1 + draw(30) }, drawKey));
+      await twins.apply(txn([...keys].map(drawOperation)));
+      await background;
+      if (draw(6) === 0) await twins.apply(compaction(drawRevision()));
+      if (draw(10) === 0) await twins.restart();
+      await twins.assertSame();
+    }
+    await twins.apply(compaction(twins.reference.keyspace.revision));
+    await twins.finish();
+  });
+}

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { limitReplacedTables } from '../../../../src/store/server/state/replaced-tables.ts';
+
+/** The sizes of the replaced tables at which a snapshot is asked for, in MB. */
+function renewals(diskMegabytes: number, replacedMegabytes: readonly number[]): number[] {
+  const state = { diskBytes: diskMegabytes * 1e6, replacedBytes: 0 };
+  const asked: number[] = [];
+  let check = (): void => {};
+  const every = (_: number, action: () => void): (() => void) => {
+    check = action;
+    return () => {};
+  };
+  limitReplacedTables(state, { every }, () => asked.push(state.replacedBytes / 1e6));
+  for (const megabytes of replacedMegabytes) {
+    state.replacedBytes = megabytes * 1e6;
+    check();
+  }
+  return asked;
+}
+
+test('a snapshot is due when a quarter of the tables is replaced', () => {
+  assert.deepEqual(renewals(400, [50, 99, 110, 0, 60, 105]), [110, 105]);
+});
+
+test('tables that a backup keeps cause only one snapshot', () => {
+  assert.deepEqual(renewals(400, [300, 300, 300, 350, 0, 120]), [300, 120]);
+});
+
+test('a few megabytes cause none', () => {
+  assert.deepEqual(renewals(0, [0, 10, 30]), []);
+});

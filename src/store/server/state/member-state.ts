@@ -261,7 +261,7 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
     this.#lastCommandMs = performance.now();
-    if (this.#copy?.isFilled && keyspace.deferred.isEmpty) this.#moveBack(keyspace, this.#copy);
+    if (this.#copy?.isFilled) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
       if (!this.#move(keyspace, this.#memory))
@@ -375,7 +375,10 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   #moveBack(keyspace: Keyspace, copy: MemoryCopy): void {
+    if (keyspace.deferred.isDue) return;
     this.#copy = null;
+    // A deletion may wait for hours, and the copy would keep every write until then.
+    if (!keyspace.deferred.isEmpty) return copy.cancel();
     this.#memory = copy.finish();
     // The present ones have counted their keys, and would not see the writes from memory.
     this.#versions = new EngineVersions(this.#files.engine);

@@ -21,6 +21,7 @@ import { isPair } from '../../../../src/store/mvcc/values.ts';
 import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import type { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
@@ -344,6 +345,27 @@ test('commands do not wait for a large deletion, also for its keys and after a r
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
   }
+});
+
+test('a return to memory is given up if a deletion waits for its compaction', async (t) => {
+  const [state, machine] = await open(new MemoryDisk(), null, 50_000);
+  const { keyspace } = machine;
+  const put = (key: string, value = 'v'): Promise<unknown> =>
+    apply(machine, [commandOf(commandKinds.put, putRequest.encode(putOf(key, value)))]);
+  await apply(machine, [allAreNew]);
+  while (!keyspace.isOnDisk) await put('history', 'v'.repeat(900));
+  for (const key of ['k1', 'k2', 'k3']) await put(key);
+  keyspace.compact(keyspace.revision);
+  t.mock.method(keyspace.deferred, 'shouldAwait', () => true);
+  const deletion = deleteRangeRequest.encode({ key: 'k', rangeEnd: 'l' });
+  await apply(machine, [commandOf(commandKinds.delete, deletion)]);
+  while (await stepByStep(keyspace.collectInSteps(), () => null));
+  await state.reclaim(keyspace);
+  const isCopying = (): boolean => (keyspace.versions as EngineVersions).live.onWritten !== null;
+  assert.ok(isCopying());
+  await put('later');
+  assert.deepEqual([isCopying(), keyspace.isOnDisk], [false, true]);
+  await state.close();
 });
 
 test('a long command during a compacted deletion leaves the size right', async () => {

@@ -86,13 +86,7 @@ function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Ve
     },
     count: rewritten.count,
   };
-  const all = union([...sides.map((side) => within(side, live)), between]);
-  const viewOf = (range: KeyRange): View<Version> =>
-    isEmpty(intersection(range, rest)) ? live : all;
-  return {
-    read: (range, ...limits) => viewOf(range).read(range, ...limits),
-    count: (range) => viewOf(range).count(range),
-  };
+  return union([...sides.map((side) => within(side, live)), between]);
 }
 
 /** The versions in `live` that are older than the deletion. Only for ranges within it. */

@@ -7,11 +7,14 @@ import { stepKeys } from './scan.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
-/** Each deletion makes reads a little slower. */
-const maxDeletions = 64;
-
-/** A deletion of this many keys waits for a compaction, unless `maxAwaiting` others do. */
+/** A deletion of this many keys is very large. */
 const manyKeys = 10_000;
+
+/** Each deletion makes reads a little slower. The last places are reserved for very large ones. */
+const maxDeletions = 64;
+const reservedDeletions = 16;
+
+/** This many very large deletions may wait for a compaction. */
 const maxAwaiting = 4;
 
 /** The names of rewritten keys are in memory and in snapshots. At these sizes, writes slow down, and stop. */
@@ -86,8 +89,9 @@ export class DeferredDeletions {
     return starts.map((from, at) => ({ from, to: starts[at + 1] ?? range.to }));
   }
 
-  mayAdd(range: KeyRange): boolean {
-    return this.#all.length < maxDeletions && !this.meets(range);
+  mayAdd(range: KeyRange, keys: number): boolean {
+    const most = keys >= manyKeys ? maxDeletions : maxDeletions - reservedDeletions;
+    return this.#all.length < most && !this.meets(range);
   }
 
   /** Whether a new deletion of this many keys should wait for a compaction. */
@@ -121,7 +125,7 @@ export class DeferredDeletions {
     return !this.isEmpty && !this.#owner.versions().hasEnded;
   }
 
-  /** Carries out as much as the commands need that name these keys. */
+  /** Prepares for commands that name these keys: removes the deleted ones from `live`. */
   *makeWay(singleKeys: readonly KeyRange[]): Steps<void> {
     const isSlow = this.#rewrittenBytes > slowRewrittenBytes;
     let owedKeys = isSlow ? keysPerRewrite * singleKeys.filter((key) => this.meets(key)).length : 0;

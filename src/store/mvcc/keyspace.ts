@@ -406,16 +406,17 @@ export class Keyspace {
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
     let deletedKeys = 0;
     for (const part of this.#mayDefer ? this.deferred.split(range, singleKeys) : [range]) {
-      const isDeferred = this.#mayDefer && !isOneKey(part) && this.deferred.mayAdd(part);
-      deletedKeys += yield* isDeferred ? this.#defer(part, newest) : this.#deleteNow(part, newest);
+      const mayDefer = this.#mayDefer && !isOneKey(part);
+      deletedKeys += yield* mayDefer ? this.#defer(part, newest) : this.#deleteNow(part, newest);
     }
     return { deleted: deletedKeys, prevKvs, revision: this.#now().revision };
   }
 
-  /** Returns the number of keys. */
-  *#defer(range: KeyRange, { live }: VersionsView): Steps<number> {
-    const count = (yield live.count(range)) as number;
+  /** Defers a deletion if there is a place for it. Returns the number of keys. */
+  *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
+    const count = (yield newest.live.count(range)) as number;
     if (count === 0) return 0;
+    if (!this.deferred.mayAdd(range, count)) return yield* this.#deleteNow(range, newest);
     yield* this.leases.detach(range);
     const place = { revision: this.#revision + 1, position: this.#changes++ };
     this.deferred.add(place, range, this.deferred.shouldAwait(count));

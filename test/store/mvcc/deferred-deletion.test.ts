@@ -48,7 +48,7 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
     }
   }
   for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
-    if (!keyspace.deferred.mayAdd(range) || direct.count(range) === 0) continue;
+    if (!keyspace.deferred.mayAdd(range, 1) || direct.count(range) === 0) continue;
     atOnce(direct.deleteInSteps({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
     keyspace.restore(direct.revision, 0);
     keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);

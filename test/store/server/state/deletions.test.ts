@@ -128,6 +128,19 @@ test('a very large deletion writes nothing until it is compacted, also after a r
   assert.ok(deferred.isEmpty);
 });
 
+test('many small parts of a deletion leave a place for a very large one', async () => {
+  const twins = await Twins.start();
+  await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
+  const compare = Array.from({ length: 100 }, (_, at) =>
+    compareOf(`k${100 + at}x`, { target: 0, version: 0 }),
+  );
+  await twins.apply(txn([remove('k', 'n')], compare));
+  const { versions, revision } = twins.machine.keyspace;
+  assert.equal(await versions.live.view().count({ from: 'm', to: 'n' }), 10_000);
+  await twins.apply(compaction(revision));
+  await twins.finish();
+});
+
 test('a key that a transaction deletes twice leaves the size right', async () => {
   const twins = await Twins.start();
   await twins.apply(txn([remove('k199', '\0'), put('k199'), remove('k199', '\0')]));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
 import { withSection } from './page.ts';
+import { settle } from './settle.ts';
 import { StoreData } from './store-data.ts';
 import { type Figures, resultTable, summarize } from './store-figures.ts';
 
@@ -31,6 +32,16 @@ test('without etcd, the table has no ratios', () => {
     { name: 'busy', isPaced: false, own: figures([2], 1), peer: undefined },
   ]);
   assert.equal(text.split('\n').at(-1), '| busy | 1 | 1,000 | 2.0 | 2 | 2 | 1 |');
+});
+
+test('work after a round counts until the members are idle', async () => {
+  const members = { cpuMs: 1000 };
+  const periods = [900, 300, 20];
+  const wait = async (): Promise<void> => {
+    members.cpuMs += periods.shift() ?? 500;
+  };
+  assert.equal(await settle(members, wait), 2200);
+  await assert.rejects(settle(members, wait), /still busy 120 s after the load/);
 });
 
 test('a seed repeats its values, and they compress to about a quarter', () => {

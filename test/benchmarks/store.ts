@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { segmentNumbers } from '../../src/storage/segment-file.ts';
 import { type Benchmark, figure, table } from './benchmark.ts';
+import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 import { type MeasuredRound, type Result, resultTable, summarize } from './store-figures.ts';
 import { connectionCount, StoreSide } from './store-side.ts';
@@ -80,6 +81,7 @@ async function fill(stage: Stage, sides: readonly Side[], settings: Settings): P
     const row = [program.name, seconds, ...sizes.map((size) => `${figure(size / 1e6)} MB`)];
     settings.print(`filled: ${row.join('  ')}`);
     rows.push(row);
+    await settle(store.cluster);
   }
   return rows;
 }
@@ -104,8 +106,9 @@ async function takeTurns(
       const { cluster } = side.store;
       const startCpuMs = cluster.cpuMs;
       const round = await workload.run(side.store, roundMs);
-      const cpuMs = cluster.cpuMs - startCpuMs;
-      measured.push({ cpuMs, memoryBytes: cluster.memoryBytes, ...round });
+      const { memoryBytes } = cluster;
+      const cpuMs = (await settle(cluster)) - startCpuMs;
+      measured.push({ cpuMs, memoryBytes, ...round });
       const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${cpuMs} ms of processor time`;
       print(
         [`${workload.name}: ${side.program.name}: ${done}`, ...new Set(round.failures)].join('; '),
@@ -139,7 +142,10 @@ async function compare(
       if (stage === largestStage) space = table([fillHead, ...rows]);
       for (const workload of stage.workloads)
         results.push(await takeTurns(workload, sides, settings));
-      for (const { store } of sides) await store.empty();
+      for (const { store } of sides) {
+        await store.empty();
+        await settle(store.cluster);
+      }
     }
     return { speed: resultTable(results), space };
   } finally {
@@ -186,6 +192,7 @@ ${workloadTable(settings)}
 The stores take turns, for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s. Figures are medians of the rounds, but the longest wait and a member's
 memory are the highest. Processor time is that of all members for one operation. In steady, update and blob, it includes a
 compaction after each round. The speed of steady is its 99th percentile, and its waits count from when an operation was due.
+A turn ends when the members are idle again. So a store's background work counts as its processor time, and does not slow the other.
 
 ${peer}
 

@@ -11,6 +11,18 @@ import { sleep } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
 import { connect } from '../../../src/store/client/index.ts';
 
+/** Resolves when this member has answered a linearizable read. */
+async function untilServing(members: StoreMembers, name: string): Promise<void> {
+  const store = connect({ endpoints: [members.endpointOf(name)] });
+  while (
+    !(await store.get('count').then(
+      () => true,
+      () => false,
+    ))
+  );
+  store.close();
+}
+
 test('a member whose disk fails acknowledges nothing more, stops, and comes back', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
   mkdirSync(join(directory, 'data'));
@@ -32,6 +44,8 @@ test('a member whose disk fails acknowledges nothing more, stops, and comes back
     ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
   ] as const) {
     await put();
+    // A member that has not joined yet writes no entries, so it would not stop.
+    await untilServing(members, name);
     members.breakDisk(name, state);
     while (!reason.test(readFileSync(join(directory, `${name}.log`), 'utf8'))) await put();
     await members.mendDisk(name);

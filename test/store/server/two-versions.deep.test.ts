@@ -75,14 +75,18 @@ for (const isEarlierLeader of [true, false]) {
     await makeLeader(members, 0);
     await command(others);
 
-    const last = await metric(first, 'raft_last_log_index');
     await members.kill(2);
-    while ((await metric(first, 'raft_first_log_index')) <= last) {
+    // Either of the two may lead by now. Neither may keep the next entry that the third needs.
+    const ofBoth = (name: string): Promise<number[]> =>
+      Promise.all(members.ports.slice(0, 2).map((port) => metric(port, name)));
+    const next = Math.max(...(await ofBoth('raft_last_log_index'))) + 1;
+    while (Math.min(...(await ofBoth('raft_first_log_index'))) <= next) {
       await call(others[0], 'kv/put', { key: text('c'), value: text('d') });
     }
     members.program = following;
     await members.restart(2);
-    while ((await metric(others[1], 'raft_snapshots_installed_total{result="installed"}')) === 0);
+    await call(others[1], 'kv/range', { key: text('c') });
+    assert.ok((await metric(others[1], 'raft_snapshots_installed_total{result="installed"}')) > 0);
 
     await members.add();
     const { body } = await post(first, 'maintenance/hashkv', {});

@@ -23,12 +23,13 @@ async function call(
   }
 }
 
-async function makeLeader(members: Members, at: number): Promise<void> {
+/** Makes the first of these running members the leader. */
+async function makeLeader(ports: readonly number[]): Promise<void> {
   for (;;) {
-    const { body } = await post(members.ports[at], 'maintenance/status', {});
+    const { body } = await post(ports[0], 'maintenance/status', {});
     const { member_id: targetID } = body['header'] as { member_id: string };
     if (body['leader'] === targetID) return;
-    for (const port of members.ports) {
+    for (const port of ports) {
       await post(port, 'maintenance/transfer-leadership', { targetID });
     }
   }
@@ -72,17 +73,20 @@ for (const isEarlierLeader of [true, false]) {
     const flags = ['--snapshot-count', '50'];
     const members = await Members.start(3, flags, [leading, following, following]);
     const [first, ...others] = members.ports;
-    await makeLeader(members, 0);
+    await makeLeader(members.ports);
     await command(others);
 
     await members.kill(2);
+    const running = members.ports.slice(0, 2);
     // Either of the two may lead by now. Neither may keep the next entry that the third needs.
     const ofBoth = (name: string): Promise<number[]> =>
-      Promise.all(members.ports.slice(0, 2).map((port) => metric(port, name)));
+      Promise.all(running.map((port) => metric(port, name)));
     const next = Math.max(...(await ofBoth('raft_last_log_index'))) + 1;
     while (Math.min(...(await ofBoth('raft_first_log_index'))) <= next) {
       await call(others[0], 'kv/put', { key: text('c'), value: text('d') });
     }
+    // The snapshot should come from the other version.
+    await makeLeader(running);
     members.program = following;
     await members.restart(2);
     await call(others[1], 'kv/range', { key: text('c') });

@@ -73,7 +73,8 @@ export class KeyCounts {
     try {
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
         const entries: Entries<unknown> = await keys.read(rest, partKeys);
-        found.push([rest.from, entries.length]);
+        // An empty part behind the last key could begin where the next part does, and replace its count.
+        if (entries.length > 0 || found.length === 0) found.push([rest.from, entries.length]);
         rest = restOf(rest, entries, partKeys);
         await pause();
       }

@@ -85,3 +85,19 @@ test('a range is counted without looking at most of its keys, also after a failu
   }
   assert.ok(counted < 3000, `${counted} keys were counted`);
 });
+
+test('a part that is divided without a remainder leaves the count of the next part alone', async () => {
+  const keys = new MemoryMap<true>();
+  const counts = new KeyCounts(() => keys.view());
+  const add = async (prefix: string, count: number): Promise<void> => {
+    const added = Array.from({ length: count }, (_, at) => `${prefix}${1e4 + at}`);
+    keys.write(added.map((key) => [key, true]));
+    counts.note(added.map((key) => [key, 1]));
+    counts.begin();
+    for (let turns = 0; turns < 20; turns++) await turn();
+  };
+  await add('z', 2500);
+  // The first part ends with its last key, and grows to 5,000.
+  await add('a', 4000);
+  assert.equal(await counts.view(keys.view())({ from: '', to: null }), 6500);
+});

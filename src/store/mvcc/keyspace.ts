@@ -11,7 +11,14 @@ import { oldEntry, viewsAfter } from './deferred-views.ts';
 import { deleted, type HistoryState } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneNewest, singleKeysOf } from './needs.ts';
-import { everything, type Held, isOneKey, type KeyRange, oneKey } from './ordered-map.ts';
+import {
+  type Entries,
+  everything,
+  type Held,
+  isOneKey,
+  type KeyRange,
+  oneKey,
+} from './ordered-map.ts';
 import { type Checked, checkLease, checkPath, checkPut, choosePath, type Path } from './paths.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import {
@@ -414,8 +421,10 @@ export class Keyspace {
 
   /** Defers a deletion if there is a place for it. Returns the number of keys. */
   *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
+    // The count may come from a cache. So only a key itself decides whether the command changes something.
+    const first = (yield newest.live.read(range, 1)) as Entries<Version>;
+    if (first.length === 0) return 0;
     const count = (yield newest.live.count(range)) as number;
-    if (count === 0) return 0;
     if (!this.deferred.mayAdd(range, count)) return yield* this.#deleteNow(range, newest);
     yield* this.leases.detach(range);
     const place = { revision: this.#revision + 1, position: this.#changes++ };

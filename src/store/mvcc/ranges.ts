@@ -153,12 +153,17 @@ export function* takeAnswer(
   }
   const { keysOnly, countOnly } = request;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  let found = 0;
   const count = yield* takeAt(state, rangeOf(request), revisionAt(state, request.revision), {
-    limit: countOnly ? 0 : limit,
-    take: (versions) =>
-      takePairs(state.values, keysOnly ? versions.map(withoutValue) : versions, take),
+    // One more key tells that there are more. The count must not, because it may come from a cache.
+    limit: countOnly ? 0 : limit + 1,
+    take(versions) {
+      const wanted = versions.slice(0, Math.max(0, limit - found));
+      found += versions.length;
+      return takePairs(state.values, keysOnly ? wanted.map(withoutValue) : wanted, take);
+    },
   });
-  return { more: !countOnly && count > limit, count, revision: state.revision };
+  return { more: found > limit, count, revision: state.revision };
 }
 
 /** The memory that they take, without the values that are kept apart. */

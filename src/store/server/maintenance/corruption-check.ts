@@ -142,7 +142,7 @@ export class CorruptionCheck {
     this.#hashes.set(node, hash);
     const { member, log } = this.#options;
     const { voters } = member.replica.status().membership;
-    const differing = differingFrom(this.#hashes, voters.length);
+    const differing = differingFrom(this.#hashes, voters);
     if (differing.length === 0) return;
     log('error', 'members have different keys', { revision, hashes: [...this.#hashes] });
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
@@ -154,13 +154,18 @@ export class CorruptionCheck {
   }
 }
 
-/** The members whose hash is not that of a majority. None if there is no majority. */
-export function differingFrom(hashes: ReadonlyMap<string, number>, voters: number): string[] {
-  const all = [...hashes];
-  const agreed = all.find(
-    ([, hash]) => all.filter(([, other]) => other === hash).length * 2 > voters,
+/**
+ * The members whose hash is not that of a majority of the voters. None if there is no such majority. Learners are
+ * compared, but their hashes decide nothing.
+ */
+export function differingFrom(
+  hashes: ReadonlyMap<string, number>,
+  voters: readonly string[],
+): string[] {
+  const votes = voters.flatMap((voter) => hashes.get(voter) ?? []);
+  const agreed = votes.find(
+    (hash) => votes.filter((other) => other === hash).length * 2 > voters.length,
   );
-  return agreed === undefined
-    ? []
-    : all.filter(([, hash]) => hash !== agreed[1]).map(([node]) => node);
+  if (agreed === undefined) return [];
+  return [...hashes].filter(([, hash]) => hash !== agreed).map(([node]) => node);
 }

@@ -72,8 +72,8 @@ test('without a majority nobody is said to be wrong', () => {
     ['a', 1],
     ['b', 2],
   ]);
-  assert.deepEqual(differingFrom(hashes, 3), []);
-  assert.deepEqual(differingFrom(hashes.set('c', 2), 3), ['a']);
+  assert.deepEqual(differingFrom(hashes, ['a', 'b', 'c']), []);
+  assert.deepEqual(differingFrom(hashes.set('c', 2), ['a', 'b', 'c']), ['a']);
 });
 
 test('members that compare all the time while clients write find no difference', deep, async () => {
@@ -122,4 +122,13 @@ test('members compare soon after their start, and then once in each period, whoe
     await clock.advance((hourMs * 3) / 4);
   }
   assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
+});
+
+test('damaged learners get no voter blamed, whoever answers first', () => {
+  const hashes = new Map([['learner', 2]]);
+  assert.deepEqual(differingFrom(hashes, ['voter']), []);
+  assert.deepEqual(differingFrom(hashes.set('voter', 1), ['voter']), ['learner']);
+  hashes.set('its copy', 2);
+  assert.deepEqual(differingFrom(hashes, ['voter', 'b', 'c']), []);
+  assert.deepEqual(differingFrom(hashes.set('b', 1), ['voter', 'b', 'c']), ['learner', 'its copy']);
 });

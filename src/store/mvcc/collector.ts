@@ -1,7 +1,8 @@
 /** Garbage collection: deletes compacted versions, a few at a time. It does not affect reads. */
 
 import { type HistoryState, valueAt } from './history.ts';
-import type { Entries, KeyRange } from './ordered-map.ts';
+import { type Entries, type KeyRange, mayHaveMore, stepBytes } from './ordered-map.ts';
+import { databaseBytesOf } from './sizes.ts';
 import type { Steps } from './steps.ts';
 import { isPair } from './values.ts';
 import {
@@ -23,6 +24,12 @@ export class Collector {
   #collectedUntil = '';
   /** Where to continue among the changes of the compacted revision. */
   #droppedUntil = '';
+  /** The revision that the last step has worked towards. */
+  #until = 0;
+  /** All garbage up to this compacted revision is deleted. */
+  collectedRevision = 0;
+  /** The database size of that revision's hidden versions. They stay for watches, but no compaction could free them. */
+  lastHiddenBytes = 0;
 
   constructor(versions: () => Versions, onDropped: (version: Version) => void) {
     this.#versions = versions;
@@ -37,20 +44,23 @@ export class Collector {
    */
   *collect(state: Stored, until: number, limit: number): Steps<boolean> {
     const compacted = sortable(until);
+    if (until > this.#until) this.lastHiddenBytes = 0;
+    this.#until = until;
     const read = function* (range: KeyRange): Steps<Entries<ChangeRecord>> {
-      return (yield state.changes.read(range, limit)) as Entries<ChangeRecord>;
+      return (yield state.changes.read(range, limit, false, stepBytes)) as Entries<ChangeRecord>;
     };
     const useless = yield* read({ from: this.#collectedUntil, to: compacted });
     // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.
     const deletedAt = new Map<string, number>();
     for (const [at, { key, replaced, isDeletion, hidden }] of useless) {
-      // A hidden version was never kept.
+      // A hidden version is only in its change.
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
       if (!isDeletion || deletedAt.get(key) === revisionOf(at)) continue;
       deletedAt.set(key, revisionOf(at));
       yield* this.#drop(state, key, revisionOf(at), true);
     }
     this.#versions().changes.write(useless.map(([at]) => [at, undefined]));
+    for (const [, { hidden }] of useless) if (hidden !== undefined) this.#onDropped(hidden);
     const end = useless.at(-1)?.[0];
     if (end !== undefined) {
       this.#collectedUntil = `${end}\0`;
@@ -60,9 +70,12 @@ export class Collector {
     const last = yield* read({ from, to: sortable(until + 1) });
     for (const [at, { key, replaced, hidden }] of last) {
       if (hidden === undefined) yield* this.#drop(state, key, replaced);
+      else this.lastHiddenBytes += databaseBytesOf(hidden);
       this.#droppedUntil = `${at}\0`;
     }
-    return last.length === limit;
+    if (mayHaveMore(last, limit)) return true;
+    this.collectedRevision = until;
+    return false;
   }
 
   /**

@@ -22,7 +22,7 @@ import {
   stepBytes,
 } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
-import { bytesOf, type Version, type Versions } from './versions.ts';
+import type { Version, Versions } from './versions.ts';
 
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
@@ -109,11 +109,11 @@ export class DeferredDeletion {
     this.#rest = intersection(this.#rest, after);
   }
 
-  /** Records that these versions are deleted. Returns the size of their tombstones. */
-  writeTombstones({ old, changes }: Versions, versions: readonly Version[]): number {
+  /** Records that these versions are deleted. Returns their tombstones. */
+  writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
     const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
     old.write(tombstones.map(oldEntry));
     changes.write(versions.map((version) => changeEntry(this.place, version)));
-    return tombstones.reduce((sum, tombstone) => sum + bytesOf(tombstone), 0);
+    return tombstones;
   }
 }

@@ -28,7 +28,7 @@ const keysPerRewrite = 10;
 export interface Owner {
   versions(): Versions;
   compactRevision(): number;
-  noteTombstones(bytes: number): void;
+  noteTombstone(tombstone: Version): void;
   /** Adds versions that have left `live` to `old`. */
   keep(versions: readonly Version[]): void;
   /** Drops a version that no map has any more. */
@@ -155,7 +155,7 @@ export class DeferredDeletions {
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);
     if (!isCollected || deletion.place.revision === owner.compactRevision())
-      owner.noteTombstones(deletion.writeTombstones(versions, taken));
+      deletion.writeTombstones(versions, taken).forEach(owner.noteTombstone);
     this.#all = this.#all.filter((each) => each.meets(everything));
   }
 }

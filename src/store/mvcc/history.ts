@@ -122,7 +122,7 @@ function* readChanges(
     for (const [, change] of found) {
       if (!isNeeded(change, interest)) continue;
       all.push(change);
-      bytes += bytesOf({ key: change.key, value: '' });
+      bytes += bytesOf(change.hidden ?? { key: change.key, value: '' });
     }
     if (bytes > interest.maxBytes) throw new RevisionTooLarge(revision);
     const rest = { from: `${found.at(-1)?.[0]}\0`, to: sortable(revision + 1) };
@@ -134,7 +134,7 @@ function* readChanges(
 /** If a transaction changes a key twice, the event of one change needs the record of the other. */
 const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: Interest): boolean =>
   wants(key, isDeletion) !== 'nothing' ||
-  hidden !== undefined ||
+  (hidden !== undefined && wants(key, false) !== 'nothing') ||
   wants(key, !isDeletion) === 'previous';
 
 function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeRecord[]> {

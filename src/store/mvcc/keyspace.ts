@@ -36,6 +36,7 @@ import {
   type TxnResult,
 } from './requests.ts';
 import { pairsIn, scan, stepKeys } from './scan.ts';
+import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
 import { UseCount } from './use-count.ts';
@@ -64,9 +65,7 @@ export class Keyspace {
   readonly deferred: DeferredDeletions = new DeferredDeletions({
     versions: () => this.#versions,
     compactRevision: () => this.#compactRevision,
-    noteTombstones: (bytes) => {
-      this.#bytes += bytes;
-    },
+    noteTombstone: (tombstone) => this.sizes.add(tombstone),
     keep: (versions) => {
       this.#versions.old.write(versions.map(oldEntry));
       // Small values are on the disk twice now, until a merge drops those of `live`.
@@ -76,13 +75,13 @@ export class Keyspace {
   });
   /** The size of the versions that were collected or moved, and whose space on disk is not back yet. */
   collectedBytes = 0;
-  #bytes = 0;
+  readonly sizes: Sizes = new Sizes();
   #revision = 1;
   #compactRevision = 0;
   readonly #collector = new Collector(
     () => this.#versions,
     (version) => {
-      this.#bytes -= bytesOf(version);
+      this.sizes.remove(version);
       this.collectedBytes += bytesOf(version);
     },
   );
@@ -137,7 +136,18 @@ export class Keyspace {
 
   /** About how much memory all versions take. */
   get bytes(): number {
-    return this.#bytes;
+    return this.sizes.memoryBytes;
+  }
+
+  /** What the quota counts: see sizes.ts. */
+  get databaseBytes(): number {
+    const versionsBytes = this.sizes.databaseBytes - this.#collector.lastHiddenBytes;
+    return Math.max(0, versionsBytes) + leaseDatabaseBytes * this.leases.size;
+  }
+
+  /** False until garbage collection has found out what the last compaction has freed. */
+  get isSizeExact(): boolean {
+    return this.#collector.collectedRevision === this.#compactRevision && this.sizes.isMeasured;
   }
 
   get versions(): Versions {
@@ -148,11 +158,6 @@ export class Keyspace {
   restore(revision: number, compactRevision: number): void {
     this.#revision = revision;
     this.#compactRevision = compactRevision;
-  }
-
-  /** Adds to `bytes` the size of a restored version, or that of all versions on disk. */
-  noteRestored(restored: Version | number): void {
-    this.#bytes += typeof restored === 'number' ? restored : bytesOf(restored);
   }
 
   /** The current state, which later requests do not change. For `readRange`. */
@@ -284,6 +289,7 @@ export class Keyspace {
    * @returns whether there are more
    */
   *collectInSteps(limit = 500): Steps<boolean> {
+    if (!this.sizes.isMeasured) yield* this.#measure();
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
     if (oldest === undefined || !deferred.isDue)
@@ -296,14 +302,26 @@ export class Keyspace {
     return !this.#versions.hasEnded;
   }
 
+  *#measure(): Steps<void> {
+    const { live, old, changes } = this.#versions;
+    const views = { live: live.view(), old: old.view(), changes: changes.view() };
+    try {
+      yield* this.sizes.measure(views);
+    } finally {
+      releaseAll(Object.values(views));
+    }
+  }
+
   /** It reads the maps as they are, also during a long command, so that it sees what it has deleted. */
   *#collect(until: number, limit: number): Steps<boolean> {
     const { old, changes } = this.#versions;
     if (!this.isOnDisk) return yield* this.#collector.collect({ old, changes }, until, limit);
     const views = { old: old.view(), changes: changes.view() };
-    const hasMore = yield* this.#collector.collect(views, until, limit);
-    releaseAll([views.old, views.changes]);
-    return hasMore;
+    try {
+      return yield* this.#collector.collect(views, until, limit);
+    } finally {
+      releaseAll([views.old, views.changes]);
+    }
   }
 
   /**
@@ -369,11 +387,11 @@ export class Keyspace {
     this.#record(key, before, false);
     // If the same transaction has deleted the key, remove the tombstone: this version will need its key in `old`.
     if (before === undefined && this.#puts.get(key)) {
-      this.#bytes -= bytesOf(deleted(key, revision));
+      this.sizes.remove(deleted(key, revision));
       this.#versions.old.write([[oldKey(key, revision), undefined]]);
     }
     if (before === undefined) this.deferred.noteCreated(key);
-    this.#bytes += bytesOf(after);
+    this.sizes.add(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
     this.#versions.live.set(key, this.#stored(after));
     return { prevKv: prevKv ? replaced : undefined, revision };
@@ -449,7 +467,7 @@ export class Keyspace {
     this.leases.move(key, before.lease, 0n);
     this.deferred.noteDeleted(key);
     const mark = deleted(key, revision);
-    this.#bytes += bytesOf(mark);
+    this.sizes.add(mark);
     if (this.#puts.has(key)) this.#puts.set(key, true);
     this.#versions.old.set(oldKey(key, revision), mark);
   }
@@ -461,8 +479,7 @@ export class Keyspace {
     const replaced = before?.modRevision ?? 0;
     // No read can see a version that is replaced within its own revision.
     const isHidden = before !== undefined && replaced === revision;
-    if (isHidden) this.#bytes -= bytesOf(before);
-    else if (before !== undefined) old.set(oldKey(key, replaced), before);
+    if (before !== undefined && !isHidden) old.set(oldKey(key, replaced), before);
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: this.#pairOf(before) } : change;
     if (isHidden && !isPair(before)) values.write([[valueKey(before), undefined]]);

@@ -85,8 +85,6 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
-  /** What has last happened to the alarm NOSPACE: a refused write has raised it, or a client has disarmed it. */
-  spaceAlarm: 'raised' | 'disarmed' | null = null;
   onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
@@ -221,18 +219,12 @@ export class Member {
     void this.replica.submit({ kind: 'command', command }, requestTimeoutMs);
   }
 
-  /** Throws if the state is larger than allowed. Deletions and compactions make room again. */
-  checkSpace(quotaBytes: number): void {
-    this.spaceAlarm = this.machine.keyspace.bytes > quotaBytes ? 'raised' : null;
-    if (this.spaceAlarm !== null) throw apiError('noSpace');
-  }
-
   /**
    * The size of what etcd calls its database. Tools compare it with the quota, and defragment when much of it is not in
    * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
    */
   get databaseBytes(): number {
-    return Math.max(1, this.machine.keyspace.bytes);
+    return Math.max(1, this.machine.keyspace.databaseBytes);
   }
 
   /**

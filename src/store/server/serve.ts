@@ -415,11 +415,12 @@ class Running implements Omit<RunningMember, 'ready'> {
     const { url, address, hasPlain, hasTls } = binding;
     const { flags, log, ...setup } = this.#setup;
     const clientTls = hasTls ? setup.clientTls : null;
-    const { maxRequestBytes, quotaBytes, hasCertificateUsers } = flags;
+    const { maxRequestBytes, hasCertificateUsers } = flags;
     const member = this.#member as Member;
     const maxMessageBytes = maxRequestBytes + grpcOverheadBytes;
     const http = {
-      ...{ member, methods, registry: this.#registry, maxMessageBytes, quotaBytes },
+      ...{ member, methods, registry: this.#registry, maxMessageBytes },
+      quota: (this.#services as Services).quota,
       flags: methods.size > 0 ? flags.http : undefined,
       problems: this.#problems,
     };

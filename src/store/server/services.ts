@@ -38,6 +38,7 @@ import { type LeaseExpiry, leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
+import { Quota } from './maintenance/quota.ts';
 import { watchSpace } from './maintenance/space-watch.ts';
 import type { Member } from './member.ts';
 import { Isolation, withRequiredLeader } from './net/isolation.ts';
@@ -75,6 +76,7 @@ const channels = { leases: 1, hashes: 2, doctor: 3, leadership: 9 } as const;
 export class Services {
   readonly methods: ReadonlyMap<string, Method>;
   readonly hub: WatchHub;
+  readonly quota: Quota;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
   readonly preferredLeader: PreferredLeader;
@@ -167,7 +169,9 @@ export class Services {
       tell: tellOn(channels.hashes),
       log,
     });
-    watchSpace({ member, flags, clock, problems });
+    const quota = new Quota(machine, flags.quotaBytes, clock);
+    this.quota = quota;
+    watchSpace({ member, quota, flags, clock, problems });
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
     this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
     // The last lines are written when all other timers have ended.
@@ -187,7 +191,11 @@ export class Services {
     clock.every(1000, () => tokens.deleteEnded(machine.access));
     const isolation = new Isolation(member, clock);
     const leases = () => machine.keyspace.leases;
-    const limits = { checkLeases: leaseRoom(leases, flags.memory.leasesBytes, problems), ...flags };
+    const limits = {
+      quota,
+      checkLeases: leaseRoom(leases, flags.memory.leasesBytes, problems),
+      ...flags,
+    };
     const reads = new Reads(flags.memory.answersBytes, clock);
     const methods = [
       ...kvService(member, reads, limits),
@@ -217,7 +225,7 @@ export class Services {
       this.#doctor.method,
       ...maintenanceServices(member, {
         compareKeys: () => this.#corruptionCheck.compareSoon(),
-        quotaBytes: flags.quotaBytes,
+        quota,
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),

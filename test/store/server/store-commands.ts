@@ -75,7 +75,7 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
 /** Everything that clients can see. */
 export async function visible(machine: StoreMachine): Promise<unknown> {
   const { keyspace } = machine;
-  const { revision, compactRevision, bytes } = keyspace;
+  const { revision, compactRevision, bytes, databaseBytes } = keyspace;
   const from = Math.max(compactRevision, 1);
   const run = <Result>(steps: Parameters<typeof stepByStep<Result>>[0]): Promise<Result> =>
     stepByStep(steps, () => null);
@@ -86,5 +86,5 @@ export async function visible(machine: StoreMachine): Promise<unknown> {
   const history = await run(readHistory(keyspace.historyView(), from));
   const { count } = await run(readRange(keyspace.view(), rangeOf('\0', '\0', { countOnly: true })));
   const leases = [...keyspace.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
-  return { revision, compactRevision, bytes, states, count, history, leases };
+  return { revision, compactRevision, bytes, databaseBytes, states, count, history, leases };
 }

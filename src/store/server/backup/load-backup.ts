@@ -177,6 +177,7 @@ class Loader {
     for (const [previous, event, next] of this.#sortedEvents('indexing the keys')) {
       if (!this.#loading.newestOnly && event.revision >= compactRevision) {
         const change = changeOf(event, previous, (put) => this.#pairOf(put));
+        if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
         const encoded = Buffer.from(this.#versions.changes.encode(change)).toString('latin1');
         atOnce(this.#changes.add(event.at, encoded));
         this.#counts.changes++;
@@ -191,7 +192,7 @@ class Loader {
       if (!isLive(event, next)) continue;
       const kv = this.#versionOf(event);
       this.keyCount++;
-      this.keyspace.noteRestored(kv);
+      this.keyspace.sizes.add(kv);
       if (kv.lease !== 0n) {
         atOnce(this.#leased.add(number64(kv.lease), kv.key));
         this.#counts.leased++;
@@ -205,7 +206,7 @@ class Loader {
     for (const [, event, next] of this.#sortedEvents('writing the history')) {
       if (!isOld(event, next, this.#backup.compactRevision)) continue;
       const kv = this.#versionOf(event);
-      this.keyspace.noteRestored(kv);
+      this.keyspace.sizes.add(kv);
       yield [oldKey(kv.key, event.revision), this.#versions.old.encode(kv)];
     }
   }

@@ -87,7 +87,8 @@ export async function restoredFrom(
   // It has the same versions, and no members.
   const machine = files.createMachine();
   machine.keyspace.restore(keyspace.revision, keyspace.compactRevision);
-  machine.keyspace.noteRestored(keyspace.bytes);
+  const { memoryBytes, databaseBytes, isMeasured } = keyspace.sizes;
+  machine.keyspace.sizes.restore(memoryBytes, isMeasured ? databaseBytes : undefined);
   const keyCount = await countKeys(keyspace);
   return { machine, files, leases: keyspace.leases.all(), access, keyCount, source };
 }

@@ -10,7 +10,8 @@ import { apiError } from '../../api/errors.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { type Held, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
-import { bytesOf, oldRange } from '../../mvcc/versions.ts';
+import { databaseBytesOf } from '../../mvcc/sizes.ts';
+import { oldRange } from '../../mvcc/versions.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import { type Pace, pauses } from '../state/pauses.ts';
 import { PairCursor } from './pair-cursor.ts';
@@ -143,10 +144,10 @@ async function tallyRange(
   let [kv, oldKv] = [await newest.next(), await earlier.next()];
   for (;;) {
     if (oldKv !== undefined && (kv === undefined || oldKv.key <= kv.key)) {
-      tally.add(oldKv.key, bytesOf(oldKv), true);
+      tally.add(oldKv.key, databaseBytesOf(oldKv), true);
       oldKv = await earlier.next();
     } else if (kv !== undefined) {
-      tally.add(kv.key, bytesOf(kv), false);
+      tally.add(kv.key, databaseBytesOf(kv), false);
       kv = await newest.next();
     } else return;
   }

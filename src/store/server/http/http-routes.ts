@@ -10,6 +10,7 @@ import type { HttpFlags } from '../config/http-flags.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Problems } from '../log/problems.ts';
 import { alarmsOf } from '../maintenance/alarms.ts';
+import type { Quota } from '../maintenance/quota.ts';
 import type { Member } from '../member.ts';
 import { corsFields, refusalOfHost, refusalOfOrigin } from './access.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
@@ -24,7 +25,7 @@ export interface HttpOptions extends GatewayOptions {
   readonly registry: Registry;
   readonly recent: RecentFigures;
   /** How large the state may become, in bytes. */
-  readonly quotaBytes: number;
+  readonly quota: Quota;
 }
 
 const json = (status: number, body: unknown): Answer => ({
@@ -89,7 +90,7 @@ function placeOf(target: string): { readonly url: URL; readonly path: string } |
 }
 
 function routeOf(
-  { member, registry, recent, quotaBytes, flags }: HttpOptions,
+  { member, registry, recent, quota, flags }: HttpOptions,
   path: string,
   query: URLSearchParams,
 ): (() => Answer | Promise<Answer>) | null {
@@ -110,7 +111,7 @@ function routeOf(
       };
     case '/health':
       return async () => {
-        const reason = await faultOf(member, quotaBytes, query);
+        const reason = await faultOf(member, quota, query);
         return json(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
       };
     case '/metrics':
@@ -143,14 +144,10 @@ function routeOf(
 }
 
 /** Why a member is not healthy; empty if it is. */
-async function faultOf(
-  member: Member,
-  quotaBytes: number,
-  parameters: URLSearchParams,
-): Promise<string> {
+async function faultOf(member: Member, quota: Quota, parameters: URLSearchParams): Promise<string> {
   const excluded = parameters.getAll('exclude');
   // A corrupt member does not make the others unhealthy.
-  const own = alarmsOf(member, quotaBytes).filter(({ memberID }) => memberID === member.id);
+  const own = alarmsOf(member, quota).filter(({ memberID }) => memberID === member.id);
   const alarm = own.find(({ name }) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;
   if (parameters.get('serializable') !== 'true') {

@@ -14,6 +14,7 @@ import {
 } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
+import type { Quota } from '../maintenance/quota.ts';
 import type { Member } from '../member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
@@ -25,7 +26,7 @@ import type { Reads } from './reads.ts';
 export interface KvLimits {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
-  readonly quotaBytes: number;
+  readonly quota: Quota;
   /** Throws if there is no room for another lease, or key with a lease. */
   readonly checkLeases: () => void;
 }
@@ -85,9 +86,10 @@ export function kvService(
       unary((bytes, call) => {
         const requestPut = putRequest.decode(bytes);
         checkPut(requestPut);
-        member.checkSpace(limits.quotaBytes);
-        if (requestPut.lease !== 0n) limits.checkLeases();
-        write(commandKinds.put, bytes, call, { requestPut });
+        limits.quota.admit(bytes, call, (admitted) => {
+          if (requestPut.lease !== 0n) limits.checkLeases();
+          write(commandKinds.put, admitted, call, { requestPut });
+        });
       }),
     ],
     [
@@ -103,11 +105,12 @@ export function kvService(
       unary((bytes, call) => {
         const request = txnRequest.decode(bytes);
         checkTxn(request, limits.maxTxnOps);
-        if (!isReadOnly(request)) {
-          if (hasPut(request, () => true)) member.checkSpace(limits.quotaBytes);
+        const send = (admitted: Buffer): void => {
           if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
-          return write(commandKinds.txn, bytes, call, { requestTxn: request });
-        }
+          write(commandKinds.txn, admitted, call, { requestTxn: request });
+        };
+        if (hasPut(request, () => true)) return limits.quota.admit(bytes, call, send);
+        if (!isReadOnly(request)) return send(bytes);
         read(bytes, call, isSerializable(request), () =>
           answerTransaction(member, reads, request, call),
         );

@@ -25,18 +25,19 @@ const maxOpenRenewals = 100_000;
 export function leaseService(
   member: Member,
   times: LeaseTimes,
-  { quotaBytes, checkLeases }: Pick<KvLimits, 'quotaBytes' | 'checkLeases'>,
+  { quota, checkLeases }: Pick<KvLimits, 'quota' | 'checkLeases'>,
 ): [path: string, method: Method][] {
   return [
     [
       '/etcdserverpb.Lease/LeaseGrant',
       unary((bytes, call) => {
         const { TTL, ID } = leaseGrantRequest.decode(bytes);
-        member.checkSpace(quotaBytes);
-        checkLeases();
-        if (TTL > ttls.most) throw apiError('ttlTooLarge');
-        const request = { TTL: Math.max(TTL, ttls.least), ID: ID || newLeaseId() };
-        member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+        quota.admit(bytes, call, () => {
+          checkLeases();
+          if (TTL > ttls.most) throw apiError('ttlTooLarge');
+          const request = { TTL: Math.max(TTL, ttls.least), ID: ID || newLeaseId() };
+          member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+        });
       }),
     ],
     [

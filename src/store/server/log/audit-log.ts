@@ -201,7 +201,7 @@ export class AuditLog {
   #checkSpace(): void {
     const { member, flags } = this.#options;
     const had = this.#hasSpace;
-    const has = member.machine.keyspace.bytes <= flags.quotaBytes;
+    const has = member.machine.keyspace.databaseBytes <= flags.quotaBytes;
     if (has === had || !member.hasCaughtUp) return;
     this.#hasSpace = has;
     if (had === null) return;

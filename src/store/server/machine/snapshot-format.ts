@@ -168,6 +168,8 @@ export class SnapshotReader {
   #hasBegun = false;
   /** Whether the versions are stored outside the snapshot. */
   #isKept = false;
+  /** Their size, from the snapshot's header. */
+  databaseBytes: number | undefined;
 
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace;
@@ -198,7 +200,7 @@ export class SnapshotReader {
 
   /** @throws ProtobufFault when the entry is cut off. Nothing has changed in that case */
   #takeOne(reader: Reader): void {
-    const { leases, versions } = this.#keyspace;
+    const { leases, versions, sizes } = this.#keyspace;
     if (!this.#hasBegun) {
       const found = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
@@ -213,20 +215,21 @@ export class SnapshotReader {
         const kv = keyValue(reader);
         versions.live.write([[kv.key, kv]]);
         leases.move(kv.key, 0n, kv.lease);
-        return this.#keyspace.noteRestored(kv);
+        return sizes.add(kv);
       }
       case tags.old: {
         const [key, kv] = [text(reader), keyValue(reader)];
         versions.old.write([[key, kv]]);
-        return this.#keyspace.noteRestored(kv);
+        return sizes.add(kv);
       }
       case tags.changes: {
         const [at, key, replaced] = [text(reader), text(reader), number(reader)];
         const marked = number(reader);
         const change = { key, replaced, isDeletion: (marked & marks.isDeletion) !== 0 };
-        const isWhole = (marked & marks.hasHidden) === 0;
-        const record = isWhole ? change : { ...change, hidden: keyValue(reader) };
-        return versions.changes.write([[at, record]]);
+        if ((marked & marks.hasHidden) === 0) return versions.changes.write([[at, change]]);
+        const hidden = keyValue(reader);
+        versions.changes.write([[at, { ...change, hidden }]]);
+        return sizes.add(hidden);
       }
       case tags.lease:
         return void leases.grant(BigInt(text(reader)), number(reader));
@@ -238,7 +241,7 @@ export class SnapshotReader {
         if (versions.leasedKeys === undefined)
           throw new Error('the keys of this snapshot are stored apart from it');
         this.#isKept = true;
-        return this.#keyspace.noteRestored(bytes);
+        return sizes.restore(bytes, this.databaseBytes);
       }
       case tags.deferred: {
         const place = { revision: number(reader), position: number(reader) };

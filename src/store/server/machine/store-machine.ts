@@ -347,9 +347,11 @@ export class StoreMachine
   }
 
   snapshotParts(): Iterable<Uint8Array> {
+    const { sizes } = this.#keyspace;
     const header = encodeSnapshotHeader({
       roster: this.#roster.save(),
       access: this.#access.save(),
+      databaseBytes: sizes.isMeasured ? sizes.databaseBytes : undefined,
       pendingRestore: this.#pendingRestore,
     });
     const parts = snapshotParts(this.#keyspace, this.#roster.level > 0);
@@ -376,7 +378,8 @@ export class StoreMachine
         header = Buffer.concat([header, part]);
         const found = decodeSnapshotHeader(header);
         if (found === null) return;
-        const [{ roster, access }, rest] = found;
+        const [{ roster, access, databaseBytes }, rest] = found;
+        reader.databaseBytes = databaseBytes;
         this.#roster = new Roster(roster);
         this.#access = new AccessControl(access);
         pendingRestore = found[0].pendingRestore;

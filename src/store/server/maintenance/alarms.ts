@@ -10,6 +10,7 @@ import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
 import { unary } from '../net/unary.ts';
+import type { Quota } from './quota.ts';
 
 export interface Alarm {
   readonly node: string;
@@ -20,10 +21,12 @@ export interface Alarm {
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
 
-/** @param quotaBytes how large the state may become */
-export function alarmsOf(member: Member, quotaBytes: number): readonly Alarm[] {
-  const { keyspace, roster } = member.machine;
-  const isFull = keyspace.bytes > quotaBytes && member.spaceAlarm !== 'disarmed';
+export function alarmsOf(
+  member: Member,
+  quota: Pick<Quota, 'isExceeded' | 'alarm'>,
+): readonly Alarm[] {
+  const { roster } = member.machine;
+  const isFull = quota.isExceeded && quota.alarm !== 'disarmed';
   return [
     ...(isFull ? [{ node: member.node, memberID: member.id, name: 'NOSPACE' } as const] : []),
     ...Array.from(roster.corrupt, (node): Alarm => {
@@ -33,18 +36,17 @@ export function alarmsOf(member: Member, quotaBytes: number): readonly Alarm[] {
 }
 
 export interface AlarmOptions {
-  /** How large the state may become, in bytes. */
-  readonly quotaBytes: number;
+  readonly quota: Quota;
   /** Lets the members compare their keys soon. */
   readonly compareKeys: () => void;
 }
 
 /** Lists alarms, and disarms them. As in etcd, the answer to a disarming has only the alarm that it has ended. */
-export function alarmMethod(member: Member, { quotaBytes, compareKeys }: AlarmOptions): Method {
+export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions): Method {
   const { machine, replica } = member;
   machine.onSpaceDisarmed = () => {
     // Commands from before the start say nothing about the present.
-    if (member.hasCaughtUp) member.spaceAlarm = 'disarmed';
+    if (member.hasCaughtUp) quota.alarm = 'disarmed';
   };
   return unary((bytes, call) => {
     const { action, memberID, alarm: type } = alarmRequest.decode(bytes);
@@ -54,14 +56,16 @@ export function alarmMethod(member: Member, { quotaBytes, compareKeys }: AlarmOp
       call.reply(member.header(), alarmResponse.encode({ alarms }));
     };
     // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
-    const limitBytes = (): number => (member.spaceAlarm === 'raised' ? -1 : quotaBytes);
+    const listed = (): readonly Alarm[] =>
+      alarmsOf(member, quota.alarm === 'raised' ? { isExceeded: true, alarm: null } : quota);
     const ofType = (): Alarm[] =>
-      alarmsOf(member, limitBytes()).filter(({ name }) => type === 0 || alarmTypes[name] === type);
+      listed().filter(({ name }) => type === 0 || alarmTypes[name] === type);
     if (action === actions.get) {
       const list = (): void => reply(ofType());
       if (ofType().length === 0 || replica.leader === null) return list();
+      const listExact = (): void => quota.whenExact(call, list);
       // Another member may have just disarmed it. Without a quorum, operators still get an answer.
-      return member.query(list, { timeoutMs: Math.min(timeoutMs / 2, listMs), fail: list });
+      return member.query(listExact, { timeoutMs: Math.min(timeoutMs / 2, listMs), fail: list });
     }
     member.rightsOf(call)?.demandRoot();
     if (type === 0) return reply([]);
@@ -74,7 +78,7 @@ export function alarmMethod(member: Member, { quotaBytes, compareKeys }: AlarmOp
       // Each member lists NOSPACE under its own id, and a client may have asked another one.
       const isElsewhere = type === alarmTypes.NOSPACE && node !== member.node;
       const name = isElsewhere
-        ? machine.keyspace.bytes > quotaBytes && 'NOSPACE'
+        ? quota.isExceeded && 'NOSPACE'
         : ofType().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';

@@ -17,6 +17,7 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
+import { collectGarbage } from '../state/garbage-collection.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
@@ -41,13 +42,19 @@ export function maintenanceServices(
   return [
     [
       '/etcdserverpb.Maintenance/Status',
-      unary((_, call) => call.reply(member.header(), statusOf(member, options))),
+      unary((_, call) =>
+        options.quota.whenExact(call, () => call.reply(member.header(), statusOf(member, options))),
+      ),
     ],
     ['/etcdserverpb.Maintenance/Alarm', alarmMethod(member, options)],
-    // Does nothing, because the engine reclaims space automatically.
+    // The engine reclaims space by itself. But operators expect room for puts afterwards.
     [
       '/etcdserverpb.Maintenance/Defragment',
-      unary((_, call) => call.reply(emptyMessage.encode({}))),
+      unary((_, call) => {
+        const reply = (): void => call.reply(emptyMessage.encode({}));
+        if (machine.keyspace.isSizeExact) reply();
+        else void collectGarbage(machine).then(reply);
+      }),
     ],
     [
       '/etcdserverpb.Maintenance/Hash',
@@ -111,22 +118,20 @@ export function maintenanceServices(
   ];
 }
 
-function statusOf(member: Member, { quotaBytes }: MaintenanceOptions): Uint8Array {
+function statusOf(member: Member, { quota }: MaintenanceOptions): Uint8Array {
   const { leader, currentTerm, commitIndex, appliedIndex } = member.replica.status();
   return statusResponse.encode({
     version: apiVersion,
     dbSize: member.databaseBytes,
     dbSizeInUse: member.databaseBytes,
-    dbSizeQuota: quotaBytes,
+    dbSizeQuota: quota.bytes,
     leader: leader === null ? 0n : member.idOfMember(leader),
     raftIndex: commitIndex,
     raftTerm: currentTerm,
     raftAppliedIndex: appliedIndex,
     errors: [
       ...(leader === null ? ['etcdserver: no leader'] : []),
-      ...alarmsOf(member, quotaBytes).map(
-        ({ memberID, name }) => `memberID:${memberID} alarm:${name} `,
-      ),
+      ...alarmsOf(member, quota).map(({ memberID, name }) => `memberID:${memberID} alarm:${name} `),
     ],
     isLearner: member.isLearner,
     storageVersion: clusterVersion(member.machine.roster.level),

@@ -6,10 +6,12 @@ import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member.ts';
+import type { Quota } from './quota.ts';
 
 export interface SpaceWatchOptions {
   readonly member: Member;
-  readonly flags: Pick<MemberFlags, 'quotaBytes' | 'dataDir'>;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm'>;
+  readonly flags: Pick<MemberFlags, 'dataDir'>;
   readonly clock: Clock;
   readonly problems: Problems;
   /** Only tests set it. */
@@ -31,15 +33,15 @@ const makeRoom =
   'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';
 
 export function watchSpace(options: SpaceWatchOptions): void {
-  const { member, flags, clock, problems } = options;
-  const { quotaBytes } = flags;
+  const { member, quota, clock, problems } = options;
+  const quotaBytes = quota.bytes;
   let listedLooks = 0;
   clock.every(lookMs, () => {
     // Until then, the member passes through earlier states.
     if (!member.hasCaughtUp) return;
-    const { bytes } = member.machine.keyspace;
-    listedLooks = bytes <= quotaBytes && member.spaceAlarm !== null ? listedLooks + 1 : 0;
-    if (listedLooks * lookMs >= listedMs) member.spaceAlarm = null;
+    const bytes = member.machine.keyspace.databaseBytes;
+    listedLooks = bytes <= quotaBytes && quota.alarm !== null ? listedLooks + 1 : 0;
+    if (listedLooks * lookMs >= listedMs) quota.alarm = null;
     const cause = `the keys and their history take ${sizeText(bytes)}, and the quota is ${sizeText(quotaBytes)}`;
     const full = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',

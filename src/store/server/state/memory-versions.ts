@@ -31,10 +31,13 @@ export interface Checkpoint {
 
 const valueBytes = ({ value }: Version): number => (typeof value === 'string' ? value.length : 0);
 
+const changeBytes = ({ key, hidden }: ChangeRecord): number =>
+  key.length + (hidden?.value.length ?? 0);
+
 export class MemoryVersions implements Versions {
   readonly live: TrackedMap<Version> = new TrackedMap(valueBytes);
   readonly old: TrackedMap<Version> = new TrackedMap(valueBytes);
-  readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(({ key }) => key.length);
+  readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(changeBytes);
   readonly values: TrackedMap<string> = new TrackedMap(({ length }) => length);
   readonly leased: TrackedMap<true> = new TrackedMap(() => 0);
   /** `changedBytes` of the checkpoint that the engine has. */
@@ -50,7 +53,11 @@ export class MemoryVersions implements Versions {
         this[name].write(entries);
       }
     }
-    for await (const entries of source.changes.parts()) this.changes.write(entries);
+    for await (const entries of source.changes.parts()) {
+      for (const [, { hidden }] of entries) if (hidden !== undefined) left -= bytesOf(hidden);
+      if (left < 0) return false;
+      this.changes.write(entries);
+    }
     for await (const entries of source.values.parts()) this.values.write(entries);
     for await (const entries of source.leased.parts()) this.leased.write(entries);
     this.noteWritten(this.checkpoint());

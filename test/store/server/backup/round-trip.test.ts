@@ -62,13 +62,13 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
   const loading = { directory: mkdtempSync(path), newestOnly, sortBytes, onProgress() {} };
   return readBackup(path, {}, async (backup) => {
     const { machine, files, leases, keyCount } = await loadBackup(backup, loading);
-    const { versions, revision, compactRevision, bytes } = machine.keyspace;
+    const { versions, revision, compactRevision, bytes, databaseBytes } = machine.keyspace;
     assert.ok(versions instanceof EngineVersions);
     const memory = new MemoryVersions();
     await memory.fill(versions, Number.POSITIVE_INFINITY);
     const copy = new Keyspace(memory);
     copy.restore(revision, compactRevision);
-    copy.noteRestored(bytes);
+    copy.sizes.restore(bytes, databaseBytes);
     for (const { id, ttl } of leases) copy.leases.grant(id, ttl);
     for (const [key, lease] of memory.leasedKeys()) copy.leases.restoreKey(key, lease);
     assert.equal(keyCount, keyspace.keyCount);

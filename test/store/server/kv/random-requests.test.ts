@@ -20,6 +20,7 @@ import { Reads } from '../../../../src/store/server/kv/reads.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
+import { Quota } from '../../../../src/store/server/maintenance/quota.ts';
 import { Member } from '../../../../src/store/server/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { isDeep } from '../../../deep.ts';
@@ -54,7 +55,12 @@ class Service {
       }),
     } as unknown as Member['replica'];
     const member = new Member({ node: 'a', cluster: 'x', replica, machine });
-    const limits = { maxRequestBytes: 1e6, maxTxnOps: 20, quotaBytes: 1e9, checkLeases() {} };
+    const limits = {
+      maxRequestBytes: 1e6,
+      maxTxnOps: 20,
+      quota: new Quota(machine, 1e9, realClock),
+      checkLeases() {},
+    };
     const reads = new Reads(2 ** 24, realClock);
     const methods = kvService(member, reads, limits);
     this.#methods = new Map([...methods, rangeStream(member, reads)]);

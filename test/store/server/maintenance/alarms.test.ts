@@ -2,10 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { realClock } from '../../../../src/replica/index.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
 import { parseRenewal, Roster } from '../../../../src/store/server/machine/roster.ts';
 import { alarmMethod } from '../../../../src/store/server/maintenance/alarms.ts';
+import { Quota } from '../../../../src/store/server/maintenance/quota.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
 import { Members, post } from '../members.ts';
 
@@ -27,7 +29,7 @@ test('the size is what the quota counts, and all of it is in use', async () => {
   assert.deepEqual(await sizes(), [1, 1]);
   await put(0);
   for (const port of ports) await post(port, 'kv/range', { key: 'YQ==' });
-  assert.deepEqual(await sizes(), [12_202, 12_202]);
+  assert.deepEqual(await sizes(), [12_041, 12_041]);
 });
 
 test('a disarmed NOSPACE is gone at all members, until a write is refused', async () => {
@@ -56,7 +58,7 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {
     ...{ node: 'a', idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
-    machine: { roster, keyspace: { bytes: 0 } },
+    machine: { roster, keyspace: { databaseBytes: 0 } },
     replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },
     ...{ header() {}, rightsOf: () => null, query: (read: () => void) => read() },
     command(_: number, request: Uint8Array, __: unknown, done: () => void) {
@@ -65,7 +67,10 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
     },
   } as unknown as Member;
   const events: unknown[] = [];
-  const method = alarmMethod(member, { quotaBytes: 1, compareKeys: () => events.push('compare') });
+  const method = alarmMethod(member, {
+    quota: new Quota(member.machine, 1, realClock),
+    compareKeys: () => events.push('compare'),
+  });
   const reply = (_: unknown, body: Uint8Array) =>
     events.push(alarmResponse.decode(body).alarms.length);
   const request = Buffer.from(alarmRequest.encode({ action: 2, memberID: 2n, alarm: 2 }));

@@ -1,28 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import { Quota } from '../../../../src/store/server/maintenance/quota.ts';
 import { watchSpace } from '../../../../src/store/server/maintenance/space-watch.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
 import { told } from '../log/told.ts';
 
 test('the quota, alarms and a full file system are reported while they last', async () => {
   const world = told();
-  const machine = { keyspace: { bytes: 0 }, roster: new Roster() };
+  const machine = { keyspace: { databaseBytes: 0 }, roster: new Roster() };
   const disk = { bsize: 4096, blocks: 1000, bavail: 500 };
   const member = { hasCaughtUp: true, machine } as unknown as Member;
-  const flags = { quotaBytes: 100, dataDir: 'data' };
-  watchSpace({ ...world, member, flags, measure: async () => disk });
+  const quota = new Quota(member.machine, 100, world.clock);
+  const flags = { dataDir: 'data' };
+  watchSpace({ ...world, member, quota, flags, measure: async () => disk });
   const openAt = async (bytes: number): Promise<string> => {
-    machine.keyspace.bytes = bytes;
+    machine.keyspace.databaseBytes = bytes;
     await world.clock.advance(11_000);
     return world.problems.open.map(({ key }) => key).join();
   };
   assert.equal(await openAt(79), '');
   assert.equal(await openAt(80), 'quota');
   assert.equal(await openAt(101), 'quota,alarm:NOSPACE');
-  member.spaceAlarm = 'raised';
+  quota.alarm = 'raised';
   assert.equal(await openAt(79), 'quota');
-  assert.equal(member.spaceAlarm, null);
+  assert.equal(quota.alarm, null);
   assert.equal(await openAt(74), '');
   disk.bavail = 99;
   assert.equal(await openAt(0), 'space');

@@ -399,12 +399,17 @@ test('a snapshot of level 5, as its first version wrote it, opens in memory and 
   );
   const inMemory = new StoreMachine();
   for (const command of levelFiveLog) inMemory.apply(command);
-  for (const memoryBytes of [0, 1e9]) {
+  // The first snapshot is of a release that stores no database size.
+  const cases = ['snapshot', 'snapshot-with-size'].flatMap((name) =>
+    [0, 1e9].map((memoryBytes) => ({ name, memoryBytes })),
+  );
+  for (const { name, memoryBytes } of cases) {
     const disk = new MemoryDisk(files);
     const state = new MemberState(disk, { memoryBytes });
     const machine = state.createMachine();
     await state.open(await disk.read('snapshot-manifest'));
-    machine.restore(await disk.read('snapshot'));
+    machine.restore(await disk.read(name));
+    assert.equal(machine.keyspace.sizes.isMeasured, name !== 'snapshot');
     while (await stepByStep(machine.keyspace.collectInSteps(), () => null));
     assert.deepEqual(await visible(machine), await visible(inMemory));
     await state.close();

@@ -1,0 +1,69 @@
+/**
+ * The sizes of a keyspace. Both are sums over the versions in its maps, the hidden ones included.
+ *
+ * The *database size* is what the quota counts. It follows from the commands alone: each put adds its pair, and a
+ * compaction takes away the pairs that were replaced or deleted until its revision. A deletion adds nothing, so it
+ * never uses up the quota, and need not be carried out to be counted. That is safe, because each tombstone follows a
+ * pair that counts.
+ */
+
+import { Scan } from './backup.ts';
+import type { HistoryState } from './history.ts';
+import type { Steps } from './steps.ts';
+import { bytesOf, lengthOf, type Version } from './versions.ts';
+
+/** etcd needs at least 41 bytes besides a pair's key and value: 16 in its page, 17 for its revision, and 8 for fields. */
+const pairOverheadBytes = 40;
+
+/** etcd needs at least 28 bytes for a lease. */
+export const leaseDatabaseBytes = 24;
+
+/** What a version adds to the database size. */
+export const databaseBytesOf = ({ key, value, version }: Version): number =>
+  version === 0 ? 0 : key.length + lengthOf(value) + pairOverheadBytes;
+
+export class Sizes {
+  /** About how much memory the versions take, or would take. It differs between members. */
+  memoryBytes = 0;
+  databaseBytes = 0;
+  /** The memory of all pairs that were added since this member started. */
+  writtenBytes = 0;
+  /** False after a snapshot of an earlier release, which has no database size. That is too low until `measure` ends. */
+  isMeasured = true;
+
+  /** Sets the sizes of versions that are stored apart from their snapshot. */
+  restore(memoryBytes: number, databaseBytes: number | undefined): void {
+    this.memoryBytes = memoryBytes;
+    this.databaseBytes = databaseBytes ?? 0;
+    this.isMeasured = databaseBytes !== undefined;
+  }
+
+  /** Adds up all versions, while commands go on. @param views of the maps as they are now */
+  *measure(views: Pick<HistoryState, 'live' | 'old' | 'changes'>): Steps<void> {
+    const { memoryBytes, databaseBytes } = this;
+    const found = new Sizes();
+    for (const view of [views.live, views.old]) {
+      for (const scan = new Scan(view); !scan.isAtEnd; ) {
+        for (const [, version] of yield* scan.next()) found.add(version);
+      }
+    }
+    for (const scan = new Scan(views.changes); !scan.isAtEnd; ) {
+      for (const [, { hidden }] of yield* scan.next()) if (hidden !== undefined) found.add(hidden);
+    }
+    this.memoryBytes += found.memoryBytes - memoryBytes;
+    this.databaseBytes += found.databaseBytes - databaseBytes;
+    this.isMeasured = true;
+  }
+
+  add(version: Version): void {
+    const bytes = bytesOf(version);
+    this.memoryBytes += bytes;
+    this.databaseBytes += databaseBytesOf(version);
+    if (version.version > 0) this.writtenBytes += bytes;
+  }
+
+  remove(version: Version): void {
+    this.memoryBytes -= bytesOf(version);
+    this.databaseBytes -= databaseBytesOf(version);
+  }
+}

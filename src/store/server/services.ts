@@ -136,6 +136,7 @@ export class Services {
         tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
+    machine.onCompacting = () => hub.beforeCompaction();
     keepCollecting(machine, clock, async () => {
       if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
     });

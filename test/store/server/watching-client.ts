@@ -15,14 +15,16 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
     keyspace: () => machine.keyspace,
     clock: {
       defer: queueMicrotask,
-      after: (_, action) => {
-        setImmediate(action);
+      // Short waits take one turn, and long ones never end.
+      after: (ms, action) => {
+        if (ms < 1000) setImmediate(action);
         return () => {};
       },
     },
     log,
   });
   machine.onChanged = () => hub.changed();
+  machine.onCompacting = () => hub.beforeCompaction();
   machine.onGarbage = () => {
     setImmediate(() => {
       while (atOnce(machine.keyspace.collectInSteps()));

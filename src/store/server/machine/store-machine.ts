@@ -58,6 +58,8 @@ export class StoreMachine
   onGarbage: () => void = () => {};
   /** Called after each write that was not refused, and after a snapshot was restored. */
   onChanged: () => void = () => {};
+  /** Called before a compaction is applied. */
+  onCompacting: () => void = () => {};
   onLeaseGranted: (lease: Lease) => void = () => {};
   /**
    * Called just before a lease ends, while it has its keys. It gets the revision after the end, and the term of the
@@ -245,6 +247,7 @@ export class StoreMachine
       }
       case commandKinds.compact:
       case commandKinds.ownCompact:
+        this.onCompacting();
         keyspace.compact(compactionRequest.decode(request).revision);
         this.onGarbage();
         return encodeResult(keyspace.revision, nothing);

@@ -25,6 +25,7 @@ import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../state/pauses.ts';
+import { KeptHistory } from './kept-history.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {
@@ -86,6 +87,7 @@ export class WatchHub {
   /** The size of the events for which a watch had no room. They are read again only when it has. */
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #maxBytes: number;
+  readonly #kept: KeptHistory;
   #keyspace: Keyspace;
   /** The live watches have all events up to this revision. */
   #seen: number;
@@ -99,6 +101,7 @@ export class WatchHub {
   constructor(options: WatchHubOptions) {
     this.#options = options;
     this.#maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
+    this.#kept = new KeptHistory(options.clock, this.#maxBytes);
     this.#keyspace = options.keyspace();
     this.#seen = this.#keyspace.revision;
   }
@@ -119,7 +122,9 @@ export class WatchHub {
 
   add(watch: Watch): void {
     this.advance();
-    if (watch.next > this.#seen) this.#live.add(watch);
+    const { compactRevision } = this.#keyspace;
+    if (watch.next < compactRevision) watch.compacted(compactRevision);
+    else if (watch.next > this.#seen) this.#live.add(watch);
     else this.#fallBehind(watch);
   }
 
@@ -142,11 +147,18 @@ export class WatchHub {
     });
   }
 
+  /** Called before a compaction, so that it ends no watch that is merely some steps behind. */
+  beforeCompaction(): void {
+    this.advance();
+    if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);
+  }
+
   /** Delivers all new events to the live watches. */
   advance(): void {
     const keyspace = this.#options.keyspace();
     const isReplaced = keyspace !== this.#keyspace;
     this.#keyspace = keyspace;
+    if (isReplaced) this.#kept.dropBefore(Number.POSITIVE_INFINITY);
     const { revision } = keyspace;
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
       const view = keyspace.isOnDisk ? keyspace.historyView() : null;
@@ -245,10 +257,18 @@ export class WatchHub {
       const group = this.#readyGroup();
       const hasRead = group.length > 0 && (await this.#readOn(group, pause));
       if (!hasRead) await wait(clock, slowReaderMs);
+      this.#dropUnneeded();
     }
     this.#isCatchingUp = false;
     if (this.#failures > 1) log('info', 'no watch waits for the disk any more');
     this.#failures = 0;
+  }
+
+  #dropUnneeded(): void {
+    if (this.#kept.firstRevision === Number.POSITIVE_INFINITY) return;
+    let first = Number.POSITIVE_INFINITY;
+    for (const { next } of this.#behind) first = Math.min(first, next);
+    this.#kept.dropBefore(first);
   }
 
   /** Logs only the second failure. A single one may be transient, or come from this member's shutdown. */
@@ -280,10 +300,12 @@ export class WatchHub {
    * succeed later.
    */
   async #readOn(watches: readonly Watch[], pause: () => Promise<void> | null): Promise<boolean> {
-    const keyspace = this.#options.keyspace();
+    this.advance();
+    const keyspace = this.#keyspace;
     const { compactRevision } = keyspace;
+    const firstRevision = Math.min(compactRevision, this.#kept.firstRevision);
     for (const watch of watches) {
-      if (watch.next < compactRevision && this.#behind.delete(watch))
+      if (watch.next < firstRevision && this.#behind.delete(watch))
         watch.compacted(compactRevision);
     }
     const alike = groupAlike(watches.filter((watch) => this.#behind.has(watch)));
@@ -294,8 +316,9 @@ export class WatchHub {
       index.add(first);
       from = Math.min(from, first.next);
     }
-    const { revision } = keyspace;
-    const reading = releasing(keyspace.historyView(), (state) =>
+    const view = this.#kept.viewFrom(from, keyspace);
+    const { revision } = view;
+    const reading = releasing(view, (state) =>
       stepByStep(this.#newsFor(index, state, from), pause),
     );
     const read = await reading.catch((error: unknown) =>

@@ -271,3 +271,28 @@ test('many megabytes of events on disk are delivered in steps', async () => {
   while (client.seen.length < 20) await turn();
   await state.close();
 });
+
+test('compactions end no watch that is behind only because its member is', async () => {
+  const { machine, hub } = new Member();
+  const [idle, busy] = [new WatchingClient('config', 'config\0'), new WatchingClient('j', 'k')];
+  const put = (key: string): void =>
+    void machine.apply(commandOf(commandKinds.put, putRequest.encode({ key })));
+  for (const client of [idle, busy]) client.moveTo(hub);
+  for (let at = 0; at < 11_000; at++) put(`job ${at}`);
+  const deletion = deleteRangeRequest.encode({ key: 'j', rangeEnd: 'k' });
+  machine.apply(commandOf(commandKinds.delete, deletion));
+  for (let count = 0; count < 20; count++) {
+    put('other');
+    const { revision } = machine.keyspace;
+    machine.apply(commandOf(commandKinds.compact, compactionRequest.encode({ revision })));
+    while (atOnce(machine.keyspace.collectInSteps()));
+  }
+  assert.equal(hub.behindCount, 2);
+  const late = new WatchingClient('j', 'k');
+  late.moveTo(hub);
+  put('config');
+  while (hub.behindCount > 0) await turn();
+  assert.deepEqual([idle.missedUntil, idle.seen.length], [0, 1]);
+  assert.deepEqual([busy.missedUntil, busy.seen.length], [0, 22_000]);
+  assert.deepEqual([late.missedUntil, late.seen.length], [machine.keyspace.compactRevision, 0]);
+});

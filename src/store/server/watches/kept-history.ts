@@ -1,0 +1,72 @@
+/**
+ * Keeps the history from before a compaction for the watches that are still reading it. A watch also falls behind when
+ * only its member is slow, as after a large deletion of other keys. Its client must not lose it for that.
+ */
+
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Keyspace } from '../../mvcc/keyspace.ts';
+import { UseCount } from '../../mvcc/use-count.ts';
+
+/** For a reader that has stalled, the history is kept this long, in milliseconds. */
+const keptHistoryMs = 30_000;
+
+type HistoryView = ReturnType<Keyspace['historyView']>;
+
+interface Kept {
+  readonly view: HistoryView;
+  readonly uses: UseCount;
+  readonly release: () => void;
+  /** `writtenBytes` of the keyspace when the view was taken. */
+  readonly writtenBytes: number;
+  readonly cancelTimer: Cancel;
+}
+
+export class KeptHistory {
+  readonly #clock: Pick<Clock, 'after'>;
+  readonly #maxBytes: number;
+  /** The oldest first. Each view reaches at least to the compacted revision of the next. */
+  readonly #kept: Kept[] = [];
+
+  /** @param maxBytes the views may keep about this much of what is written after the oldest */
+  constructor(clock: Pick<Clock, 'after'>, maxBytes: number) {
+    this.#clock = clock;
+    this.#maxBytes = maxBytes;
+  }
+
+  /** The first revision that is kept; infinite if none is. */
+  get firstRevision(): number {
+    return this.#kept[0]?.view.compactRevision ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Call it before a compaction. */
+  keep(keyspace: Keyspace): void {
+    const { writtenBytes } = keyspace.sizes;
+    this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > this.#maxBytes);
+    const view = keyspace.historyView();
+    const uses = new UseCount(view.release);
+    const cancelTimer = this.#clock.after(keptHistoryMs, () =>
+      this.#dropWhile((oldest) => oldest.view.revision <= view.revision),
+    );
+    this.#kept.push({ view, uses, release: uses.add(), writtenBytes, cancelTimer });
+  }
+
+  /** A view that has this revision, and as much after it as possible. The caller releases it. */
+  viewFrom(revision: number, keyspace: Keyspace): HistoryView {
+    const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
+    if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.historyView();
+    return { ...kept.view, release: kept.uses.add() };
+  }
+
+  /** No watch needs a revision before this one any more. */
+  dropBefore(revision: number): void {
+    this.#dropWhile(({ view }) => view.revision < revision);
+  }
+
+  #dropWhile(isOver: (oldest: Kept) => boolean): void {
+    for (let oldest = this.#kept[0]; oldest && isOver(oldest); oldest = this.#kept[0]) {
+      this.#kept.shift();
+      oldest.cancelTimer();
+      oldest.release();
+    }
+  }
+}

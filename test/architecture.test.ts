@@ -51,9 +51,11 @@ const product: { readonly [folder: string]: Rule } = {
   replica: { values: ['raft', 'common'], types: ['storage', 'machine'] },
   transport: { values: ['replica', 'raft', 'common', 'node:'] },
   identity: { values: ['replica', 'raft', 'storage', 'common'], types: ['transport'] },
+  startup: { values: ['replica', 'raft', 'storage', 'transport'], types: ['identity'] },
   rpc: { values: ['common', 'node:'] },
   'store/api': { values: ['rpc'] },
-  'store/mvcc': { values: [] },
+  'store/tuning': { values: [] },
+  'store/mvcc': { values: ['store/tuning'] },
   'store/bolt': { values: [] },
   lsm: { values: ['storage', 'common'] },
   'store/server': {
@@ -62,8 +64,10 @@ const product: { readonly [folder: string]: Rule } = {
         'rpc',
         'store/api',
         'store/mvcc',
+        'store/tuning',
         'store/bolt',
         'store/client',
+        'startup',
         'lsm',
         'identity',
         'transport',
@@ -87,7 +91,7 @@ const product: { readonly [folder: string]: Rule } = {
   'observe/pages': { values: ['node:'], types: ['raft'] },
   embedding: {
     values: [
-      ...['identity', 'transport', 'replica', 'raft', 'machine', 'storage', 'common'],
+      ...['startup', 'identity', 'transport', 'replica', 'raft', 'machine', 'storage', 'common'],
       ...['observe/instruments', 'node:'],
     ],
     types: ['observe/metrics'],
@@ -185,6 +189,7 @@ test('no file imports itself by a detour', () => {
 const pure: readonly string[] = [
   'raft',
   'machine',
+  'store/tuning',
   'store/mvcc',
   'store/bolt',
   'lab/checker',

@@ -127,8 +127,8 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
   if (flags.local > 0) return await runLocal(flags, given, output);
   surviveHangUp(log);
-  log('info', 'starting a member', { version, 'memory-bytes': flags.memory.budgetBytes });
-  fitGarbageCollector(flags.memory.budgetBytes);
+  log('info', 'starting a member', { version, 'memory-bytes': flags.thresholds.budgetBytes });
+  fitGarbageCollector(flags.thresholds.budgetBytes);
   compileEarly();
   const running = await serve(flags, log).catch((error: unknown) => {
     const { dataDir } = flags;

@@ -41,14 +41,11 @@ export function createLogStore<C, Q, R, S>(
   return store;
 }
 
-/**
- * Connects the node to the network only after its store was loaded. Before that, the node may have
- * been started under a wrong name, and the others would mistake it for the real node.
- */
-export function networkAfterLoading(
+/** The same store, whose contents are checked before anything else uses them. */
+export function checkedWhenLoaded(
   store: Store<LoggedCommand>,
   storage: Storage,
-  onLoaded: (stored: StoredState<LoggedCommand>) => Promise<void>,
+  check: (stored: StoredState<LoggedCommand>) => void,
 ): Store<LoggedCommand> {
   const { loadLog } = store;
   const explained = (error: unknown): never => {
@@ -57,7 +54,7 @@ export function networkAfterLoading(
   return withLoading(store, {
     async load() {
       const stored = await store.load().catch(explained);
-      await onLoaded(stored);
+      check(stored);
       return stored;
     },
     ...(loadLog && {
@@ -65,7 +62,7 @@ export function networkAfterLoading(
         const log = await loadLog.call(store).catch(explained);
         const { snapshot: meta } = log;
         const snapshot = meta && { meta, data: await beginningOf(store, meta.index) };
-        await onLoaded({ ...log, snapshot });
+        check({ ...log, snapshot });
         return log;
       },
     }),

@@ -2,16 +2,23 @@
 
 import { randomInt } from 'node:crypto';
 import { Ending } from '../common/ending.ts';
-import { asNodeId, createRandom, membershipOf } from '../raft/index.ts';
+import { asNodeId, createRandom } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
-import { type Clock, joinObservers, type Observer, Replica, realClock } from '../replica/index.ts';
-import { type Connection, connect } from '../transport/index.ts';
+import {
+  type Clock,
+  joinObservers,
+  type Observer,
+  type Replica,
+  realClock,
+} from '../replica/index.ts';
+import { startReplica } from '../startup/start-replica.ts';
+import type { Connection } from '../transport/index.ts';
 import { Backups, type BackupsOptions } from './backups.ts';
 import { Controls, type ControlsOptions } from './controls.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { createInstruments } from './instruments.ts';
 import { LedgerMachine } from './ledger-machine.ts';
-import { type ClosableLogStore, createLogStore, networkAfterLoading } from './log-store.ts';
+import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
 import {
   inSessions,
   type LoggedCommand,
@@ -68,29 +75,6 @@ export async function startNode<Command, Query, Result, Snapshot>(
     ending.note(reason);
     replica?.stop(reason);
   });
-  const openNetwork = async (): Promise<void> => {
-    connection = await connect({
-      ...(options.network && { network: options.network }),
-      ...(guard && { guard }),
-      id,
-      isDurable: storage !== 'memory',
-      format: loggedFormat,
-      clock,
-      seed,
-      cluster: clusterOnNetwork(cluster, leaseReads, relaying),
-      relaying,
-      receive: (message) => replica?.receive(message),
-      checkCommand(command) {
-        if (command.kind === 'command') ledger.checkCommand(command.command, formats.command);
-      },
-      lost: (peer) => replica?.notePeerLost(peer),
-      onTold: (from, bytes) => tools?.controls.receive(from, bytes),
-      onMalformed(from, fault) {
-        instruments.onMalformedMessage();
-        observer.onMalformedMessage?.(from, fault);
-      },
-    });
-  };
   const end = (): Promise<string | null> =>
     ending.end([
       async () => upkeep.stop(),
@@ -105,34 +89,42 @@ export async function startNode<Command, Query, Result, Snapshot>(
     store = createLogStore(options, cluster, instruments.wal);
     const { backup = null, nodes, machineVersion = 0 } = options;
     const starting = { id, backup, nodes, machineVersion, machine, ledger };
-    replica = await Replica.start<Text, Question<Query>, Text>({
-      id: asNodeId(id),
-      membership: membershipOf(nodes.map(asNodeId)),
+    replica = await startReplica<Text, Question<Query>, Text>({
+      node: id,
+      first: nodes,
+      guard,
       seed,
+      clock,
       settings: { ...settingsWithin(options.network, options.settings), leaseReads },
       machine: ledger,
       sizeOf: textBytes,
-      ...(guard && { isHeld: guard.isHeld }),
-      store: networkAfterLoading(withStartingState(store, starting), storage, async (stored) => {
-        ledger.checkStored(stored);
-        await guard?.load({ ...stored, snapshot: stored.snapshot?.meta ?? null });
-        await openNetwork();
-      }),
-      transport: {
-        send: (message) => connection?.transport.send(message),
-        reaches: (node) => connection?.transport.reaches(node) ?? false,
-        stop: () => void end(),
-      },
-      clock,
-      observer: joinObservers(
-        withoutNotes(joinObservers(instruments.observer, observer)),
-        guard?.observer ?? {},
-        {
-          onDrain: (effects) => ledger.expect(effects),
-          onRoleChange: () => upkeep.checkSoon(),
-          onHalted: (reason) => ending.note(reason),
-        },
+      store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
+        ledger.checkStored(stored),
       ),
+      links: {
+        ...(options.network && { network: options.network }),
+        isDurable: storage !== 'memory',
+        format: loggedFormat,
+        cluster: clusterOnNetwork(cluster, leaseReads, relaying),
+        relaying,
+        checkCommand(command) {
+          if (command.kind === 'command') ledger.checkCommand(command.command, formats.command);
+        },
+        onTold: (from, bytes) => tools?.controls.receive(from, bytes),
+        onMalformed(from, fault) {
+          instruments.onMalformedMessage();
+          observer.onMalformedMessage?.(from, fault);
+        },
+      },
+      onConnected(opened) {
+        connection = opened;
+      },
+      onStopped: () => void end(),
+      observer: joinObservers(withoutNotes(joinObservers(instruments.observer, observer)), {
+        onDrain: (effects) => ledger.expect(effects),
+        onRoleChange: () => upkeep.checkSoon(),
+        onHalted: (reason) => ending.note(reason),
+      }),
       readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
       ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
     });
@@ -141,7 +133,6 @@ export async function startNode<Command, Query, Result, Snapshot>(
     throw error;
   }
   instruments.attach(replica);
-  guard?.attach(replica);
   upkeep.begin(replica);
   const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
   const isStopped = (): boolean => ending.hasBegun;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RaftNode, startNode } from '../../src/embedding/index.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
-import { maxBatchBytes } from '../../src/store/server/batching/write-batches.ts';
+import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless } from '../deep.ts';
 import { LonelyFollower } from './lonely-follower.ts';
 import { NarrowNetwork } from './narrow-network.ts';
@@ -103,7 +103,7 @@ for (const [bytesPerMs, slowestMs] of [
 }
 
 // A node adds a few bytes to each command.
-for (const bytes of [15_000, maxBatchBytes - 100]) {
+for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
   test(`a command of ${bytes} bytes passes a burst of large ones`, async () => {
     const cluster = await startCounts(100_000);
     const [follower] = cluster.followers;

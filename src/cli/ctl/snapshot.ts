@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { sizeText } from '../../common/size-text.ts';
+import { realLoop } from '../../replica/event-loop.ts';
 import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
@@ -58,7 +59,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
 async function statusOf(backup: Backup, onProgress: OnProgress) {
   const { access, sha256 } = backup;
   const { bytes } = backup.file;
-  const pause = pauses();
+  const pause = pauses(realLoop);
   let [versions, leases] = [0, 0];
   for (const { readBytes } of backup.events()) {
     versions++;

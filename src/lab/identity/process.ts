@@ -1,20 +1,13 @@
-/** A process of the simulation: a replica with its guard and file store, put together as in `startNode`. */
+/** A process of the simulation: a replica with its guard and file store. */
 
 import { Guard, type Standing } from '../../identity/index.ts';
 import type { StateMachine } from '../../machine/machine.ts';
 import { SessionMachine } from '../../machine/sessions.ts';
-import {
-  asNodeId,
-  defaultSettings,
-  membershipOf,
-  nextInteger,
-  type RaftView,
-  type Random,
-} from '../../raft/index.ts';
-import { type Clock, joinObservers, Replica } from '../../replica/index.ts';
+import { defaultSettings, nextInteger, type RaftView, type Random } from '../../raft/index.ts';
+import type { Clock, Replica } from '../../replica/index.ts';
+import { startReplica } from '../../startup/start-replica.ts';
 import { FileStore } from '../../storage/index.ts';
-import { withLoading } from '../../storage/with-loading.ts';
-import { connect, type Network, sessionFormat } from '../../transport/index.ts';
+import { type Network, sessionFormat } from '../../transport/index.ts';
 import { mountDisk } from '../simulation/mounted-disk.ts';
 import { NodeClock } from '../simulation/node-clock.ts';
 import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
@@ -100,43 +93,33 @@ export class Process {
   async #start(options: ProcessOptions, store: FileStore<Logged>): Promise<void> {
     const { node, first, network, random, snapshotEntries, onApply, onHalted } = options;
     const { guard, clock } = this;
-    const seed = nextInteger(random, 0, 2 ** 31);
-    let links: Awaited<ReturnType<typeof open>> | null = null;
-    const open = () =>
-      connect({
-        ...{ id: node, cluster: '', isDurable: true, relaying: true },
-        ...{ network, guard, clock, seed, format },
-        receive: (message) => this.replica?.receive(message),
-        checkCommand: () => {},
-        lost: (peer) => this.replica?.notePeerLost(peer),
-        onMalformed: (_, fault) => onHalted(fault),
-      });
-    const load = async () => {
-      const stored = await store.load();
-      await guard.load({ ...stored, snapshot: stored.snapshot?.meta ?? null });
-      links = await open();
-      return stored;
-    };
     const sizeOf = ({ length }: string): number => length;
-    this.replica = await Replica.start<string, null, string>({
-      id: asNodeId(node),
-      membership: membershipOf(first.map(asNodeId)),
+    this.replica = await startReplica<string, null, string>({
+      node,
+      first,
+      guard,
+      clock,
+      store,
+      sizeOf,
+      seed: nextInteger(random, 0, 2 ** 31),
       settings: { ...defaultSettings, snapshotEntries, trailingEntries: 5 },
       machine: new SessionMachine(new Journal(onApply), { sizeOf, results: text }),
-      store: withLoading(store, { load }),
-      transport: {
-        send: (message) => links?.transport.send(message),
-        reaches: (peer) => links?.transport.reaches(peer) ?? false,
+      links: {
+        network,
+        format,
+        cluster: '',
+        isDurable: true,
+        relaying: true,
+        checkCommand: () => {},
+        onMalformed: (_, fault) => onHalted(fault),
       },
-      observer: joinObservers(guard.observer, {
+      observer: {
         onLoaded: (core) => {
           this.core = core;
         },
         onHalted,
-      }),
-      ...{ seed, sizeOf, clock, isHeld: guard.isHeld },
+      },
     });
-    guard.attach(this.replica);
   }
 }
 

@@ -15,7 +15,7 @@ import {
   type TxnRequest,
   txnRequest,
 } from '../../store/api/kv.ts';
-import { apartBytes } from '../../store/mvcc/values.ts';
+import { defaultThresholds } from '../../store/tuning/thresholds.ts';
 import { drawRange, type Known } from './ranges.ts';
 
 const keyCount = 256;
@@ -62,7 +62,9 @@ export function drawTransaction(
   const put = (ignoreValue = false): RequestOp => {
     const [at = 0] = left.splice(draw(left.length), 1);
     const isApart = !isLarge && draw(8) === 0;
-    const padding = '.'.repeat(isApart ? apartBytes : isLarge ? draw(largest.valueBytes) : 0);
+    const padding = '.'.repeat(
+      isApart ? defaultThresholds.apartBytes : isLarge ? draw(largest.valueBytes) : 0,
+    );
     const value = ignoreValue ? '' : `${id}.${values++}${padding}`;
     const request = { key: drawnKey(prefix, at), value, ignoreValue, prevKv: draw(2) === 0 };
     return requestOp.create({ requestPut: putRequest.create(request) });

@@ -4,54 +4,17 @@
  */
 
 import { type HistoryState, valueAt } from './history.ts';
-import {
-  type Entries,
-  everything,
-  type KeyRange,
-  restOf,
-  stepBytes,
-  type View,
-} from './ordered-map.ts';
+import { Scan } from './map-scan.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import type { ChangeRecord, Version } from './versions.ts';
 
-/** How many entries one step reads, unless they are large. */
-const stepEntries = 200;
-
-/** Reads a range of a map, a few entries at a time. */
-export class Scan<Value> {
-  readonly #view: View<Value>;
-  #rest: KeyRange | null;
-
-  constructor(view: View<Value>, range: KeyRange = everything) {
-    this.#view = view;
-    this.#rest = range;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#rest === null;
-  }
-
-  *next(): Steps<Entries<Value>> {
-    if (this.#rest === null) return [];
-    const entries = (yield this.#view.read(
-      this.#rest,
-      stepEntries,
-      false,
-      stepBytes,
-    )) as Entries<Value>;
-    this.#rest = restOf(this.#rest, entries, stepEntries);
-    return entries;
-  }
-}
-
 /** Calls `take` for each version that a read can still see, at any revision. */
 export function* visitVersions(
-  { live, old, compactRevision }: HistoryState,
+  { live, old, compactRevision, thresholds }: HistoryState,
   take: (kv: Version) => Steps<void>,
 ): Steps<void> {
-  for (const scan = new Scan(live); !scan.isAtEnd; ) {
+  for (const scan = new Scan(live, thresholds); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) yield* take(kv);
   }
   /** A version from before the compaction counts only if it was replaced after it. */
@@ -60,7 +23,7 @@ export function* visitVersions(
     if (next !== undefined && next.modRevision > compactRevision) yield* take(kv);
   }
   let early: Version | null = null;
-  for (const scan = new Scan(old); !scan.isAtEnd; ) {
+  for (const scan = new Scan(old, thresholds); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) {
       if (early !== null) yield* takeEarly(early, kv);
       early = null;

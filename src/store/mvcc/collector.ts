@@ -1,7 +1,7 @@
 /** Garbage collection: deletes compacted versions, a few at a time. It does not affect reads. */
 
 import { type HistoryState, valueAt } from './history.ts';
-import { type Entries, type KeyRange, mayHaveMore, stepBytes } from './ordered-map.ts';
+import { type Entries, type KeyRange, mayHaveMore } from './ordered-map.ts';
 import { databaseBytesOf } from './sizes.ts';
 import type { Steps } from './steps.ts';
 import { isPair } from './values.ts';
@@ -15,7 +15,7 @@ import {
   valueKey,
 } from './versions.ts';
 
-type Stored = Pick<HistoryState, 'old' | 'changes'>;
+type Stored = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
 
 export class Collector {
   readonly #versions: () => Versions;
@@ -47,7 +47,12 @@ export class Collector {
     if (until > this.#until) this.lastHiddenBytes = 0;
     this.#until = until;
     const read = function* (range: KeyRange): Steps<Entries<ChangeRecord>> {
-      return (yield state.changes.read(range, limit, false, stepBytes)) as Entries<ChangeRecord>;
+      return (yield state.changes.read(
+        range,
+        limit,
+        false,
+        state.thresholds.stepBytes,
+      )) as Entries<ChangeRecord>;
     };
     const useless = yield* read({ from: this.#collectedUntil, to: compacted });
     // A transaction may delete a key twice. That leaves one tombstone, which a view still shows after it is dropped.

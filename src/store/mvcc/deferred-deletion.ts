@@ -9,28 +9,19 @@
  * keys from the maps themselves, so these leave out of turn, before it is applied.
  */
 
+import type { Thresholds } from '../tuning/thresholds.ts';
 import { changeEntry, oldEntry, type Place, type Remaining } from './deferred-views.ts';
 import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
-import {
-  type Entries,
-  intersection,
-  isEmpty,
-  isIn,
-  type KeyRange,
-  restOf,
-  stepBytes,
-} from './ordered-map.ts';
+import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
-/** With this many bytes of rewritten keys, a deletion stops waiting for a compaction. */
-const refilledBytes = 512 * 1024;
-
 export class DeferredDeletion {
   readonly place: Place;
+  readonly #thresholds: Thresholds;
   /** Whether the background leaves it alone until its revision is compacted. */
   awaitsCompaction: boolean;
   /** The deleted keys that are still in `live` are within this range. */
@@ -41,7 +32,8 @@ export class DeferredDeletion {
   /** For each step that waits for the disk, the keys that other steps have taken meanwhile. */
   readonly #missed = new Set<Set<string>>();
 
-  constructor(place: Place, range: KeyRange, awaitsCompaction: boolean) {
+  constructor(place: Place, range: KeyRange, awaitsCompaction: boolean, thresholds: Thresholds) {
+    this.#thresholds = thresholds;
     this.place = place;
     this.awaitsCompaction = awaitsCompaction;
     this.#rest = range;
@@ -66,7 +58,9 @@ export class DeferredDeletion {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
     this.#rewrittenBytes += rewrittenBytesOf(key);
-    if (this.#rewrittenBytes > refilledBytes) this.awaitsCompaction = false;
+    if (!this.awaitsCompaction || this.#rewrittenBytes <= this.#thresholds.refilledBytes) return;
+    this.#thresholds.onMode?.('a deletion ends its wait, because its range is refilled');
+    this.awaitsCompaction = false;
   }
 
   /** A later command has deleted a key. */
@@ -84,7 +78,12 @@ export class DeferredDeletion {
     this.#missed.add(missed);
     let found: Entries<Version>;
     try {
-      found = (yield view.read(range, limit, false, stepBytes)) as Entries<Version>;
+      found = (yield view.read(
+        range,
+        limit,
+        false,
+        this.#thresholds.stepBytes,
+      )) as Entries<Version>;
     } finally {
       view.release?.();
       this.#missed.delete(missed);

@@ -1,27 +1,13 @@
 /** The deferred deletions of a keyspace. Their ranges do not overlap, so each can be carried out by itself. */
 
+import type { Thresholds } from '../tuning/thresholds.ts';
 import { DeferredDeletion } from './deferred-deletion.ts';
 import type { Place, Remaining } from './deferred-views.ts';
 import { everything, isIn, type KeyRange } from './ordered-map.ts';
-import { stepKeys } from './scan.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions } from './versions.ts';
 
-/** A deletion of this many keys is very large. */
-const manyKeys = 10_000;
-
-/** Each deletion makes reads a little slower. The last places are reserved for very large ones. */
-const maxDeletions = 64;
-const reservedDeletions = 16;
-
-/** This many very large deletions may wait for a compaction. */
-const maxAwaiting = 4;
-
-/** The names of rewritten keys are in memory and in snapshots. At these sizes, writes slow down, and stop. */
-const slowRewrittenBytes = 4 * 1024 * 1024;
-const maxRewrittenBytes = 16 * 1024 * 1024;
-
-/** In between, a command carries this many keys out for each one that it may rewrite. */
+/** While writes slow down, a command carries this many keys out for each one that it may rewrite. */
 const keysPerRewrite = 10;
 
 /** The keyspace, as its deletions use it. */
@@ -37,10 +23,12 @@ export interface Owner {
 
 export class DeferredDeletions {
   readonly #owner: Owner;
+  readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
 
-  constructor(owner: Owner) {
+  constructor(owner: Owner, thresholds: Thresholds) {
+    this.#thresholds = thresholds;
     this.#owner = owner;
   }
 
@@ -58,7 +46,7 @@ export class DeferredDeletions {
 
   /** Whether commands must wait until the deletions have passed some of the rewritten keys. */
   get isOverrun(): boolean {
-    return this.#rewrittenBytes > maxRewrittenBytes;
+    return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
   }
 
   get #rewrittenBytes(): number {
@@ -90,19 +78,27 @@ export class DeferredDeletions {
   }
 
   mayAdd(range: KeyRange, keys: number): boolean {
-    const most = keys >= manyKeys ? maxDeletions : maxDeletions - reservedDeletions;
+    const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
+    const most = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
     return this.#all.length < most && !this.meets(range);
   }
 
   /** Whether a new deletion of this many keys should wait for a compaction. */
   shouldAwait(keys: number): boolean {
+    const { manyKeys, awaitingDeletions } = this.#thresholds;
     return (
-      keys >= manyKeys && this.#all.filter((each) => each.awaitsCompaction).length < maxAwaiting
+      keys >= manyKeys &&
+      this.#all.filter((each) => each.awaitsCompaction).length < awaitingDeletions
     );
   }
 
   add(place: Place, range: KeyRange, awaitsCompaction = false): void {
-    this.#all = [...this.#all, new DeferredDeletion(place, range, awaitsCompaction)];
+    const { onMode } = this.#thresholds;
+    onMode?.(awaitsCompaction ? 'a deletion waits for a compaction' : 'a deletion is deferred');
+    this.#all = [
+      ...this.#all,
+      new DeferredDeletion(place, range, awaitsCompaction, this.#thresholds),
+    ];
   }
 
   noteCreated(key: string): void {
@@ -119,7 +115,7 @@ export class DeferredDeletions {
    * @param isCollected whether it is compacted, and all garbage before it is collected
    * @returns whether more can be done
    */
-  *carryOut(limit: number = stepKeys, isCollected = false): Steps<boolean> {
+  *carryOut(limit: number = this.#thresholds.stepKeys, isCollected = false): Steps<boolean> {
     const oldest = this.#next ?? this.#all[0];
     if (oldest !== undefined) yield* this.#carryOut(oldest, everything, limit, isCollected);
     return !this.isEmpty && !this.#owner.versions().hasEnded;
@@ -127,9 +123,11 @@ export class DeferredDeletions {
 
   /** Prepares for commands that name these keys: removes the deleted ones from `live`. */
   *makeWay(singleKeys: readonly KeyRange[]): Steps<void> {
-    const isSlow = this.#rewrittenBytes > slowRewrittenBytes;
+    const { rewrittenBytes, stepKeys, onMode } = this.#thresholds;
+    const isSlow = this.#rewrittenBytes > rewrittenBytes;
     let owedKeys = isSlow ? keysPerRewrite * singleKeys.filter((key) => this.meets(key)).length : 0;
     while ((owedKeys > 0 || this.isOverrun) && !this.isEmpty && !this.#owner.versions().hasEnded) {
+      onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
       const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
       const limit = this.isOverrun ? stepKeys : Math.min(owedKeys, stepKeys);
       yield* this.#carryOut(fullest, everything, limit, false);
@@ -151,6 +149,7 @@ export class DeferredDeletions {
     const owner = this.#owner;
     const versions = owner.versions();
     const taken = yield* deletion.take(versions, range, limit);
+    if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
     // What is compacted already need not be written first. But the compacted revision itself can still be watched.
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);

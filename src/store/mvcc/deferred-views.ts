@@ -35,9 +35,6 @@ export interface Remaining extends Place {
   readonly rewritten: Pick<OrderedMap<true>, 'read' | 'count'>;
 }
 
-/** The most rewritten keys that one step looks up, or passes over. */
-const rewrittenKeys = 200;
-
 type Entry<Value> = Entries<Value>[number];
 
 export const oldEntry = (version: Version): Entry<Version> => [
@@ -57,12 +54,16 @@ export const changeEntry = (
 type Views = Pick<HistoryState, 'live' | 'old' | 'changes'>;
 
 /** @param deletions whose ranges do not overlap */
-export function viewsAfter(deletions: readonly Remaining[], stored: Views): Views {
+export function viewsAfter(
+  deletions: readonly Remaining[],
+  stored: Views & Pick<HistoryState, 'thresholds'>,
+): Views {
+  const { rewrittenKeys } = stored.thresholds;
   let { live } = stored;
   const [old, changes] = [[stored.old], [stored.changes]];
   for (const remaining of deletions) {
-    const gone = within(remaining.rest, deletedIn(remaining, stored.live));
-    live = liveAfter(remaining, live);
+    const gone = within(remaining.rest, deletedIn(remaining, stored.live, rewrittenKeys));
+    live = liveAfter(remaining, live, rewrittenKeys);
     old.push(oldOf(remaining.revision, gone));
     changes.push(changesOf(remaining, gone));
   }
@@ -70,7 +71,11 @@ export function viewsAfter(deletions: readonly Remaining[], stored: Views): View
 }
 
 /** The keys on both sides of the deletion, and those within it that were put again. */
-function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Version> {
+function liveAfter(
+  { rest, rewritten }: Remaining,
+  live: View<Version>,
+  rewrittenKeys: number,
+): View<Version> {
   const sides = [
     { from: '', to: rest.from },
     ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
@@ -90,7 +95,11 @@ function liveAfter({ rest, rewritten }: Remaining, live: View<Version>): View<Ve
 }
 
 /** The versions in `live` that are older than the deletion. Only for ranges within it. */
-function deletedIn({ revision, rewritten }: Remaining, live: View<Version>): View<Version> {
+function deletedIn(
+  { revision, rewritten }: Remaining,
+  live: View<Version>,
+  rewrittenKeys: number,
+): View<Version> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
       const wanted = limit + Math.min(rewrittenKeys, rewritten.count(range));

@@ -1,6 +1,6 @@
 /** Reads the events of the keyspace, revision by revision, for watches. */
 
-import { type Entries, mayHaveMore, oneKey, stepBytes, type View } from './ordered-map.ts';
+import { type Entries, mayHaveMore, oneKey, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { pairOf } from './values.ts';
@@ -61,9 +61,6 @@ export class RevisionTooLarge extends Error {
   }
 }
 
-/** How many changes are read at once, unless a single revision has more. */
-const stepChanges = 1000;
-
 /**
  * Reads the events from a revision on, which must not be compacted.
  *
@@ -74,16 +71,17 @@ export function* readHistory(
   from: number,
   interest: Interest = allEvents,
 ): Steps<History> {
+  const { stepEntries, stepBytes } = state.thresholds;
   const rest = { from: sortable(from), to: null };
   let changes = (yield state.changes.read(
     rest,
-    stepChanges,
+    stepEntries,
     false,
     stepBytes,
   )) as Entries<ChangeRecord>;
   let next: number | null = null;
   let grouped: ReadonlyMap<number, readonly ChangeRecord[]> | null = null;
-  if (mayHaveMore(changes, stepChanges)) {
+  if (mayHaveMore(changes, stepEntries)) {
     // The last revision may be cut off.
     next = revisionOf(changes.at(-1)?.[0] ?? '');
     const whole = changes.filter(([at]) => revisionOf(at) !== next);
@@ -111,11 +109,13 @@ export const bytesOfEvent = ({ kv, prevKv }: KeyEvent): number =>
 
 /** The wanted changes of one revision, of which the first are known. */
 function* readChanges(
-  { changes }: HistoryState,
+  { changes, thresholds }: HistoryState,
   first: Entries<ChangeRecord>,
   revision: number,
   interest: Interest,
 ): Steps<readonly ChangeRecord[]> {
+  const { stepEntries, stepBytes } = thresholds;
+  thresholds.onMode?.('a revision is read in steps');
   const all: ChangeRecord[] = [];
   let bytes = 0;
   for (let found = first; found.length > 0; ) {
@@ -126,7 +126,7 @@ function* readChanges(
     }
     if (bytes > interest.maxBytes) throw new RevisionTooLarge(revision);
     const rest = { from: `${found.at(-1)?.[0]}\0`, to: sortable(revision + 1) };
-    found = (yield changes.read(rest, stepChanges, false, stepBytes)) as typeof found;
+    found = (yield changes.read(rest, stepEntries, false, stepBytes)) as typeof found;
   }
   return all;
 }
@@ -180,7 +180,7 @@ function* eventsOf(
     events.push(event);
     bytes += bytesOfEvent(event);
     if (bytes > interest.maxBytes) return null;
-    if (bytes - pausedBytes < stepBytes) continue;
+    if (bytes - pausedBytes < state.thresholds.stepBytes) continue;
     pausedBytes = bytes;
     yield;
   }

@@ -5,6 +5,7 @@
  * It is pure: the same requests give the same state and the same results on every node.
  */
 
+import { defaultThresholds, type Thresholds } from '../tuning/thresholds.ts';
 import { Collector } from './collector.ts';
 import { DeferredDeletions } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
@@ -35,12 +36,12 @@ import {
   type TxnRequest,
   type TxnResult,
 } from './requests.ts';
-import { pairsIn, scan, stepKeys } from './scan.ts';
+import { pairsIn, scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
 import { atOnce, type Steps, stepByStep } from './steps.ts';
 import { UseCount } from './use-count.ts';
-import { apartBytes, isPair, pairIn, withValue } from './values.ts';
+import { isPair, pairIn, withValue } from './values.ts';
 import {
   bytesOf,
   changeKey,
@@ -58,21 +59,12 @@ function releaseAll(views: readonly Partial<Held>[]): void {
 
 export class Keyspace {
   #versions: Versions;
+  readonly thresholds: Thresholds;
   readonly leases: Leases = new Leases();
   /** Whether it may keep values apart, and defer deletions. Earlier releases cannot read the snapshots then. */
   usesNewForms = false;
   /** The deletions that are left to the background. Only a keyspace on disk has any. */
-  readonly deferred: DeferredDeletions = new DeferredDeletions({
-    versions: () => this.#versions,
-    compactRevision: () => this.#compactRevision,
-    noteTombstone: (tombstone) => this.sizes.add(tombstone),
-    keep: (versions) => {
-      this.#versions.old.write(versions.map(oldEntry));
-      // Small values are on the disk twice now, until a merge drops those of `live`.
-      for (const version of versions) if (isPair(version)) this.collectedBytes += bytesOf(version);
-    },
-    forget: (version) => this.#collector.forget(version),
-  });
+  readonly deferred: DeferredDeletions;
   /** The size of the versions that were collected or moved, and whose space on disk is not back yet. */
   collectedBytes = 0;
   readonly sizes: Sizes = new Sizes();
@@ -94,8 +86,24 @@ export class Keyspace {
   /** The views that this request has taken. */
   readonly #stepViews: Held[] = [];
 
-  constructor(versions: Versions = versionsInMemory()) {
+  constructor(versions: Versions = versionsInMemory(), thresholds: Thresholds = defaultThresholds) {
     this.#versions = versions;
+    this.thresholds = thresholds;
+    this.deferred = new DeferredDeletions(
+      {
+        versions: () => this.#versions,
+        compactRevision: () => this.#compactRevision,
+        noteTombstone: (tombstone) => this.sizes.add(tombstone),
+        keep: (versions) => {
+          this.#versions.old.write(versions.map(oldEntry));
+          // Small values are on the disk twice now, until a merge drops those of `live`.
+          for (const version of versions)
+            if (isPair(version)) this.collectedBytes += bytesOf(version);
+        },
+        forget: (version) => this.#collector.forget(version),
+      },
+      thresholds,
+    );
     this.moveTo(versions);
   }
 
@@ -173,6 +181,7 @@ export class Keyspace {
       live: live.view(),
       old: old.view(),
       values: values.view(),
+      thresholds: this.thresholds,
       release: () => releaseAll([state.live, state.old, state.values]),
     };
     return state;
@@ -181,7 +190,8 @@ export class Keyspace {
   /** The history for `readHistory`. It must be read at once; use `historyView` to read it later. */
   get history(): HistoryState {
     const { live, old, changes, values } = this.#versions;
-    return this.#before ?? { live, old, changes, values, compactRevision: this.#compactRevision };
+    const { thresholds, compactRevision } = this;
+    return this.#before ?? { live, old, changes, values, thresholds, compactRevision };
   }
 
   historyView(): HistoryState & RangeState & Held {
@@ -223,7 +233,8 @@ export class Keyspace {
   #now(): RangeState {
     const { live, old, values } = this.#versions;
     const revision = this.#revision + (this.#changes > 0 ? 1 : 0);
-    return { revision, compactRevision: this.#compactRevision, live, old, values };
+    const { thresholds, compactRevision } = this;
+    return { revision, compactRevision, live, old, values, thresholds };
   }
 
   #pairOf(version: Version): KeyValue {
@@ -288,7 +299,7 @@ export class Keyspace {
    *
    * @returns whether there are more
    */
-  *collectInSteps(limit = 500): Steps<boolean> {
+  *collectInSteps(limit: number = this.thresholds.stepKeys): Steps<boolean> {
     if (!this.sizes.isMeasured) yield* this.#measure();
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
@@ -306,7 +317,7 @@ export class Keyspace {
     const { live, old, changes } = this.#versions;
     const views = { live: live.view(), old: old.view(), changes: changes.view() };
     try {
-      yield* this.sizes.measure(views);
+      yield* this.sizes.measure(views, this.thresholds);
     } finally {
       releaseAll(Object.values(views));
     }
@@ -315,8 +326,10 @@ export class Keyspace {
   /** It reads the maps as they are, also during a long command, so that it sees what it has deleted. */
   *#collect(until: number, limit: number): Steps<boolean> {
     const { old, changes } = this.#versions;
-    if (!this.isOnDisk) return yield* this.#collector.collect({ old, changes }, until, limit);
-    const views = { old: old.view(), changes: changes.view() };
+    const { thresholds } = this;
+    if (!this.isOnDisk)
+      return yield* this.#collector.collect({ old, changes, thresholds }, until, limit);
+    const views = { old: old.view(), changes: changes.view(), thresholds };
     try {
       return yield* this.#collector.collect(views, until, limit);
     } finally {
@@ -350,9 +363,10 @@ export class Keyspace {
 
   *#end(leases: readonly Lease[]): Steps<number> {
     const newest = this.#newest();
+    const { stepPairs, stepKeys } = this.thresholds;
     for (const { keys } of leases) {
       let deletedKeys = 0;
-      for (const key of yield* sortSteps([...keys])) {
+      for (const key of yield* sortSteps([...keys], stepPairs)) {
         yield* this.#deleteNow(oneKey(key), newest);
         if (++deletedKeys % stepKeys === 0) yield;
       }
@@ -399,7 +413,8 @@ export class Keyspace {
 
   /** The version of a new pair. A large value goes to `values`. */
   #stored(kv: KeyValue): Version {
-    if (kv.value.length < apartBytes || !this.usesNewForms) return kv;
+    if (kv.value.length < this.thresholds.apartBytes || !this.usesNewForms) return kv;
+    this.thresholds.onMode?.('a value is kept apart');
     this.#versions.values.set(valueKey(kv), kv.value);
     return withValue(kv, kv.value.length);
   }
@@ -414,10 +429,10 @@ export class Keyspace {
    * The newest versions, for a request to read. Between steps, the maps only have the loaded keys, so it uses a view.
    */
   #newest(): VersionsView {
-    if (this.#before === null) return this.#versions;
+    if (this.#before === null) return this.#now();
     const { live, old, values, release } = this.#presentView();
     this.#stepViews.push({ release });
-    return { live, old, values };
+    return { live, old, values, thresholds: this.thresholds };
   }
 
   get #mayDefer(): boolean {
@@ -443,17 +458,20 @@ export class Keyspace {
     const first = (yield newest.live.read(range, 1)) as Entries<Version>;
     if (first.length === 0) return 0;
     const count = (yield newest.live.count(range)) as number;
-    if (!this.deferred.mayAdd(range, count)) return yield* this.#deleteNow(range, newest);
-    yield* this.leases.detach(range);
+    if (!this.deferred.mayAdd(range, count)) {
+      this.thresholds.onMode?.('a deletion finds no place');
+      return yield* this.#deleteNow(range, newest);
+    }
+    yield* this.leases.detach(range, this.thresholds.stepEntries);
     const place = { revision: this.#revision + 1, position: this.#changes++ };
     this.deferred.add(place, range, this.deferred.shouldAwait(count));
     return count;
   }
 
   /** Returns the number of keys. */
-  *#deleteNow(range: KeyRange, { live }: VersionsView): Steps<number> {
+  *#deleteNow(range: KeyRange, newest: VersionsView): Steps<number> {
     let count = 0;
-    yield* scan(live, range, (versions) => {
+    yield* scan(newest, range, (versions) => {
       for (const before of versions) this.#deleteOne(before.key, before);
       this.#versions.live.write(versions.map(({ key }) => [key, undefined]));
       count += versions.length;
@@ -480,6 +498,7 @@ export class Keyspace {
     // No read can see a version that is replaced within its own revision.
     const isHidden = before !== undefined && replaced === revision;
     if (before !== undefined && !isHidden) old.set(oldKey(key, replaced), before);
+    if (isHidden) this.thresholds.onMode?.('a transaction hides its own put');
     const change = { key, replaced, isDeletion };
     const record = isHidden ? { ...change, hidden: this.#pairOf(before) } : change;
     if (isHidden && !isPair(before)) values.write([[valueKey(before), undefined]]);

@@ -20,9 +20,6 @@ export interface Lease {
 const leaseBytes = 500;
 const keyBytes = 60;
 
-/** How many keys are looked at in one step. */
-const stepKeys = 1000;
-
 export class Leases {
   readonly #leases = new Map<
     bigint,
@@ -77,7 +74,7 @@ export class Leases {
   }
 
   /** Takes the keys of a range from their leases. */
-  *detach(range: KeyRange): Steps<void> {
+  *detach(range: KeyRange, stepKeys: number): Steps<void> {
     let seen = 0;
     for (const { id, keys } of this.#leases.values()) {
       for (const key of keys) {

@@ -41,7 +41,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
   /** @param shared the first contents, from `share` */
   constructor(shared?: Tree<Value>) {
     this.#root = (shared as Node<Value> | undefined) ?? emptyLeaf(this.#owner);
-    this.#greatest = this.read(everything, 1, true)[0]?.[0] ?? '';
+    this.#greatest = read(this.#root, everything, 1, true)[0]?.[0] ?? '';
   }
 
   get size(): number {

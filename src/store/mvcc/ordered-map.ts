@@ -41,12 +41,6 @@ export type Entries<Value> = readonly (readonly [key: string, value: Value])[] &
   readonly isCut?: boolean;
 };
 
-/** About how many bytes long work reads in one step. */
-export const stepBytes: number = 512 * 1024;
-
-/** The first step of a read loads little, because the read may have to begin again later. */
-export const firstStepBytes: number = stepBytes / 8;
-
 /** A key, and its new value. Undefined removes it. */
 export type Change<Value> = readonly [key: string, value: Value | undefined];
 
@@ -57,7 +51,7 @@ export interface View<Value> {
   /**
    * The first entries of a range, or in reverse the last ones, the last first.
    *
-   * @param maxBytes a map on disk stops when it has loaded this much. `restOf` tells where to go on
+   * @param maxBytes the map of a member stops when it has read this much. `restOf` tells where to go on
    */
   read(
     range: KeyRange,

@@ -5,7 +5,7 @@
 
 import { deleted, valueAt } from './history.ts';
 import type { Leases } from './leases.ts';
-import { type Entries, type KeyRange, type OrderedMap, restOf, stepBytes } from './ordered-map.ts';
+import { type Entries, type KeyRange, type OrderedMap, restOf } from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
 import type { OperationResult, TxnResult } from './requests.ts';
 import {
@@ -37,12 +37,9 @@ export interface Checked {
 }
 
 /** The newest versions. */
-type Newest = Pick<VersionsView, 'live' | 'values'>;
+type Newest = Pick<VersionsView, 'live' | 'values' | 'thresholds'>;
 
 const missing = deleted('', 0);
-
-/** How many keys of a range are compared in one step. */
-const stepKeys = 1000;
 
 /** Evaluates all comparisons, including those of nested transactions. */
 export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
@@ -58,7 +55,9 @@ export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
   return { succeeded, within };
 }
 
-function* holds({ live, values }: Newest, comparison: Compare): Steps<boolean> {
+function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
+  const { live, values } = newest;
+  const { stepEntries, stepBytes } = newest.thresholds;
   const isOfValues = comparison.target === compareTargets.value;
   if (comparison.rangeEnd === '') {
     const kv = yield* valueAt(live, comparison.key);
@@ -67,17 +66,17 @@ function* holds({ live, values }: Newest, comparison: Compare): Steps<boolean> {
   }
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
-    const found = (yield live.read(rest, stepKeys, false, stepBytes)) as Entries<Version>;
+    const found = (yield live.read(rest, stepEntries, false, stepBytes)) as Entries<Version>;
     const versions = found.map(([, kv]) => kv);
     let isTrue = true;
     const check = (kvs: readonly Version[]): void => {
       isTrue &&= kvs.every((kv) => compares(comparison, kv));
     };
-    if (isOfValues) yield* takePairs(values, versions, check);
+    if (isOfValues) yield* takePairs(newest, versions, check);
     else check(versions);
     if (!isTrue) return false;
     if (found.length > 0) isEmpty = false;
-    rest = restOf(rest, found, stepKeys);
+    rest = restOf(rest, found, stepEntries);
   }
   return !isEmpty || holdsForNone(comparison);
 }

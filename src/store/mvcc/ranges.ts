@@ -5,13 +5,8 @@
  * promise, and resumes with its result.
  */
 
-import {
-  type Entries,
-  firstStepBytes,
-  type KeyRange,
-  mayHaveMore,
-  stepBytes,
-} from './ordered-map.ts';
+import type { Thresholds } from '../tuning/thresholds.ts';
+import { type Entries, type KeyRange, mayHaveMore } from './ordered-map.ts';
 import {
   type KeyValue,
   type RangeRequest,
@@ -33,10 +28,6 @@ import {
   type VersionsView,
 } from './versions.ts';
 
-/** How many entries the first step reads, and how many later ones read at most. */
-const firstEntries = 100;
-const stepEntries = 2000;
-
 export interface RangeState extends VersionsView {
   readonly revision: number;
   readonly compactRevision: number;
@@ -51,7 +42,7 @@ export const readsValues = ({ countOnly, keysOnly, sortTarget }: RangeRequest): 
 /** @throws RefusedRequest */
 export function* readRange(state: RangeState, request: RangeRequest): Steps<RangeResult> {
   const at = revisionAt(state, request.revision);
-  const { revision, values } = state;
+  const { revision, thresholds } = state;
   const range = rangeOf(request);
   const isFiltered = hasFilter(request);
   const isWhole = request.sortOrder !== sortOrders.none || isFiltered || request.limit <= 0;
@@ -68,26 +59,26 @@ export function* readRange(state: RangeState, request: RangeRequest): Steps<Rang
     const wanted = isFiltered ? versions.filter((kv) => isWithin(kv, request)) : versions;
     const kept = readsValues(request) ? wanted : wanted.map(withoutValue);
     const isByValue = request.sortTarget === sortTargets.value;
-    if (isByValue) yield* takePairs(values, kept, keep);
+    if (isByValue) yield* takePairs(state, kept, keep);
     else keep(kept);
   }
   function keep(kept: readonly Version[]): void {
     state.hold?.(bytesOfAll(kept));
     for (const kv of kept) read.push(kv);
-    if (request.limit <= 0 || request.limit > stepEntries) return;
+    if (request.limit <= 0 || request.limit > thresholds.stepPairs) return;
     if (read.length <= 2 * request.limit) return;
     // Only the first ones matter, and one more, which tells that there are more.
-    const first = new Set(atOnce(sort([...read], request)).slice(0, request.limit + 1));
+    const first = new Set(atOnce(sort([...read], request, thresholds)).slice(0, request.limit + 1));
     state.hold?.(-bytesOfAll(read.filter((kv) => !first.has(kv))));
     read = read.filter((kv) => first.has(kv));
   }
   const count = yield* takeAt(state, range, at, { limit, take });
-  const sorted = yield* sort(read, request);
+  const sorted = yield* sort(read, request, thresholds);
   const more = request.limit > 0 && sorted.length > request.limit;
   const first = more ? sorted.slice(0, request.limit) : sorted;
   // Values that are kept apart are read only now, and only those of the answer.
   const kvs: KeyValue[] = [];
-  yield* takePairs(values, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
+  yield* takePairs(state, request.keysOnly ? first.map(withoutValue) : first, (pairs) => {
     state.hold?.(
       bytesOfAll(pairs) - bytesOfAll(first.slice(kvs.length, kvs.length + pairs.length)),
     );
@@ -124,7 +115,7 @@ export function takeRange(
 ): Steps<number> {
   return takeAt(state, range, revisionAt(state, revision), {
     limit,
-    take: (versions) => takePairs(state.values, versions, take),
+    take: (versions) => takePairs(state, versions, take),
   });
 }
 
@@ -147,8 +138,8 @@ export function* takeAnswer(
 ): Steps<Omit<RangeResult, 'kvs'>> {
   if (!isInOrder(request)) {
     const { kvs, ...rest } = yield* readRange(state, request);
-    for (let at = 0; at < kvs.length; at += stepEntries)
-      yield take(kvs.slice(at, at + stepEntries));
+    const { stepPairs } = state.thresholds;
+    for (let at = 0; at < kvs.length; at += stepPairs) yield take(kvs.slice(at, at + stepPairs));
     return rest;
   }
   const { keysOnly, countOnly } = request;
@@ -160,7 +151,7 @@ export function* takeAnswer(
     take(versions) {
       const wanted = versions.slice(0, Math.max(0, limit - found));
       found += versions.length;
-      return takePairs(state.values, keysOnly ? wanted.map(withoutValue) : wanted, take);
+      return takePairs(state, keysOnly ? wanted.map(withoutValue) : wanted, take);
     },
   });
   return { more: found > limit, count, revision: state.revision };
@@ -189,56 +180,57 @@ function takeAt(
 }
 
 function* takeNewest(
-  { live }: VersionsView,
+  { live, thresholds }: VersionsView,
   range: KeyRange,
   { limit, take }: VersionTaker,
 ): Steps<number> {
   let count = 0;
   let rest = range;
-  let step = firstEntries;
+  let step = thresholds.firstPairs;
   while (count < limit) {
     const wanted = Math.min(step, limit - count);
     const entries = (yield live.read(
       rest,
       wanted,
       false,
-      count === 0 ? firstStepBytes : stepBytes,
+      count === 0 ? thresholds.stepBytes / 8 : thresholds.stepBytes,
     )) as Entries<Version>;
     count += entries.length;
     yield* take(entries.map(([, kv]) => kv));
     if (!mayHaveMore(entries, wanted)) return count;
-    step = nextStep(entries);
+    step = nextStep(entries, thresholds);
     rest = { from: `${entries.at(-1)?.[0]}\0`, to: range.to };
   }
   return (yield live.count(range)) as number;
 }
 
 /** How many entries to read after these. */
-function nextStep(entries: Entries<Version>): number {
+function nextStep(entries: Entries<Version>, { stepPairs, stepBytes }: Thresholds): number {
   let bytes = 0;
   for (const [key, { value }] of entries)
     bytes += key.length + (typeof value === 'string' ? value.length : 0);
   return Math.max(
     1,
-    Math.min(stepEntries, Math.floor((stepBytes * entries.length) / Math.max(1, bytes))),
+    Math.min(stepPairs, Math.floor((stepBytes * entries.length) / Math.max(1, bytes))),
   );
 }
 
 /** Whether looking up the last version of each key is cheaper than reading all versions. */
-function hasManyVersions(old: Entries<Version>): boolean {
+function hasManyVersions(old: Entries<Version>, firstPairs: number): boolean {
   const keys = new Set(old.map(([, { key }]) => key));
-  return old.length > 0 && keys.size * firstEntries <= old.length;
+  return old.length > 0 && keys.size * firstPairs <= old.length;
 }
 
 /** Reads an earlier state: each key's last version that is not later than `revision`. */
 function* takeOld(
-  { live, old }: VersionsView,
+  { live, old, thresholds }: VersionsView,
   range: KeyRange,
   revision: number,
   { limit, take }: VersionTaker,
 ): Steps<number> {
   let count = 0;
-  let step = firstEntries;
+  const { firstPairs, stepBytes } = thresholds;
+  let step = firstPairs;
   for (let from: string | null = range.from; from !== null; ) {
     const rest: KeyRange = { from, to: range.to };
     const newer = (yield live.read(rest, step, false, stepBytes)) as Entries<Version>;
@@ -247,7 +239,9 @@ function* takeOld(
     const ends: string[] = [newer, older].flatMap((entries) =>
       mayHaveMore(entries, step) ? [entries.at(-1)?.[1].key ?? ''] : [],
     );
-    step = hasManyVersions(older) ? firstEntries : nextStep([...newer, ...older]);
+    step = hasManyVersions(older, firstPairs)
+      ? firstPairs
+      : nextStep([...newer, ...older], thresholds);
     const end: string | null = ends.length === 0 ? null : (ends.sort()[0] as string);
     const versions = new Map<string, Version>();
     for (const [, kv] of [...older, ...newer]) {
@@ -255,7 +249,7 @@ function* takeOld(
       if (isPart && kv.modRevision <= revision) versions.set(kv.key, kv);
     }
     if (end === from) {
-      // One key has more versions than a step reads.
+      thresholds.onMode?.('a key has more versions than a step reads');
       const before = { from: delimited(end), to: delimited(end) + sortable(revision + 1) };
       const [last] = (yield old.read(before, 1, true)) as Entries<Version>;
       const [newest] = newer;
@@ -293,12 +287,16 @@ function isWithin(kv: Version, request: RangeRequest): boolean {
   );
 }
 
-function* sort(kvs: Version[], { sortOrder, sortTarget }: RangeRequest): Steps<readonly Version[]> {
+function* sort(
+  kvs: Version[],
+  { sortOrder, sortTarget }: RangeRequest,
+  { stepPairs }: Thresholds,
+): Steps<readonly Version[]> {
   const isDescending = sortOrder === sortOrders.descend;
   if (sortTarget === sortTargets.key) return isDescending ? kvs.reverse() : kvs;
   const sortValueOf = sortValues[sortTarget] ?? (({ key }: Version) => key);
   const sign = isDescending ? -1 : 1;
-  return yield* sortSteps(kvs, (a, b) => {
+  return yield* sortSteps(kvs, stepPairs, (a, b) => {
     const [first, second] = [sortValueOf(a), sortValueOf(b)];
     if (first === second) return 0;
     return first < second ? -sign : sign;

@@ -1,24 +1,14 @@
 /** Reads the newest versions of a range for a deletion, some in each step. */
 
 import { valueAt } from './history.ts';
-import {
-  type Entries,
-  isOneKey,
-  type KeyRange,
-  restOf,
-  stepBytes,
-  type View,
-} from './ordered-map.ts';
+import { type Entries, isOneKey, type KeyRange, restOf } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
 import { takePairs } from './values.ts';
 import type { Version, VersionsView } from './versions.ts';
 
-/** How many keys are deleted in one step. */
-export const stepKeys = 500;
-
 export function* scan(
-  live: View<Version>,
+  { live, thresholds: { stepKeys, stepBytes } }: VersionsView,
   range: KeyRange,
   take: (versions: readonly Version[]) => void,
 ): Steps<void> {
@@ -35,12 +25,12 @@ export function* scan(
 }
 
 /** The versions of a range, with their values. */
-export function* pairsIn({ live, values }: VersionsView, range: KeyRange): Steps<KeyValue[]> {
+export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]> {
   const steps: (readonly Version[])[] = [];
-  yield* scan(live, range, (versions) => void steps.push(versions));
+  yield* scan(state, range, (versions) => void steps.push(versions));
   const pairs: KeyValue[] = [];
   for (const versions of steps) {
-    yield* takePairs(values, versions, (some) => void pairs.push(...some));
+    yield* takePairs(state, versions, (some) => void pairs.push(...some));
     yield;
   }
   return pairs;

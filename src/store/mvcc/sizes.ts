@@ -7,8 +7,9 @@
  * pair that counts.
  */
 
-import { Scan } from './backup.ts';
+import type { Thresholds } from '../tuning/thresholds.ts';
 import type { HistoryState } from './history.ts';
+import { Scan } from './map-scan.ts';
 import type { Steps } from './steps.ts';
 import { bytesOf, lengthOf, type Version } from './versions.ts';
 
@@ -39,15 +40,19 @@ export class Sizes {
   }
 
   /** Adds up all versions, while commands go on. @param views of the maps as they are now */
-  *measure(views: Pick<HistoryState, 'live' | 'old' | 'changes'>): Steps<void> {
+  *measure(
+    views: Pick<HistoryState, 'live' | 'old' | 'changes'>,
+    thresholds: Thresholds,
+  ): Steps<void> {
+    thresholds.onMode?.('the size is measured');
     const { memoryBytes, databaseBytes } = this;
     const found = new Sizes();
     for (const view of [views.live, views.old]) {
-      for (const scan = new Scan(view); !scan.isAtEnd; ) {
+      for (const scan = new Scan(view, thresholds); !scan.isAtEnd; ) {
         for (const [, version] of yield* scan.next()) found.add(version);
       }
     }
-    for (const scan = new Scan(views.changes); !scan.isAtEnd; ) {
+    for (const scan = new Scan(views.changes, thresholds); !scan.isAtEnd; ) {
       for (const [, { hidden }] of yield* scan.next()) if (hidden !== undefined) found.add(hidden);
     }
     this.memoryBytes += found.memoryBytes - memoryBytes;

@@ -2,18 +2,21 @@
 
 import type { Steps } from './steps.ts';
 
-/** How many items one step sorts or merges. */
-const stepItems = 2000;
-
 /** Compares two items, as for `Array.sort`. */
 type Compare<Item> = (one: Item, other: Item) => number;
 
 const ascending = <Item>(one: Item, other: Item): number =>
   one < other ? -1 : one > other ? 1 : 0;
 
-/** Equal items keep their order. @param compare can be left out for texts */
+/**
+ * Equal items keep their order.
+ *
+ * @param stepItems how many items one step sorts or merges
+ * @param compare can be left out for texts
+ */
 export function* sortSteps<Item>(
   items: readonly Item[],
+  stepItems: number,
   compare?: Compare<Item>,
 ): Steps<readonly Item[]> {
   let runs: Item[][] = [];
@@ -24,7 +27,9 @@ export function* sortSteps<Item>(
   while (runs.length > 1) {
     const longer: Item[][] = [];
     for (let at = 0; at < runs.length; at += 2) {
-      longer.push(yield* merge(runs[at] ?? [], runs[at + 1] ?? [], compare ?? ascending));
+      longer.push(
+        yield* merge(runs[at] ?? [], runs[at + 1] ?? [], stepItems, compare ?? ascending),
+      );
     }
     runs = longer;
   }
@@ -34,6 +39,7 @@ export function* sortSteps<Item>(
 function* merge<Item>(
   first: Item[],
   second: readonly Item[],
+  stepItems: number,
   compare: Compare<Item>,
 ): Steps<Item[]> {
   if (second.length === 0) return first;

@@ -6,13 +6,10 @@
  * no values. The price is one more lookup for each value that is read.
  */
 
-import { type Entries, firstStepBytes, oneKey, stepBytes, type View } from './ordered-map.ts';
+import { type Entries, oneKey, type View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
 import type { Steps } from './steps.ts';
-import { bytesOf, type Version, valueKey } from './versions.ts';
-
-/** Values of at least this many bytes are kept apart. */
-export const apartBytes = 1024;
+import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
 /** Whether a version has its value. */
 export const isPair = (version: Version): version is KeyValue => typeof version.value === 'string';
@@ -53,14 +50,14 @@ export function* pairOf(values: View<string>, version: Version): Steps<KeyValue>
 
 /** Hands versions over with their values, some at a time. The values of one step are read side by side. */
 export function* takePairs(
-  values: View<string>,
+  { values, thresholds: { stepBytes } }: Pick<VersionsView, 'values' | 'thresholds'>,
   versions: readonly Version[],
   take: (kvs: readonly KeyValue[]) => Promise<void> | void,
 ): Steps<void> {
   for (let at = 0; at < versions.length; ) {
     const found: (KeyValue | Promise<KeyValue>)[] = [];
     if (at > 0) yield;
-    for (let left = at === 0 ? firstStepBytes : stepBytes; left > 0 && at < versions.length; at++) {
+    for (let left = at === 0 ? stepBytes / 8 : stepBytes; left > 0 && at < versions.length; at++) {
       const version = versions[at] as Version;
       found.push(findPair(values, version));
       if (!isPair(version)) left -= bytesOf(version);

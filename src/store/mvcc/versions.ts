@@ -8,6 +8,7 @@
  * - `values` has the large values of `live` and `old`, by revision and key: see values.ts.
  */
 
+import type { Thresholds } from '../tuning/thresholds.ts';
 import { MemoryMap } from './memory-map.ts';
 import type { KeyRange, Needs, OrderedMap, View } from './ordered-map.ts';
 import type { KeyValue } from './requests.ts';
@@ -76,6 +77,8 @@ export interface VersionsView {
   readonly live: View<Version>;
   readonly old: View<Version>;
   readonly values: View<string>;
+  /** For the sizes of steps. */
+  readonly thresholds: Thresholds;
 }
 
 /** A number as eight bytes, so that larger ones sort later. */

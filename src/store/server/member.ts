@@ -1,8 +1,8 @@
 /** This node, as its services see it. */
 
 import { createHash } from 'node:crypto';
-import { grouping } from '../../common/end-of-turn.ts';
 import { bindingOf, type ClusterRecord, type Standing } from '../../identity/index.ts';
+import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, type Outcome, type Replica, realClock } from '../../replica/index.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
 import type { GrpcError } from '../../rpc/grpc/status.ts';
@@ -11,6 +11,7 @@ import { apiError } from '../api/errors.ts';
 import { responseHeader } from '../api/kv.ts';
 import type { Identity } from '../mvcc/access.ts';
 import { Rights } from '../mvcc/rights.ts';
+import type { Thresholds } from '../tuning/thresholds.ts';
 import { WriteBatches } from './batching/write-batches.ts';
 import { encodeHeader } from './machine/answers.ts';
 import {
@@ -41,8 +42,9 @@ export interface MemberOptions {
   readonly machine: StoreMachine;
   /** The addresses of the first members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
-  /** Default: real time, and batches begin at the end of the event loop's turn. */
-  readonly clock?: Pick<Clock, 'now' | 'defer'>;
+  /** Default: real time. */
+  readonly clock?: Pick<Clock, 'now'>;
+  readonly loop?: EventLoop;
   /** Only tests set it. */
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
@@ -78,6 +80,8 @@ export class Member {
   readonly node: string;
   readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: StoreMachine;
+  readonly loop: EventLoop;
+  readonly thresholds: Thresholds;
   readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
   /** The current term. */
   raftTerm: number;
@@ -98,7 +102,7 @@ export class Member {
   readonly #writes: WriteBatches;
 
   constructor(options: MemberOptions) {
-    const { node, cluster, replica, machine } = options;
+    const { node, cluster, replica, machine, clock = realClock, loop = realLoop } = options;
     this.#neededLevels = options.neededLevels ?? neededLevels;
     this.#name = cluster;
     this.node = node;
@@ -106,11 +110,14 @@ export class Member {
     this.replica = replica;
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
+    this.loop = loop;
+    this.thresholds = machine.keyspace.thresholds;
     this.firstPeerURLs = options.firstPeerURLs ?? new Map();
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
       isSupported: () => this.supports(commandKinds.batch),
-      clock: options.clock ?? { now: realClock.now, defer: grouping.add },
+      clock: { now: () => clock.now(), defer: loop.afterRequests },
+      thresholds: this.thresholds,
     });
   }
 

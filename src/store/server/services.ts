@@ -17,6 +17,7 @@ import { PreferredLeader } from './cluster/preferred-leader.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { Doctor } from './doctor/doctor.ts';
 import { Reporter, type ReporterOptions } from './doctor/reporter.ts';
+import type { Host } from './host.ts';
 import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { rangeStream } from './kv/range-stream.ts';
@@ -25,7 +26,7 @@ import { SampleFile } from './kv/sample-file.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
 import { leaseRoom } from './leases/lease-room.ts';
 import { leaseService } from './leases/lease-service.ts';
-import { LeaseTimes } from './leases/lease-times.ts';
+import { LeaseTimes, newLeaseId } from './leases/lease-times.ts';
 import { concurrencyServices } from './locks/concurrency-service.ts';
 import { Locks } from './locks/locks.ts';
 import { AuditLog } from './log/audit-log.ts';
@@ -52,6 +53,7 @@ export interface ServicesOptions {
   readonly member: Member;
   readonly state: Pick<MemberState, 'reclaim' | 'diskBytes' | 'replacedBytes'>;
   readonly flags: MemberFlags;
+  readonly host: Host;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
@@ -90,6 +92,7 @@ export class Services {
     member,
     state,
     flags,
+    host,
     guard,
     maxMessageBytes,
     clock: given,
@@ -101,7 +104,7 @@ export class Services {
     signedTokens,
     drain,
   }: ServicesOptions) {
-    const { machine } = member;
+    const { machine, loop, thresholds } = member;
     const clock = new TimerScope(given);
     // Otherwise timers and retries would run for ever, and the process could not exit.
     this.stop = () => clock.end();
@@ -114,7 +117,7 @@ export class Services {
       keyspace: () => machine.keyspace,
       clock: soon,
       log,
-      maxBytes: flags.memory.revisionBytes,
+      loop,
       onTooLarge: ({ from }, revision) =>
         problems.note('large-revision', {
           what: 'a watch is cancelled, because one revision has too many events for it',
@@ -126,6 +129,7 @@ export class Services {
     });
     const leaseClock = new LeaseClock({
       clock,
+      thresholds,
       leases: () => machine.keyspace.leases,
       hasLeader: () => member.replica.leader !== null,
       submit: (expiry) => expireLeases(member, expiry),
@@ -137,10 +141,10 @@ export class Services {
     const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
     machine.onChanged = () => hub.changed();
     machine.onCompacting = () => hub.beforeCompaction();
-    keepCollecting(machine, clock, async () => {
+    keepCollecting(machine, clock, loop, async () => {
       if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
     });
-    limitReplacedTables(state, clock, () => member.renewSnapshot());
+    limitReplacedTables(state, thresholds, clock, () => member.renewSnapshot());
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;
@@ -154,7 +158,7 @@ export class Services {
         ...{ retention, clock, compact },
         keyspace: () => machine.keyspace,
         isLeader: () => member.replica.leader === member.node,
-        file: new SampleFile(flags.dataDir, () => guard.cluster?.id ?? null),
+        file: new SampleFile(flags.dataDir, () => guard.cluster?.id ?? null, host.files),
       });
     }
     this.hub = hub;
@@ -170,9 +174,9 @@ export class Services {
       tell: tellOn(channels.hashes),
       log,
     });
-    const quota = new Quota(machine, flags.quotaBytes, clock);
+    const quota = new Quota(member, flags.quotaBytes, clock);
     this.quota = quota;
-    watchSpace({ member, quota, flags, clock, problems });
+    watchSpace({ member, quota, flags, clock, problems, measure: host.statfs });
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
     this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
     // The last lines are written when all other timers have ended.
@@ -194,10 +198,11 @@ export class Services {
     const leases = () => machine.keyspace.leases;
     const limits = {
       quota,
-      checkLeases: leaseRoom(leases, flags.memory.leasesBytes, problems),
+      checkLeases: leaseRoom(leases, thresholds.leasesBytes, problems),
       ...flags,
     };
-    const reads = new Reads(flags.memory.answersBytes, clock);
+    const reads = new Reads(thresholds, clock, loop);
+    const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
     const methods = [
       ...kvService(member, reads, limits),
       rangeStream(member, reads),
@@ -207,18 +212,22 @@ export class Services {
         maxFragmentBytes: maxMessageBytes,
         progressIntervalMs: flags.progressIntervalMs,
       }),
-      ...leaseService(member, times, limits),
-      ...concurrencyServices(member, new Locks({ member, hub, times, clock })),
+      ...leaseService(member, times, limits, drawLeaseId),
+      ...concurrencyServices(
+        member,
+        new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
+      ),
       ...browseService(member, clock),
       snapshotService(member, {
         clock,
         problems,
         dataDir: flags.dataDir,
-        budgetBytes: flags.memory.budgetBytes,
+        budgetBytes: thresholds.budgetBytes,
       }),
       ...clusterService(member, {
         clock,
         guard,
+        randomBytes: host.randomBytes,
         isChecked: flags.isReconfigChecked,
         maxLearners: flags.maxLearners,
       }),
@@ -230,7 +239,7 @@ export class Services {
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
-      ...authService({ member, isolation, tokens, signedTokens }, flags.bcryptCost),
+      ...authService({ member, host, isolation, tokens, signedTokens }, flags.bcryptCost),
     ];
     // The check of a user may wait for a leader, so it comes second.
     const checked = withUsers(methods, { member, tokens, signedTokens });

@@ -9,12 +9,12 @@ import {
   type KeyRange,
   oneKey,
   restOf,
-  stepBytes,
   type View,
 } from '../../../src/store/mvcc/ordered-map.ts';
 import { readRange } from '../../../src/store/mvcc/ranges.ts';
 import { atOnce, stepByStep } from '../../../src/store/mvcc/steps.ts';
 import { oldRange, sortable } from '../../../src/store/mvcc/versions.ts';
+import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { putOf, rangeOf } from './requests.ts';
 
 const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd', '\xff'];
@@ -23,7 +23,7 @@ const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd'
 function paged(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   const all: unknown[] = [];
   for (let rest: KeyRange | null = range; rest !== null; ) {
-    const found = view.read(rest, limit, false, stepBytes) as Entries<unknown>;
+    const found = view.read(rest, limit, false, defaultThresholds.stepBytes) as Entries<unknown>;
     assert.ok(found.length <= limit);
     all.push(...found);
     rest = restOf(rest, found, limit);

@@ -15,9 +15,9 @@ test('items are sorted as by Array.sort, and equal ones keep their order', () =>
   for (const length of [0, 1, 2000, 2001, 11_000]) {
     const items = Array.from({ length }, (_, at) => ({ at, size: nextInteger(random, 0, 100) }));
     const compare = (one: { size: number }, other: { size: number }) => other.size - one.size;
-    assert.deepEqual(atOnce(sortSteps(items, compare)), items.toSorted(compare));
+    assert.deepEqual(atOnce(sortSteps(items, 2000, compare)), items.toSorted(compare));
     const texts = items.map(({ at, size }) => `${size}/${at}`);
-    assert.deepEqual(atOnce(sortSteps(texts)), texts.toSorted());
+    assert.deepEqual(atOnce(sortSteps(texts, 2000)), texts.toSorted());
   }
 });
 

@@ -4,6 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
@@ -27,7 +28,7 @@ import {
 import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts';
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
 import { AccessControl } from '../../../src/store/mvcc/access.ts';
-import { Tokens } from '../../../src/store/server/auth/tokens.ts';
+import { newSecret, Tokens } from '../../../src/store/server/auth/tokens.ts';
 import { deep } from '../../deep.ts';
 import { collectAll } from '../../retained.ts';
 import { Members } from './members.ts';
@@ -174,7 +175,7 @@ test('memory stays flat while tokens come and go', deep, async (context) => {
   for (let round = 1; round <= rounds; round++) {
     const { since } = access.user('anna');
     for (let n = 0; n < count / rounds; n++)
-      tokens.addLocal({ user: 'anna', since }, access.revision);
+      tokens.addLocal({ user: 'anna', since }, access.revision, newSecret(randomBytes));
     if (round % 2 === 0) await clock.advance(1000 * TTL);
     else access.changePassword('anna', '');
     tokens.deleteEnded(access);

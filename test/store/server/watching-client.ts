@@ -1,6 +1,7 @@
 /** A client that watches keys at one member after the other. */
 
 import assert from 'node:assert/strict';
+import { realLoop } from '../../../src/replica/event-loop.ts';
 import type { KeyEvent } from '../../../src/store/mvcc/history.ts';
 import { atOnce } from '../../../src/store/mvcc/steps.ts';
 import type { Log } from '../../../src/store/server/log/logger.ts';
@@ -22,6 +23,7 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
       },
     },
     log,
+    loop: realLoop,
   });
   machine.onChanged = () => hub.changed();
   machine.onCompacting = () => hub.beforeCompaction();

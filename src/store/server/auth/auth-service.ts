@@ -20,7 +20,6 @@ import { commandKinds } from '../machine/commands.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { isBcrypt } from './bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';
-import { hashPassword } from './passwords.ts';
 import { newSecret } from './tokens.ts';
 
 type Entry = [path: string, method: Method];
@@ -28,7 +27,8 @@ type Entry = [path: string, method: Method];
 const service = '/etcdserverpb.Auth/';
 
 export function authService(options: LoginOptions, bcryptCost?: number): Entry[] {
-  const { member } = options;
+  const { member, host } = options;
+  const hashOf = (password: string): Promise<string> => host.hashPassword(password, bcryptCost);
   const { machine } = member;
   const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
     const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
@@ -65,7 +65,7 @@ export function authService(options: LoginOptions, bcryptCost?: number): Entry[]
         const add = (hash: string): void =>
           change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
         if (options?.noPassword) add('');
-        else withHash({ password, hashedPassword, bcryptCost }, call, add);
+        else withHash({ password, hashedPassword, hashOf }, call, add);
       }),
     ],
     [
@@ -79,8 +79,8 @@ export function authService(options: LoginOptions, bcryptCost?: number): Entry[]
           change('UserChangePassword', request, call);
         };
         // An empty password is often a mistake. A random secret in its place refuses every login.
-        const chosen = password || newSecret().secret;
-        withHash({ password: chosen, hashedPassword, bcryptCost }, call, (hash) =>
+        const chosen = password || newSecret(host.randomBytes).secret;
+        withHash({ password: chosen, hashedPassword, hashOf }, call, (hash) =>
           member.query(() => set(hash), call),
         );
       }),
@@ -132,12 +132,12 @@ function checkPermission(request: Buffer): void {
 interface NewPassword {
   readonly password: string;
   readonly hashedPassword: string;
-  readonly bcryptCost: number | undefined;
+  readonly hashOf: (password: string) => Promise<string>;
 }
 
 /** Hashes a password, or takes the hash by bcrypt that the client has sent instead, in base64. */
 function withHash(
-  { password, hashedPassword, bcryptCost }: NewPassword,
+  { password, hashedPassword, hashOf }: NewPassword,
   call: UnaryCall,
   use: (hash: string) => void,
 ): void {
@@ -146,7 +146,7 @@ function withHash(
     if (isBcrypt(hash)) return use(hash);
     throw new GrpcError(codes.invalidArgument, 'hashedPassword is no hash by bcrypt in base64');
   }
-  hashPassword(password, bcryptCost).then(
+  hashOf(password).then(
     (hash) => attempt(call, () => use(hash)),
     (error) => call.fail(grpcErrorOf(error)),
   );

@@ -4,6 +4,7 @@
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { pauses } from '../state/pauses.ts';
 import { Blowfish } from './blowfish.ts';
 
@@ -36,7 +37,7 @@ async function derive(password: string, salt: Buffer, cost: number): Promise<Buf
   const key = Buffer.from(`${password}\0`);
   const cipher = new Blowfish();
   cipher.mix(key, saltWords);
-  const pause = pauses();
+  const pause = pauses(realLoop);
   for (let round = 0; round < 2 ** cost; round++) {
     cipher.mix(key);
     cipher.mix(salt);

@@ -7,17 +7,18 @@ import { apiError } from '../../api/errors.ts';
 import { root } from '../../mvcc/access.ts';
 import { queryAfterRestore } from '../backup/first-start.ts';
 import { hasOwnCopy, noOwnCopy } from '../backup/snapshot-service.ts';
+import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { tokenNote } from '../machine/token-note.ts';
 import type { Member } from '../member.ts';
 import type { Isolation } from '../net/isolation.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { isPassword } from './passwords.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { newSecret, type Tokens } from './tokens.ts';
 
 export interface LoginOptions {
   readonly member: Member;
+  readonly host: Pick<Host, 'randomBytes' | 'hashPassword' | 'isPassword'>;
   readonly isolation: Isolation;
   readonly tokens: Tokens;
   /** Null: all tokens are in `tokens`. */
@@ -40,7 +41,7 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
 
 /** The token is announced to all members, unless it is signed. */
 async function logInWithMajority(
-  { member, signedTokens }: LoginOptions,
+  { member, host, signedTokens }: LoginOptions,
   { name: user, password }: Credentials,
   call: UnaryCall,
 ): Promise<void> {
@@ -54,12 +55,13 @@ async function logInWithMajority(
     const text = 'auth: authentication failed, password was given for no password user';
     throw new GrpcError(codes.unknown, text);
   }
-  if (!(await isPassword(password, known?.password ?? ''))) throw apiError('authenticationFailed');
+  if (!(await host.isPassword(password, known?.password ?? '')))
+    throw apiError('authenticationFailed');
   if (signedTokens !== null) {
     const token = signedTokens.create({ username: user, revision });
     return call.reply(member.header(), authenticateResponse.encode({ token }));
   }
-  const { secret, digest } = newSecret();
+  const { secret, digest } = newSecret(host.randomBytes);
   const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
   member.command(commandKinds.token, note, call, (_, revision, index) =>
     call.reply(
@@ -74,7 +76,7 @@ async function logInWithMajority(
  * have a newer password. So a wrong one is not refused here, and the token is invalid wherever the newer one is known.
  */
 async function logInAlone(
-  { member, tokens, signedTokens }: LoginOptions,
+  { member, host, tokens, signedTokens }: LoginOptions,
   { name: user, password }: Credentials,
   call: UnaryCall,
 ): Promise<void> {
@@ -84,9 +86,10 @@ async function logInAlone(
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
   const known = access.find(user);
-  if (!isEnabled || known === undefined || !(await isPassword(password, known.password))) return;
+  if (!isEnabled || known === undefined || !(await host.isPassword(password, known.password)))
+    return;
   const token =
     signedTokens?.create({ username: user, revision }) ??
-    tokens.addLocal({ user, since: known.since }, revision);
+    tokens.addLocal({ user, since: known.since }, revision, newSecret(host.randomBytes));
   call.reply(member.header(), authenticateResponse.encode({ token }));
 }

@@ -5,7 +5,7 @@
  * signed tokens instead: see signed-tokens.ts.
  */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import type { AccessControl, Identity } from '../../mvcc/access.ts';
@@ -13,7 +13,12 @@ import type { TokenNote } from '../machine/token-note.ts';
 
 const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
 
-export function newSecret(): { readonly secret: string; readonly digest: string } {
+export interface Secret {
+  readonly secret: string;
+  readonly digest: string;
+}
+
+export function newSecret(randomBytes: (length: number) => Buffer): Secret {
   const secret = randomBytes(18).toString('base64url');
   return { secret, digest: digestOf(secret) };
 }
@@ -46,8 +51,11 @@ export class Tokens {
   }
 
   /** Returns a token that only this member knows. */
-  addLocal({ user, since }: Omit<TokenNote, 'digest'>, revision: number): string {
-    const { secret, digest } = newSecret();
+  addLocal(
+    { user, since }: Omit<TokenNote, 'digest'>,
+    revision: number,
+    { secret, digest }: Secret,
+  ): string {
     this.add({ user, since, digest }, revision);
     return `${secret}.0`;
   }

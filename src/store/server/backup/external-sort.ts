@@ -5,6 +5,7 @@
 
 import { sortSteps } from '../../mvcc/sorting.ts';
 import type { Steps } from '../../mvcc/steps.ts';
+import { defaultThresholds } from '../../tuning/thresholds.ts';
 
 /** A temporary file. If its methods return no promises, `atOnce` can run the steps of a sort. */
 export interface Scratch {
@@ -52,11 +53,11 @@ export class ExternalSort {
   /** Call it after the last `add`. */
   *finish(): Steps<void> {
     if (this.#runs.length > 0) yield* this.#writeRun();
-    else this.#texts = [...(yield* sortSteps(this.#texts))];
+    else this.#texts = [...(yield* sortSteps(this.#texts, defaultThresholds.stepPairs))];
   }
 
   *#writeRun(): Steps<void> {
-    const texts = yield* sortSteps(this.#texts);
+    const texts = yield* sortSteps(this.#texts, defaultThresholds.stepPairs);
     this.#texts = [];
     this.#bytes = 0;
     const blockLengths: number[] = [];
@@ -93,7 +94,7 @@ export class ExternalSort {
       const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
       const texts: string[] = [];
       for (const run of open) run.takeUpTo(bound, texts);
-      return yield* sortSteps(texts);
+      return yield* sortSteps(texts, defaultThresholds.stepPairs);
     };
   }
 

@@ -7,8 +7,9 @@
  */
 
 import { type KeyValue, keyValue } from '../../api/kv.ts';
-import { Scan, visitVersions } from '../../mvcc/backup.ts';
+import { visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
+import { Scan } from '../../mvcc/map-scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { isPair, pairOf, withValue } from '../../mvcc/values.ts';
 import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';
@@ -81,7 +82,7 @@ export function* visitKeyBucket(
   // Only the changes know the deletions, and the order within a revision.
   const puts = new Map<string, SortedPair>();
   const range = { from: sortable(state.compactRevision), to: null };
-  for (const scan = new Scan(state.changes, range); !scan.isAtEnd; ) {
+  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
     for (const [at, { key, isDeletion }] of yield* scan.next()) {
       const revision = revisionOf(at);
       if (revision !== main) puts.clear();
@@ -103,7 +104,7 @@ export function* visitKeyBucket(
 /** The pair of a put that a later change of the same revision has replaced. Only that change has it. */
 function* hiddenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
-  for (const scan = new Scan(state.changes, range); !scan.isAtEnd; ) {
+  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
     for (const [, { hidden }] of yield* scan.next()) {
       if (hidden?.key === key) return known(keyValue.encode(hidden));
     }

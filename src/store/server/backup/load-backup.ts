@@ -6,13 +6,14 @@
  */
 
 import { type Change, MachineEngine, nodeDisk } from '../../../lsm/index.ts';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { keyValue } from '../../api/kv.ts';
 import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
 import { deleted } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { atOnce } from '../../mvcc/steps.ts';
-import { apartBytes, withValue } from '../../mvcc/values.ts';
+import { withValue } from '../../mvcc/values.ts';
 import {
   changeKey,
   delimited,
@@ -23,6 +24,7 @@ import {
   type Version,
   valueKey,
 } from '../../mvcc/versions.ts';
+import { defaultThresholds } from '../../tuning/thresholds.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
@@ -100,7 +102,7 @@ const placeLength = 17;
  */
 function encodedVersionOf(pair: Buffer): string {
   const kv = keyValue.decode(pair);
-  if (kv.value.length < apartBytes) return '';
+  if (kv.value.length < defaultThresholds.apartBytes) return '';
   const version = withValue(kv, kv.value.length);
   const bytes = Buffer.allocUnsafe(newestFormat.bytesOf(version));
   newestFormat.write(bytes, version);
@@ -152,7 +154,7 @@ class Loader {
   }
 
   async #sortEvents(): Promise<void> {
-    const pause = pauses();
+    const pause = pauses(realLoop);
     let [last, position] = [0, 0];
     for (const { key, revision, isDeletion, entry, readBytes } of this.#backup.events()) {
       const { value, offset } = entry;

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, readSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
@@ -92,7 +93,7 @@ async function checked(
   const hasHash = file.bytes % 512 === hashBytes;
   const bytes = hasHash ? file.bytes - hashBytes : file.bytes;
   const hash = createHash('sha256');
-  const [memory, pause] = [Buffer.alloc(partBytes), pauses()];
+  const [memory, pause] = [Buffer.alloc(partBytes), pauses(realLoop)];
   for (let at = 0; at < bytes; at += partBytes) {
     onProgress?.('checking the backup', at, bytes);
     hash.update(file.read(at, Math.min(partBytes, bytes - at), memory));

@@ -9,6 +9,7 @@ import { faultOf } from '../../../lsm/checking.ts';
 import { decodeManifest } from '../../../lsm/manifest.ts';
 import { tableName } from '../../../lsm/table-format.ts';
 import type { StateFiles } from '../../../machine/machine.ts';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { load, withFiles } from '../../../replica/restoring.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
@@ -26,7 +27,7 @@ import { checkNotInterrupted } from './interrupted.ts';
 import { engineOptions, type OnProgress, type RestoredState, RestoreFault } from './restoring.ts';
 
 /** Of a state to which a restore applies commands. It is in memory only up to 1 MiB. */
-export const stateOptions: StateOptions = { memoryBytes: 2 ** 20, ...engineOptions };
+export const stateOptions: StateOptions = { keysBytes: 2 ** 20, ...engineOptions };
 
 /** @throws RestoreFault when this is no data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
@@ -55,7 +56,7 @@ export async function readDirectory(
   const replicated = withSessions(old);
   try {
     const { snapshot, entries } = await load(withFiles({ store: logStore, machine: replicated }));
-    const pause = pauses();
+    const pause = pauses(realLoop);
     for (const [at, entry] of entries.entries()) {
       if (entry.index <= (snapshot?.index ?? 0) || entry.kind !== 'command') continue;
       onProgress('applying the log', at, entries.length);

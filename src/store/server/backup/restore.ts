@@ -69,7 +69,7 @@ export async function restore(options: RestoreOptions, given: MemberFlags): Prom
     return write((directory) => readDirectory(logStoreDisk(source), directory, onProgress));
   }
   const newestOnly = bumpRevision !== 0;
-  const sortBytes = sortBytesOf(flags.memory.budgetBytes);
+  const sortBytes = sortBytesOf(flags.thresholds.budgetBytes);
   // The system's directory for temporary files may be in memory.
   let scratchDirectory = resolve(dataDir);
   while (!existsSync(scratchDirectory)) scratchDirectory = dirname(scratchDirectory);
@@ -101,7 +101,7 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
       !etcd.isOfLearner &&
       (etcd.voters.length === 1 || etcd.voters.every((it) => initialCluster.has(it.name)));
     const { bumpRevision = isContinued || isComplete ? 0 : null } = options;
-    const sortBytes = sortBytesOf(flags.memory.budgetBytes);
+    const sortBytes = sortBytesOf(flags.thresholds.budgetBytes);
     return (isBeside ? writeBesideEtcd : writeNewDirectory)(dataDir, async (path) => {
       const state = await load({ directory: join(path, stateDirectory), sortBytes, onProgress });
       const members = { ...flags, initialCluster };

@@ -7,6 +7,7 @@
  */
 
 import { join } from 'node:path';
+import { realLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -128,7 +129,7 @@ class Backups {
       createSort: () =>
         new ExternalSort(memberScratch(directory), sortBytesOf(this.#options.budgetBytes)),
     });
-    const pause = sharedPauses();
+    const pause = sharedPauses(realLoop);
     const pauseOrEnd = (): Promise<void> | null => {
       if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
       return pause();

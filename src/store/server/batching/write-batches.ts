@@ -7,13 +7,8 @@
  */
 
 import type { Clock, Outcome } from '../../../replica/index.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
-
-/**
- * The limit of a batch. LevelDB has the same one after a small write. Batches pass larger writes that wait at the
- * replica: see replica/turns.ts.
- */
-export const maxBatchBytes: number = 128 * 1024;
 
 /**
  * A write counts as its length and this many bytes, for the work of applying it. That limits the writes in a
@@ -32,6 +27,7 @@ export interface WriteBatchesOptions {
   readonly isSupported: () => boolean;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
   readonly clock: Pick<Clock, 'now' | 'defer'>;
+  readonly thresholds: Thresholds;
 }
 
 interface Write {
@@ -55,11 +51,14 @@ export class WriteBatches {
 
   /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
   add(command: Uint8Array, timeoutMs: number, done: Write['done']): void {
-    const { clock, isSupported } = this.#options;
+    const { clock, isSupported, thresholds } = this.#options;
     const write = { command, deadlineMs: clock.now() + timeoutMs, done };
     const bytes = sizeOf(write);
-    if (bytes >= maxBatchBytes || !isSupported()) return void this.#send([write]);
-    if (this.#nextBytes + bytes > maxBatchBytes) void this.#send(this.#takeNext());
+    if (bytes >= thresholds.batchBytes || !isSupported()) return void this.#send([write]);
+    if (this.#nextBytes + bytes > thresholds.batchBytes) {
+      thresholds.onMode?.('a batch is full');
+      void this.#send(this.#takeNext());
+    }
     this.#next.push(write);
     this.#nextBytes += bytes;
     if (!this.#isBusy) this.#beginNext();
@@ -83,7 +82,7 @@ export class WriteBatches {
 
   /** Resolves when all these writes have their outcome. */
   async #send(waiting: readonly Write[]): Promise<void> {
-    const { clock, submit } = this.#options;
+    const { clock, submit, thresholds } = this.#options;
     const nowMs = clock.now();
     const writes: Write[] = [];
     let bytes = 0;
@@ -99,6 +98,7 @@ export class WriteBatches {
       deadlineMs = Math.max(deadlineMs, write.deadlineMs);
     }
     if (writes.length === 0) return;
+    if (writes.length > 1) thresholds.onMode?.('writes share a batch');
     const batch = batchOf(writes.map(({ command }) => command));
     const outcome = await submit(batch, deadlineMs - nowMs, bytes);
     if (outcome.kind !== 'done') {

@@ -1,5 +1,6 @@
 /** Lists keys like files, a page at a time, and the versions of a key. */
 
+import { realLoop } from '../../../replica/event-loop.ts';
 import type {
   Excerpt,
   HistoryResponse,
@@ -30,7 +31,7 @@ export async function listKeys(
   readable: readonly KeyRange[],
   { prefix, from }: ListRequest,
 ): Promise<Omit<ListResponse, 'header'>> {
-  const pause = sharedPauses();
+  const pause = sharedPauses(realLoop);
   const rows: ListRow[] = [];
   let [nameBytes, valueBytes] = [0, 0];
   let rest = within(readable, { from: from > prefix ? from : prefix, to: afterPrefix(prefix) });
@@ -78,7 +79,7 @@ export async function listVersions(
   key: string,
 ): Promise<Omit<HistoryResponse, 'header'>> {
   const range = oneKey(key);
-  const earlier = new PairCursor(old, oldRange(range), sharedPauses(), true);
+  const earlier = new PairCursor(old, oldRange(range), sharedPauses(realLoop), true);
   const versions: Excerpt[] = [];
   let kv = (await live.read(range, 1))[0]?.[1] ?? (await earlier.next());
   for (; kv !== undefined; kv = await earlier.next()) {

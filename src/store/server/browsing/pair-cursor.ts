@@ -1,13 +1,8 @@
 /** Walks through the pairs of a range, and holds only a few of them. */
 
-import {
-  type Entries,
-  type KeyRange,
-  restOf,
-  stepBytes,
-  type View,
-} from '../../mvcc/ordered-map.ts';
+import { type Entries, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
 import type { Version } from '../../mvcc/versions.ts';
+import { defaultThresholds } from '../../tuning/thresholds.ts';
 
 /** The most pairs of one read. The first reads have fewer, because a list often needs only one. */
 const mostPairs = 256;
@@ -42,7 +37,12 @@ export class PairCursor {
 
   async #read(range: KeyRange): Promise<Version | undefined> {
     await this.#pause();
-    const entries = await this.#view.read(range, this.#limit, this.#isReverse, stepBytes);
+    const entries = await this.#view.read(
+      range,
+      this.#limit,
+      this.#isReverse,
+      defaultThresholds.stepBytes,
+    );
     const rest = restOf(range, entries, this.#limit);
     const last = entries.at(-1)?.[0] ?? '';
     this.#rest = rest !== null && this.#isReverse ? { from: range.from, to: last } : rest;

@@ -3,6 +3,7 @@
  * runs one measurement at a time, at half speed, and calls for the same keys share it.
  */
 
+import { realLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { StreamCall } from '../../../rpc/grpc/server.ts';
 import { spaceResponse } from '../../api/browsing.ts';
@@ -98,7 +99,7 @@ export class SpaceSurvey {
     const tally = new SpaceTally();
     const startMs = clock.now();
     let toldMs = startMs;
-    const rest = pauses(() => pace);
+    const rest = pauses(realLoop, () => pace);
     const pause = (): Promise<void> | null => {
       if (clock.now() - toldMs < progressMs) return rest();
       toldMs = clock.now();

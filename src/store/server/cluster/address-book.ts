@@ -3,10 +3,11 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { TcpNetwork } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf, isSecure, urlOf } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
+import type { TextFiles } from '../directory/text-files.ts';
+import type { PeerNetwork } from '../host.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
@@ -56,7 +57,8 @@ export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string
 export interface AddressBookOptions {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
-  readonly network: TcpNetwork;
+  readonly network: PeerNetwork;
+  readonly files: TextFiles;
   readonly machine: StoreMachine;
   readonly log: Log;
   readonly problems: Problems;
@@ -139,17 +141,21 @@ export class AddressBook {
   }
 
   #write(): void {
-    const { bootstrap, flags } = this.#options;
+    const { bootstrap, flags, files } = this.#options;
     const each = <Part>(partOf: (url: string) => Part) =>
       Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
-    saveBootstrap(flags.dataDir, {
-      ...bootstrap,
-      isRemoved: this.#hasLeft,
-      addresses: each(hostOf),
-      isSecure: each(isSecure),
-      level: this.#level,
-      published: this.#published,
-    });
+    saveBootstrap(
+      flags.dataDir,
+      {
+        ...bootstrap,
+        isRemoved: this.#hasLeft,
+        addresses: each(hostOf),
+        isSecure: each(isSecure),
+        level: this.#level,
+        published: this.#published,
+      },
+      files,
+    );
   }
 
   /** Called when the roster may have changed. */

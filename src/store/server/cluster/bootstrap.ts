@@ -3,16 +3,15 @@
  * stored in members.json.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
-import { createDirectory, nodeDisk } from '../../../storage/node-disk.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
-import { membersFile, replaceFile } from '../directory/files.ts';
+import { membersFile } from '../directory/files.ts';
+import { realFiles, type TextFiles } from '../directory/text-files.ts';
+import type { Host } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
 import { wait } from '../state/pauses.ts';
@@ -58,8 +57,12 @@ export interface Published {
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 250;
 
-export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
-  replaceFile(join(directory, membersFile), `${JSON.stringify(bootstrap, null, 2)}\n`);
+export function saveBootstrap(
+  directory: string,
+  bootstrap: Bootstrap,
+  files: TextFiles = realFiles,
+): void {
+  files.replace(join(directory, membersFile), `${JSON.stringify(bootstrap, null, 2)}\n`);
 }
 
 /**
@@ -71,16 +74,16 @@ export function saveBootstrap(directory: string, bootstrap: Bootstrap): void {
 export async function findBootstrap(
   flags: MemberFlags,
   tls: Certificates | null,
-  clock: Clock,
+  host: Host,
   log: Log = () => {},
   callers: readonly string[] = [],
 ): Promise<Bootstrap> {
-  const stored = await storedBootstrap(flags);
+  const stored = await storedBootstrap(flags, host);
   if (stored !== null) return stored;
-  const timers = new TimerScope(clock);
+  const timers = new TimerScope(host.clock);
   const search = new Search(flags, timers, new Problems(timers, log));
   try {
-    const found = await searchCluster(flags, tls, clock, log, callers, search);
+    const found = await searchCluster(flags, tls, host, log, callers, search);
     search.end();
     return found;
   } finally {
@@ -91,7 +94,7 @@ export async function findBootstrap(
 async function searchCluster(
   flags: MemberFlags,
   tls: Certificates | null,
-  clock: Clock,
+  host: Host,
   log: Log,
   callers: readonly string[],
   search: Search,
@@ -99,7 +102,7 @@ async function searchCluster(
   const { founder: name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   for (let asked = 1; ; asked++) {
-    const answers = await ask([...others, ...callers], flags, tls, clock, search.noteAsked);
+    const answers = await ask([...others, ...callers], flags, tls, host, search.noteAsked);
     const found = ownAmong(answers, flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : selfIn(found, flags);
@@ -119,8 +122,8 @@ async function searchCluster(
     ) {
       const bootstrap = bootstrapOf(found, self, flags);
       // Save it first, because the log store will belong to this node id, not to the member's name.
-      await createDirectory(dataDir);
-      saveBootstrap(dataDir, bootstrap);
+      await host.files.createDirectory(dataDir);
+      saveBootstrap(dataDir, bootstrap, host.files);
       return bootstrap;
     }
     const obstacle = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
@@ -129,14 +132,14 @@ async function searchCluster(
     }
     if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });
     search.noteObstacle(obstacle);
-    await wait(clock, pauseMs);
+    await wait(host.clock, pauseMs);
   }
 }
 
 /** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
-async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
+async function storedBootstrap(flags: MemberFlags, host: Host): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
-  const stored = asRestored(readBootstrap(flags), statedAddresses(initialCluster));
+  const stored = asRestored(readBootstrap(flags, host.files), statedAddresses(initialCluster));
   if (stored?.isRemoved)
     throw new Error(`${name} was removed from the cluster: ${addAgain(flags)}`);
   if (stored !== null) {
@@ -144,8 +147,8 @@ async function storedBootstrap(flags: MemberFlags): Promise<Bootstrap | null> {
     checkIsOwn(stored, flags);
     return stored;
   }
-  if (!existsSync(join(dataDir, identityFile))) return null;
-  const { cluster } = await readIdentity(nodeDisk(dataDir));
+  if (host.files.read(join(dataDir, identityFile)) === null) return null;
+  const { cluster } = await readIdentity(host.disk(dataDir, undefined, false));
   return { ...statedBootstrap(flags), cluster };
 }
 
@@ -200,13 +203,12 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
 }
 
 /** Null if the directory has none. */
-export function readBootstrap(flags: MemberFlags): Bootstrap | null {
+export function readBootstrap(flags: MemberFlags, files: TextFiles = realFiles): Bootstrap | null {
   const path = join(flags.dataDir, membersFile);
+  const text = files.read(path);
   try {
-    return JSON.parse(readFileSync(path, 'utf8')) as Bootstrap;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    if (!(error instanceof SyntaxError)) throw error;
+    return text === null ? null : (JSON.parse(text) as Bootstrap);
+  } catch {
     throw new Error(
       `${path} is damaged: it is not JSON. To replace the member, ${replacement(flags)}`,
     );

@@ -1,6 +1,5 @@
 /** etcd's cluster service: lists and changes the members. */
 
-import { randomBytes } from 'node:crypto';
 import type { Guard } from '../../../identity/index.ts';
 import { type Membership, membersOf as raftMembersOf } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -15,6 +14,7 @@ import {
   memberUpdateRequest,
 } from '../../api/maintenance.ts';
 import { isPeerUrl, tidy } from '../config/urls.ts';
+import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import type { Answering, Member } from '../member.ts';
@@ -76,7 +76,7 @@ const isVoter = ({ voters, outgoing }: Membership, node: string): boolean =>
 
 const isIn = (group: readonly string[], node: string): boolean => group.includes(node);
 
-export interface ClusterServiceOptions {
+export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly clock: Clock;
   readonly guard: Pick<Guard, 'connectedMs'>;
   /** Whether to refuse changes that would leave no working majority. */
@@ -87,7 +87,7 @@ export interface ClusterServiceOptions {
 
 export function clusterService(
   member: Member,
-  { clock, guard, isChecked, maxLearners }: ClusterServiceOptions,
+  { clock, guard, isChecked, maxLearners, randomBytes }: ClusterServiceOptions,
 ): [path: string, method: Method][] {
   const { replica } = member;
   /** The voters that stay, as this member sees them. */

@@ -1,11 +1,11 @@
 /** A member's description of its cluster, and the function that requests it. */
 
-import type { Clock } from '../../../replica/index.ts';
-import { askNode, parseAddress, type Reply } from '../../../transport/index.ts';
+import { parseAddress, type Reply } from '../../../transport/index.ts';
 import { hasToken } from '../backup/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf } from '../config/urls.ts';
+import type { Host } from '../host.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
 export interface Introduction {
@@ -48,7 +48,7 @@ export async function ask(
   urls: readonly string[],
   { clusterToken: cluster, name: from, isJoining }: MemberFlags,
   certificates: Certificates | null,
-  clock: Clock,
+  { clock, ask: askNode }: Pick<Host, 'clock' | 'ask'>,
   onAsked: (url: string, failure: NoAnswer | null) => void = () => {},
 ): Promise<Answer[]> {
   const tls = certificates ?? undefined;

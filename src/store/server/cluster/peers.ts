@@ -1,14 +1,14 @@
 /** A member's connections with the others: where they are, who they are, and which version they run. */
 
-import { randomBytes } from 'node:crypto';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { Guard, type Standing } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
-import { TcpNetwork, type TcpObserver } from '../../../transport/index.ts';
+import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hasAnyPort, isPeerUrl, isSecure, listened } from '../config/urls.ts';
+import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
@@ -26,6 +26,7 @@ import { afterLoss } from './remedies.ts';
 export interface PeersOptions {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
+  readonly host: Host;
   readonly peerTls: Certificates | null;
   /** The package version. */
   readonly version: string;
@@ -54,7 +55,7 @@ const introductionMs = 1000;
 
 export class Peers {
   readonly guard: Guard;
-  readonly network: TcpNetwork;
+  readonly network: PeerNetwork;
   readonly levels: Levels;
   readonly #options: PeersOptions;
   readonly #addressBook: AddressBook;
@@ -68,7 +69,8 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    const { bootstrap, flags, peerTls, version, disk, machine, clock, log, problems } = options;
+    const { bootstrap, flags, host, peerTls, version, disk, machine, clock, log, problems } =
+      options;
     this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
@@ -79,7 +81,7 @@ export class Peers {
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
       ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
-      createId: () => randomBytes(16).toString('hex'),
+      createId: () => host.randomBytes(16).toString('hex'),
       hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
       // Membership sync makes it a voter again.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
@@ -88,14 +90,14 @@ export class Peers {
         problems.set('cluster-file', reason === null ? null : unsaved(reason)),
     });
     const urls = peerUrlsOf(bootstrap, flags);
-    this.network = new TcpNetwork({
+    this.network = host.network({
       addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialled(url)])),
       listen: listened(flags.listenPeerUrls),
       introduction: () => this.#introduce(),
       about: this.levels.about,
       // Other members may allow longer requests than this one.
       maxMessageBytes: 256 * 2 ** 20,
-      maxWaitingBytes: flags.memory.peerBytes,
+      maxWaitingBytes: flags.thresholds.peerBytes,
       admit: (peer, about) => {
         if (this.#addressBook.admit(peer)) this.levels.check(about);
       },
@@ -104,6 +106,7 @@ export class Peers {
     });
     this.#addressBook = new AddressBook({
       ...{ bootstrap, flags, clock, log, machine, network: this.network, end: options.leave },
+      files: host.files,
       problems: options.problems,
       status: () => this.#status,
       identity: () => this.guard.cluster?.id ?? null,
@@ -111,7 +114,7 @@ export class Peers {
     this.#discovery = new PeerDiscovery({
       ...{ bootstrap, flags, clock, log, guard: this.guard, addressBook: this.#addressBook },
       ask: async (others) => {
-        const answers = await ask(others, flags, this.#tls, clock);
+        const answers = await ask(others, flags, this.#tls, { clock, ask: host.ask });
         return this.#isStopped ? [] : answers;
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
@@ -134,7 +137,6 @@ export class Peers {
   begin(member: Member): void {
     const { flags, peerTls, machine, clock, log, problems } = this.#options;
     this.#member = member;
-    this.guard.attach(member.replica);
     member.identify(this.guard.cluster, this.guard.standing);
     this.#addressBook.begin();
     machine.onMembers = () => this.#addressBook.changed();

@@ -1,8 +1,8 @@
 /** How the store uses Raft. */
 
-import { randomInt } from 'node:crypto';
 import { defaultSettings, type Settings } from '../../../raft/index.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 
 /** How often a leader sends something, and how long others wait for it before an election. */
 export interface ElectionTimes {
@@ -22,20 +22,25 @@ function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<S
   };
 }
 
-/** A snapshot is due after about `snapshotCount` entries, or `logBytes`. */
-export function raftSettings(
-  snapshotCount: number,
-  times: ElectionTimes | null,
-  logBytes: number,
-): Settings {
+interface RaftFlags {
+  readonly snapshotCount: number;
+  readonly electionTimes: ElectionTimes | null;
+  readonly thresholds: Thresholds;
+}
+
+/** A snapshot is due after about `snapshotCount` entries, or `logBytes`. @param seed a random whole number */
+export function raftSettings(flags: RaftFlags, seed: number): Settings {
+  const { snapshotCount, electionTimes: times } = flags;
+  const { logBytes, snapshotChunkBytes } = flags.thresholds;
   const { trailingEntries, maxInflightBytes } = defaultSettings;
   // A snapshot slows a member down, so the members take theirs at different times.
-  const snapshotEntries = Math.ceil(snapshotCount * (1 - randomInt(300) / 1000));
+  const snapshotEntries = Math.ceil(snapshotCount * (1 - (seed % 300) / 1000));
   return {
     ...defaultSettings,
     ...(times === null ? {} : electionSettings(times)),
     snapshotEntries,
     snapshotBytes: logBytes,
+    maxSnapshotChunkBytes: snapshotChunkBytes,
     maxUncommittedBytes: 2 * logBytes,
     maxInflightBytes: Math.min(maxInflightBytes, logBytes),
     trailingEntries: Math.min(trailingEntries, snapshotEntries),

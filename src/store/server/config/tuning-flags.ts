@@ -1,10 +1,11 @@
 /** The flags for sizes and times. As in etcd, 0 stands for the default of most of them. */
 
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Retention } from '../kv/auto-compaction.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { duration, FlagFault, unitsMs } from './flag-values.ts';
 import { type Given, withoutEffect } from './given.ts';
-import { type MemoryLimits, memoryOf } from './memory.ts';
+import { thresholdsOf } from './memory.ts';
 import type { ElectionTimes } from './raft-settings.ts';
 
 export interface TuningFlags {
@@ -25,7 +26,7 @@ export interface TuningFlags {
   readonly isComparedFirst: boolean;
   /** A request that takes longer is logged. In milliseconds. */
   readonly slowMs: number;
-  readonly memory: MemoryLimits;
+  readonly thresholds: Thresholds;
 }
 
 /** The state of a member never becomes so large. */
@@ -40,11 +41,11 @@ export function tuningOf(given: Given): TuningFlags {
     given.count(name, least) || Number(defaults[name]);
   const time = (name: ValueName): number =>
     given.duration(name, 0) || duration(name, defaults[name], 0);
-  const memory = memoryOf(given);
+  const thresholds = thresholdsOf(given);
   const quotaBytes = count('quota-backend-bytes', Number.NEGATIVE_INFINITY);
   const requestBytes = count('max-request-bytes');
-  if (requestBytes > memory.longestRequestBytes) {
-    const fields = { 'max-request-bytes': String(memory.longestRequestBytes) };
+  if (requestBytes > thresholds.longestRequestBytes) {
+    const fields = { 'max-request-bytes': String(thresholds.longestRequestBytes) };
     const msg = 'requests are limited to less than --max-request-bytes, to fit into the memory';
     given.remarks.push({ level: 'warn', msg, fields });
   }
@@ -53,10 +54,10 @@ export function tuningOf(given: Given): TuningFlags {
     given.isOn('compact-hash-check-enabled') ? time('compact-hash-check-time') : 0,
   ].filter((ms) => ms > 0);
   return {
-    memory,
+    thresholds,
     snapshotCount: count('snapshot-count'),
     electionTimes: electionTimesOf(given),
-    maxRequestBytes: Math.min(requestBytes, memory.longestRequestBytes),
+    maxRequestBytes: Math.min(requestBytes, thresholds.longestRequestBytes),
     maxTxnOps: given.count('max-txn-ops', 0),
     quotaBytes: quotaBytes < 0 ? mostBytes : Math.min(quotaBytes, mostBytes),
     retention: retentionOf(given),

@@ -19,6 +19,7 @@ import {
   sync,
   whileLocked,
 } from './files.ts';
+import { realFiles, type TextFiles } from './text-files.ts';
 
 /** In the data directory: the path of the log's directory, and a line feed. */
 const logPointer = 'log-directory';
@@ -26,9 +27,13 @@ const logPointer = 'log-directory';
 /** In the log's directory: the path of the data directory. */
 const dataPointer = 'data-directory';
 
-function pointerIn(directory: string, name: string): string | null {
-  const path = join(directory, name);
-  return existsSync(path) ? resolve(directory, readFileSync(path, 'utf8').slice(0, -1)) : null;
+function pointerIn(
+  directory: string,
+  name: string,
+  files: Pick<TextFiles, 'read'> = realFiles,
+): string | null {
+  const text = files.read(join(directory, name));
+  return text === null ? null : resolve(directory, text.slice(0, -1));
 }
 
 /** The data directory whose log is in this directory, or null. */
@@ -65,8 +70,12 @@ const missingLog = (dataDir: string, walDir: string): RestoreFault =>
  *
  * @throws RestoreFault when the log's own directory has no log
  */
-export function logStoreDisk(dataDir: string, diskOf: (path: string) => Disk = nodeDisk): Disk {
-  const [data, walDir] = [diskOf(dataDir), pointerIn(dataDir, logPointer)];
+export function logStoreDisk(
+  dataDir: string,
+  diskOf: (path: string) => Disk = nodeDisk,
+  files: Pick<TextFiles, 'read'> = realFiles,
+): Disk {
+  const [data, walDir] = [diskOf(dataDir), pointerIn(dataDir, logPointer, files)];
   if (walDir === null) return data;
   if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLog(dataDir, walDir);
   const log = diskOf(walDir);

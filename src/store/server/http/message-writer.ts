@@ -4,6 +4,7 @@
  * to keep that text, it is made a second time, as the client takes it.
  */
 
+import { realLoop } from '../../../replica/event-loop.ts';
 import { realClock } from '../../../replica/index.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import { nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
@@ -78,7 +79,7 @@ export class MessageWriter {
 
   /** A short message is written at once, unless it is behind others. */
   async #writeAll(): Promise<void> {
-    const pause = sharedPauses();
+    const pause = sharedPauses(realLoop);
     for (let next = this.#writings[0]; next !== undefined; next = this.#writings[0]) {
       if (next.isLong) await this.#writeLong(next.text, pause);
       else this.#write([...next.text()].join(''));

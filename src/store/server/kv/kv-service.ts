@@ -122,7 +122,7 @@ export function kvService(
         const { physical } = compactionRequest.decode(bytes);
         member.command(commandKinds.compact, bytes, call, (_, revision) => {
           const reply = (): void => call.reply(member.header(revision));
-          if (physical) void collectGarbage(machine).then(reply);
+          if (physical) void collectGarbage(machine, member.loop).then(reply);
           else reply();
         });
       }),

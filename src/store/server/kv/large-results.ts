@@ -52,6 +52,7 @@ export function tryRanges(
   reads: Reads,
   call: UnaryCall,
 ): Promise<void> {
+  member.thresholds.onMode?.('a write tries its ranges first');
   return reads.run(call, ranges.length, async (turn) => {
     const state = viewFor(member, call, turn);
     for (const range of ranges) {

@@ -21,9 +21,6 @@ import type { Reads, Turn } from './reads.ts';
 /** The number of pairs in the first part. Each part has twice as many as the one before. */
 const firstPairs = 10;
 
-/** Parts do not grow beyond about this size, in bytes. */
-const partBytes = 1024 * 1024;
-
 export function rangeStream(member: Member, reads: Reads): [path: string, method: Method] {
   const handle = (bytes: Buffer, call: StreamCall): void => {
     const request = rangeRequest.decode(bytes);
@@ -68,7 +65,7 @@ async function send(
     call.send(rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse));
   const take = async (kvs: readonly KeyValue[]): Promise<void> => {
     for (const kv of kvs) {
-      if (part.length >= pairs || bytes >= partBytes) {
+      if (part.length >= pairs || bytes >= member.thresholds.streamPartBytes) {
         respond({ kvs: part });
         part = [];
         bytes = 0;

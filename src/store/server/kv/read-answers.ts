@@ -7,17 +7,13 @@ import { giveBack } from '../../../rpc/blocks.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { type KeyValue, type RangeRequest, rangeResponse, type TxnRequest } from '../../api/kv.ts';
-import { stepBytes } from '../../mvcc/ordered-map.ts';
 import { readTransaction } from '../../mvcc/paths.ts';
-import { isInOrder, type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
-import { rangeOf } from '../../mvcc/requests.ts';
+import { hasFilter, isInOrder, type RangeState, takeAnswer } from '../../mvcc/ranges.ts';
+import { rangeOf, sortOrders } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member.ts';
 import type { Reads, Turn } from './reads.ts';
-
-/** Longer ranges are read in steps. */
-const shortRange = 1000;
 
 /** The longest message that etcd sends, in bytes. */
 const maxAnswerBytes = 2 ** 31 - 1;
@@ -34,10 +30,14 @@ export function answerRange(
   counts.ranges++;
   const isAtHand = !keyspace.isOnDisk && !keyspace.isChanging;
   const isNewest = isAtHand && (request.revision <= 0 || request.revision === keyspace.revision);
-  const most = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  // Sorting and filters read the whole range, whatever the limit.
+  const isLimited =
+    request.limit > 0 && request.sortOrder === sortOrders.none && !hasFilter(request);
+  const most = isLimited ? request.limit : Number.POSITIVE_INFINITY;
   const isShort =
     isNewest &&
-    (request.rangeEnd === '' || Math.min(most, keyspace.count(rangeOf(request))) <= shortRange);
+    (request.rangeEnd === '' ||
+      Math.min(most, keyspace.count(rangeOf(request))) <= keyspace.thresholds.shortRangeKeys);
   if (isShort || (isNewest && request.countOnly)) {
     const result = keyspace.range(request);
     let bytes = 0;
@@ -82,6 +82,8 @@ async function longRange(
   const last = rangeResponse.encode({ more, count });
   if (parts !== null) return call.reply(header, ...parts, last);
   turn.release();
+  const { stepBytes, onMode } = state.thresholds;
+  onMode?.('an answer is read twice');
   const reply = call.beginReply(bytes + last.length);
   reply.add(header);
   const send = async (kvs: readonly KeyValue[]): Promise<void> => {
@@ -113,7 +115,7 @@ export function answerTransaction(
     const state = viewFor(member, call, turn);
     const answer = function* (): Steps<readonly Uint8Array[]> {
       const result = yield* readTransaction(state, request);
-      const parts = yield* encodeTxn(result);
+      const parts = yield* encodeTxn(result, state.thresholds.stepEntries);
       member.machine.counts.noteTransaction(result);
       return parts;
     };

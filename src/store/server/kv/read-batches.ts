@@ -3,7 +3,6 @@
  * the last of them has arrived, so its read index is valid for all. (Dissertation 6.4)
  */
 
-import { grouping } from '../../../common/end-of-turn.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
 import { callBytes, unlimited } from '../../../rpc/shares.ts';
 import { type Answering, type Member, requestTimeoutMs } from '../member.ts';
@@ -17,11 +16,11 @@ interface Read {
 }
 
 export class ReadBatches {
-  readonly #member: Pick<Member, 'query'>;
+  readonly #member: Pick<Member, 'query' | 'loop'>;
   /** The reads of this turn, by their timeout in ticks. */
   #next = new Map<number, Read[]>();
 
-  constructor(member: Pick<Member, 'query'>) {
+  constructor(member: Pick<Member, 'query' | 'loop'>) {
     this.#member = member;
   }
 
@@ -30,7 +29,7 @@ export class ReadBatches {
     const { account = unlimited } = call;
     const bytes = callBytes + requestBytes;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());
-    if (this.#next.size === 0) grouping.add(() => this.#begin());
+    if (this.#next.size === 0) this.#member.loop.afterRequests(() => this.#begin());
     const ticks = Math.ceil(Math.min(call.timeoutMs, requestTimeoutMs) / defaultTickMs);
     const reads = this.#next.get(ticks);
     if (reads === undefined) this.#next.set(ticks, [{ read, call, bytes }]);

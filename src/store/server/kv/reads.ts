@@ -6,12 +6,14 @@
  * key have quick turns of their own. So reads of the whole store do not hold up small ones.
  */
 
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Held } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
 import { stalledMs } from '../net/clients.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
@@ -23,9 +25,6 @@ const rangeBytes = 5 * 1024 * 1024;
 
 /** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
 const abandonedMs = 5 * 60_000;
-
-/** Each read may hold this much without asking, because the turns limit how many there are. */
-const freeBytes = 64 * 1024;
 
 /** An earlier version of a key may take this many steps. */
 const oneKeySteps = 6;
@@ -51,11 +50,16 @@ export interface Turn {
 
 export class Reads {
   readonly #clock: Pick<Clock, 'after' | 'now'>;
+  readonly #thresholds: Thresholds;
+  readonly #loop: EventLoop;
   readonly #ofOneKey: ReadTurns;
   readonly #quick: ReadTurns;
   readonly #long: ReadTurns;
 
-  constructor(answersBytes: number, clock: Pick<Clock, 'after' | 'now'>) {
+  constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
+    const { answersBytes } = thresholds;
+    this.#thresholds = thresholds;
+    this.#loop = loop;
     this.#clock = clock;
     this.#ofOneKey = new ReadTurns(answersBytes / oneKeyBytes, clock);
     this.#quick = new ReadTurns(answersBytes / rangeBytes, clock);
@@ -76,6 +80,7 @@ export class Reads {
       else await this.#runIn(this.#quick, call, 1 + 2 * parts, read);
     } catch (error) {
       if (error !== notQuick) throw error;
+      this.#thresholds.onMode?.('a read waits for a long turn');
       await this.#runIn(this.#long, call, 0, read);
     }
   }
@@ -91,7 +96,8 @@ export class Reads {
     let turns = first;
     let steps = 0;
     let heldBytes = 0;
-    const pause = sharedPauses();
+    const { freeReadBytes } = this.#thresholds;
+    const pause = sharedPauses(this.#loop);
     let view: (RangeState & Held) | undefined;
     const turn: Turn = {
       view: (keyspace) => (view ??= keyspace.view()),
@@ -101,7 +107,7 @@ export class Reads {
         return pause();
       },
       hold(bytes) {
-        const isFree = bytes <= 0 || heldBytes + bytes <= freeBytes;
+        const isFree = bytes <= 0 || heldBytes + bytes <= freeReadBytes;
         if (!isFree && !account.answers.hasRoom(bytes)) return false;
         account.answers.add(bytes);
         heldBytes += bytes;
@@ -129,7 +135,8 @@ export class Reads {
   async #untilRead(call: UnaryCall): Promise<void> {
     let sinceMs = this.#clock.now();
     let waitingBytes = call.waitingBytes;
-    while (isUnread(call)) {
+    while (isUnread(call, this.#thresholds.unreadBytes)) {
+      this.#thresholds.onMode?.('a read waits for its client');
       if (call.waitingBytes <= waitingBytes - progressBytes) {
         sinceMs = this.#clock.now();
         waitingBytes = call.waitingBytes;

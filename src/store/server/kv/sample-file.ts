@@ -1,8 +1,7 @@
 /** The file in which a member keeps when it had which revision. Without it, the next compaction only comes later. */
 
-import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {
   /** For at least this long, the keyspace has had this revision or a later one. In milliseconds. */
@@ -11,12 +10,14 @@ export interface Sample {
 }
 
 export class SampleFile {
+  readonly #files: TextFiles;
   readonly #path: string;
   readonly #cluster: () => string | null;
   #isSaving = false;
 
   /** @param cluster the cluster's id. The revisions of another cluster mean nothing here */
-  constructor(directory: string, cluster: () => string | null) {
+  constructor(directory: string, cluster: () => string | null, files: TextFiles = realFiles) {
+    this.#files = files;
     this.#path = join(directory, 'compaction.json');
     this.#cluster = cluster;
   }
@@ -24,7 +25,7 @@ export class SampleFile {
   /** None if the file is missing or damaged. */
   load(): readonly Sample[] {
     try {
-      const { cluster, samples } = JSON.parse(readFileSync(this.#path, 'utf8'));
+      const { cluster, samples } = JSON.parse(this.#files.read(this.#path) ?? '');
       return cluster === this.#cluster() && samples.every(isSample) ? samples : [];
     } catch {
       return [];
@@ -36,9 +37,8 @@ export class SampleFile {
     if (this.#isSaving) return;
     this.#isSaving = true;
     try {
-      const draft = `${this.#path}.tmp`;
-      await writeFile(draft, `${JSON.stringify({ cluster: this.#cluster(), samples })}\n`);
-      await rename(draft, this.#path);
+      const text = JSON.stringify({ cluster: this.#cluster(), samples });
+      await this.#files.replaceSoon(this.#path, `${text}\n`);
     } finally {
       this.#isSaving = false;
     }

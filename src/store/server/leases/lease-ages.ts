@@ -3,7 +3,7 @@
  * cluster that elects more often than its time to live.
  *
  * The leader writes the renewal of a long lease to the log before it answers, unless it has done so less than
- * `slackMs / 2` before. So the next leader may continue its own count, if it adds `slackMs`. A member that is not sure
+ * `longLeaseMs / 2` before. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not sure
  * counts too little:
  *
  * - It counts from 0 after its start, and after a snapshot from the leader. Then it asks the leader: see `learn`.
@@ -14,17 +14,13 @@
  */
 
 import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
-
-/** A new leader adds this to the time that a lease has left, in milliseconds. */
-export const slackMs = 60_000;
-
-/** Other leases get their whole time from a new leader anyway. */
-export const isLong = (lease: Lease): boolean => 1000 * lease.ttl > slackMs;
 
 /** The ages of one set of leases. A snapshot from the leader replaces the set. */
 export class LeaseAges {
   readonly leases: Leases;
+  readonly #thresholds: Thresholds;
   #countedMs = 0;
   /** When each lease was granted or renewed, in `#countedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
@@ -35,9 +31,13 @@ export class LeaseAges {
   /** The leases about which the leader may know more. Null until `unsure` is first read. */
   #unsure: Set<Lease> | null = null;
 
-  constructor(leases: Leases) {
+  constructor(leases: Leases, thresholds: Thresholds) {
     this.leases = leases;
+    this.#thresholds = thresholds;
   }
+
+  /** Other leases get their whole time from a new leader anyway. */
+  readonly isLong = (lease: Lease): boolean => 1000 * lease.ttl > this.#thresholds.longLeaseMs;
 
   /** Counts time in which there was a leader. */
   pass(ms: number): void {
@@ -48,12 +48,12 @@ export class LeaseAges {
   leftMs(lease: Lease): number {
     const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#othersMs);
     const ttlMs = 1000 * lease.ttl;
-    return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + slackMs);
+    return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs);
   }
 
   /** Called when the log grants or renews a lease. */
   restart(lease: Lease): void {
-    if (!isLong(lease)) return;
+    if (!this.isLong(lease)) return;
     this.#renewedMs.set(lease, this.#countedMs);
     this.#unsure?.delete(lease);
   }
@@ -79,7 +79,7 @@ export class LeaseAges {
 
   /** The leases to ask the leader about. Read it only when this member has caught up with the log. */
   get unsure(): ReadonlySet<Lease> {
-    this.#unsure ??= new Set([...this.leases.all()].filter(isLong));
+    this.#unsure ??= new Set([...this.leases.all()].filter(this.isLong));
     return this.#unsure;
   }
 
@@ -91,6 +91,7 @@ export class LeaseAges {
    */
   learn(lease: Lease, seconds: number, loggedTerm: number): void {
     if (!this.#unsure?.delete(lease) || seconds < 0 || loggedTerm === 0) return;
+    this.#thresholds.onMode?.('a member learns the age of a lease');
     if (loggedTerm === this.leases.term) this.#loggedTerm = loggedTerm;
     const renewedMs = this.#countedMs - 1000 * (lease.ttl - seconds - 1);
     const ownMs = this.#renewedMs.get(lease) ?? this.#othersMs;

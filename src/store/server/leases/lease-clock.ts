@@ -10,12 +10,14 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Lease, Leases } from '../../mvcc/leases.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 import { wait } from '../state/pauses.ts';
-import { isLong, LeaseAges, slackMs } from './lease-ages.ts';
+import { LeaseAges } from './lease-ages.ts';
 
 export interface LeaseClockOptions {
   readonly clock: Clock;
+  readonly thresholds: Thresholds;
   readonly leases: () => Leases;
   readonly hasLeader: () => boolean;
   /** Resolves to whether the command was applied. */
@@ -27,9 +29,6 @@ const lookMs = 250;
 
 /** A new leader adds this to each lease. A renewal must be confirmed within this time. */
 export const allowanceMs = 1000;
-
-/** How many leases end by one command. */
-const expiredAtOnce = 100;
 
 /**
  * The deadline of a lease whose expiry has been proposed. Even if the outcome is unknown, the command may be applied at
@@ -83,7 +82,7 @@ export class LeaseClock {
     const leases = this.#options.leases();
     if (this.#ages?.leases === leases) return this.#ages;
     leases.onRemoved = (lease) => this.#forget(lease);
-    this.#ages = new LeaseAges(leases);
+    this.#ages = new LeaseAges(leases, this.#options.thresholds);
     return this.#ages;
   }
 
@@ -123,13 +122,16 @@ export class LeaseClock {
    */
   logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
     const nowMs = this.#options.clock.now();
+    const { longLeaseMs, onMode } = this.#options.thresholds;
     const due = new Set<Timing>();
     for (const id of ids) {
       const timing = this.#timingOf(id);
-      if (timing === undefined || !isLong(timing.lease) || timing.endMs === ending) continue;
-      if (timing.loggedMs === null || nowMs - timing.loggedMs >= slackMs / 2) due.add(timing);
+      if (timing === undefined || !this.ages.isLong(timing.lease) || timing.endMs === ending)
+        continue;
+      if (timing.loggedMs === null || nowMs - timing.loggedMs >= longLeaseMs / 2) due.add(timing);
     }
     if (due.size === 0) return null;
+    onMode?.('a renewal is logged');
     const renewed = [...due].map(({ lease }) => lease.id);
     // They must not expire meanwhile.
     for (const id of renewed) this.renew(id);
@@ -205,12 +207,13 @@ export class LeaseClock {
     return expired.length > 0 ? this.#expire(expired) : null;
   }
 
-  /** Expires leases, `expiredAtOnce` at a time. The remaining ones are scheduled again. */
+  /** Expires leases, some at a time. The remaining ones are scheduled again. */
   async #expire(timings: readonly Timing[]): Promise<void> {
     const { term } = this;
+    const { expiredLeases } = this.#options.thresholds;
     const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
-    for (let at = 0; at < timings.length; at += expiredAtOnce) {
-      const some = timings.slice(at, at + expiredAtOnce);
+    for (let at = 0; at < timings.length; at += expiredLeases) {
+      const some = timings.slice(at, at + expiredLeases);
       // Meanwhile, they may have been renewed, or revoked and granted again with the same id.
       const due = some.filter((timing) => isThere(timing) && timing.endMs <= this.#passedMs);
       const ids = due.map(({ lease }) => lease.id);

@@ -14,7 +14,7 @@ import type { KvLimits } from '../kv/kv-service.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { attempt, unary } from '../net/unary.ts';
-import { type LeaseTimes, newLeaseId } from './lease-times.ts';
+import type { LeaseTimes } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
 const ttls = { least: 2, most: 9_000_000_000 };
@@ -26,6 +26,7 @@ export function leaseService(
   member: Member,
   times: LeaseTimes,
   { quota, checkLeases }: Pick<KvLimits, 'quota' | 'checkLeases'>,
+  newLeaseId: () => bigint,
 ): [path: string, method: Method][] {
   return [
     [

@@ -6,13 +6,11 @@
  * newer leader has ended.
  */
 
-import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member.ts';
-import { isLong } from './lease-ages.ts';
 import { allowanceMs, type LeaseClock } from './lease-clock.ts';
 
 /** A question to the leader, or its answer, which repeats the number. */
@@ -56,7 +54,7 @@ interface Question {
 type Take = (times: readonly number[], term: number) => void;
 
 /** A positive number that no other lease has. */
-export function newLeaseId(): bigint {
+export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
   return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
 }
 
@@ -64,9 +62,6 @@ export function newLeaseId(): bigint {
 const patienceMs = 500;
 
 const timeoutMs = 7000;
-
-/** The maximum number of leases in one message. */
-const maxIds = 10_000;
 
 export class LeaseTimes {
   readonly #options: LeaseTimesOptions;
@@ -97,7 +92,7 @@ export class LeaseTimes {
         ages.learn(lease, seconds, term);
       };
       this.ask(false, lease.id, learn, end);
-      if (++this.#openAges === maxIds) return;
+      if (++this.#openAges === member.thresholds.askedLeases) return;
     }
   }
 
@@ -118,7 +113,8 @@ export class LeaseTimes {
     this.#isFlushDue = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    const { leases } = this.#options.member.machine.keyspace;
+    const { member, leaseClock } = this.#options;
+    const { leases, thresholds } = member.machine.keyspace;
     const short: Question[] = [];
     const long: Question[] = [];
     const others: Question[] = [];
@@ -126,11 +122,11 @@ export class LeaseTimes {
       const lease = leases.get(question.id);
       if (!question.isRenewal) others.push(question);
       // Short leases must not wait while the renewals of long ones are written.
-      else (lease !== undefined && isLong(lease) ? long : short).push(question);
+      else (lease !== undefined && leaseClock.ages.isLong(lease) ? long : short).push(question);
     }
     for (const questions of [short, long, others]) {
-      for (let at = 0; at < questions.length; at += maxIds) {
-        this.#askLeader(questions !== others, questions.slice(at, at + maxIds));
+      for (let at = 0; at < questions.length; at += thresholds.askedLeases) {
+        this.#askLeader(questions !== others, questions.slice(at, at + thresholds.askedLeases));
       }
     }
   }

@@ -28,7 +28,7 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { readRange } from '../../mvcc/ranges.ts';
 import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/requests.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import { type LeaseTimes, newLeaseId } from '../leases/lease-times.ts';
+import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member.ts';
 import { pauses } from '../state/pauses.ts';
@@ -38,6 +38,7 @@ export interface LocksOptions {
   readonly member: Member;
   readonly hub: WatchHub;
   readonly times: LeaseTimes;
+  readonly newLeaseId: () => bigint;
   readonly clock: Clock;
   /** The user whose rights apply to reads and writes. */
   readonly identity?: Identity | undefined;
@@ -65,8 +66,8 @@ export class Locks {
 
   /** Returns locks that act for a call, with the rights of its user. */
   as(client: Pick<LocksOptions, 'identity'>): Locks {
-    const { member, hub, times, clock } = this.#options;
-    return new Locks({ member, hub, times, clock, identity: client.identity, client });
+    const { member, hub, times, newLeaseId, clock } = this.#options;
+    return new Locks({ member, hub, times, newLeaseId, clock, identity: client.identity, client });
   }
 
   /**
@@ -247,7 +248,9 @@ export class Locks {
         if (!keyspace.isOnDisk) resolve(keyspace.range(range));
         else
           resolve(
-            releasing(keyspace.view(), (state) => stepByStep(readRange(state, range), pauses())),
+            releasing(keyspace.view(), (state) =>
+              stepByStep(readRange(state, range), pauses(member.loop)),
+            ),
           );
       };
       member.query(read, call);
@@ -255,7 +258,7 @@ export class Locks {
   }
 
   async #grant(): Promise<bigint> {
-    const request = leaseGrantRequest.encode({ TTL: ownTtl, ID: newLeaseId() });
+    const request = leaseGrantRequest.encode({ TTL: ownTtl, ID: this.#options.newLeaseId() });
     const { body } = await this.#command(commandKinds.leaseGrant, request);
     return leaseGrantResponse.decode(body).ID;
   }

@@ -16,9 +16,6 @@ import {
 import type { DeleteResult, OperationResult, RangeResult, TxnResult } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 
-/** How many pairs are encoded at once. */
-const stepPairs = 1000;
-
 /** An encoded message in parts. */
 export type Parts = readonly Uint8Array[];
 
@@ -105,12 +102,13 @@ function memoryOf(bytes: number): Buffer {
   return isBlock ? takeBlock() : Buffer.allocUnsafe(bytes);
 }
 
-/** A transaction's answer without its header. */
-export function* encodeTxn(result: TxnResult): Steps<Parts> {
+/** A transaction's answer without its header. @param stepPairs how many pairs are encoded at once */
+export function* encodeTxn(result: TxnResult, stepPairs: number): Steps<Parts> {
   if (pairsIn(result) <= stepPairs) return [txnResponse.encode(toTxnResponse(result))];
   const parts: Uint8Array[] = [txnResponse.encode({ succeeded: result.succeeded })];
   for (const answer of result.responses) {
-    for (const part of fieldOf(txnResponse, 'responses', yield* encodeOp(answer))) parts.push(part);
+    for (const part of fieldOf(txnResponse, 'responses', yield* encodeOp(answer, stepPairs)))
+      parts.push(part);
   }
   return parts;
 }
@@ -125,21 +123,21 @@ function pairsIn({ responses }: TxnResult): number {
   return pairs;
 }
 
-function* encodeOp(answer: OperationResult): Steps<Parts> {
+function* encodeOp(answer: OperationResult, stepPairs: number): Steps<Parts> {
   const header = headerWith(answer.result.revision);
   switch (answer.kind) {
     case 'put':
       return [responseOp.encode(toResponseOp(answer))];
     case 'range': {
       const { kvs, more, count } = answer.result;
-      const pairs = yield* encodePairs(kvs, (kvs) => rangeResponse.encode({ kvs }));
+      const pairs = yield* encodePairs(kvs, stepPairs, (kvs) => rangeResponse.encode({ kvs }));
       const parts = [rangeResponse.encode({ header }), ...pairs];
       parts.push(rangeResponse.encode({ more, count }));
       return fieldOf(responseOp, 'responseRange', parts);
     }
     case 'delete': {
       const { deleted, prevKvs } = answer.result;
-      const pairs = yield* encodePairs(prevKvs, (prevKvs) =>
+      const pairs = yield* encodePairs(prevKvs, stepPairs, (prevKvs) =>
         deleteRangeResponse.encode({ prevKvs }),
       );
       const parts = [deleteRangeResponse.encode({ header, deleted }), ...pairs];
@@ -147,7 +145,7 @@ function* encodeOp(answer: OperationResult): Steps<Parts> {
     }
     case 'txn': {
       const parts: Uint8Array[] = [txnResponse.encode({ header: {} as ResponseHeader })];
-      for (const part of yield* encodeTxn(answer.result)) parts.push(part);
+      for (const part of yield* encodeTxn(answer.result, stepPairs)) parts.push(part);
       return fieldOf(responseOp, 'responseTxn', parts);
     }
   }
@@ -156,6 +154,7 @@ function* encodeOp(answer: OperationResult): Steps<Parts> {
 /** Encodes up to `stepPairs` pairs in each step. */
 function* encodePairs(
   kvs: readonly KeyValue[],
+  stepPairs: number,
   encode: (some: readonly KeyValue[]) => Uint8Array,
 ): Steps<Parts> {
   const parts: Uint8Array[] = [];
@@ -179,7 +178,12 @@ function fieldOf<T extends object>(
 }
 
 /** The answer to a deletion, without its header. */
-export function* encodeDeletion({ deleted, prevKvs }: DeleteResult): Steps<Parts> {
-  const pairs = yield* encodePairs(prevKvs, (prevKvs) => deleteRangeResponse.encode({ prevKvs }));
+export function* encodeDeletion(
+  { deleted, prevKvs }: DeleteResult,
+  stepPairs: number,
+): Steps<Parts> {
+  const pairs = yield* encodePairs(prevKvs, stepPairs, (prevKvs) =>
+    deleteRangeResponse.encode({ prevKvs }),
+  );
   return [deleteRangeResponse.encode({ deleted }), ...pairs];
 }

@@ -10,23 +10,10 @@
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import { Slabs } from '../../../common/slabs.ts';
-import { defaultSessionLimits } from '../../../machine/sessions.ts';
 import type { Steps } from '../../mvcc/steps.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
-
-/**
- * Small commands can have huge results. When a batch's results have this many bytes, later ones are left
- * out. Those writes are still applied, and their clients get a timeout.
- *
- * Members may have other limits, from `leastResultBytes` on. Sessions keep no result of that size, so they stay equal.
- */
-const maxResultBytes = 512 * 1024 * 1024;
-const leastResultBytes = defaultSessionLimits.maxResultBytes;
-
-/** The limit for a member that has this much memory for answers. */
-export const resultLimitFor = (answersBytes: number): number =>
-  Math.min(maxResultBytes, Math.max(leastResultBytes, answersBytes / 2));
 
 /** Commands stay in the log until a snapshot covers them. */
 const logMemory = new Slabs();
@@ -53,16 +40,19 @@ export function commandsIn(command: Uint8Array): readonly Uint8Array[] {
   return command[0] === commandKinds.puts ? putsIn(command) : [command];
 }
 
-/** Collects the results of the writes in a command of the log. */
+/**
+ * Collects the results of the writes in a command of the log. Small commands can have huge results. Beyond
+ * `resultBytes`, later ones are left out. Those writes are still applied, and their clients get a timeout.
+ */
 export class BatchResult {
   readonly #isBatch: boolean;
-  readonly #maxBytes: number;
+  readonly #thresholds: Thresholds;
   readonly #results: Uint8Array[] = [];
   #bytes = 0;
 
-  constructor(command: Uint8Array, maxBytes: number = maxResultBytes) {
+  constructor(command: Uint8Array, thresholds: Thresholds) {
     this.#isBatch = command[0] === commandKinds.batch;
-    this.#maxBytes = maxBytes;
+    this.#thresholds = thresholds;
   }
 
   /** The size of all results so far. */
@@ -71,7 +61,9 @@ export class BatchResult {
   }
 
   add(result: Uint8Array): void {
-    this.#results.push(this.#bytes < this.#maxBytes ? result : leftOut);
+    const isKept = this.#bytes < this.#thresholds.resultBytes;
+    if (!isKept) this.#thresholds.onMode?.('a result is left out');
+    this.#results.push(isKept ? result : leftOut);
     this.#bytes += result.length;
   }
 

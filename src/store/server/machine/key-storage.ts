@@ -7,8 +7,6 @@ export interface KeyStorage {
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null;
   /** The commands read too much to be prepared together. So each write must be prepared by itself. */
   readonly isUnprepared: boolean;
-  /** The limit of a batch's results, in bytes. */
-  readonly maxResultBytes?: number | undefined;
   /** Called before each command, and before each step of a long one. */
   enter(): void;
   /** Called after each command. */

@@ -19,15 +19,10 @@ import type { KeyValue } from '../../mvcc/requests.ts';
 import { atOnce } from '../../mvcc/steps.ts';
 import { findPair } from '../../mvcc/values.ts';
 import type { Version } from '../../mvcc/versions.ts';
+import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
 /** Releases without cluster levels refuse the second form, and do not know `kept`. */
 const forms = ['mvcc1', 'mvcc2'] as const;
-
-/** A part ends after the entry that makes it longer than this. */
-const partBytes = 128 * 1024;
-
-/** How many entries are read at a time. */
-const partEntries = 1000;
 
 /** The tags of entries. `kept` holds the size of the versions, if they are stored outside the snapshot. */
 const tags = {
@@ -52,16 +47,19 @@ const marks = { isDeletion: 1, hasHidden: 2 } as const;
 export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<Uint8Array> {
   const header = headerOf(keyspace, isLevelled);
   // Leases come before their keys.
-  const leases = [...leaseParts(keyspace.leases.all())];
-  const { versions, bytes } = keyspace;
+  const { versions, bytes, thresholds } = keyspace;
+  const leases = [...leaseParts(keyspace.leases.all(), thresholds)];
   if (isLevelled && versions.leasedKeys !== undefined) {
     const size = new Writer();
     size.varint(tags.kept);
     // Earlier releases could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
-    const deferred = keyspace.deferred.remaining.flatMap((each) => [...deferredParts(each)]);
+    const deferred = keyspace.deferred.remaining.flatMap((each) => [
+      ...deferredParts(each, thresholds),
+    ]);
     return [header, ...leases, size.finish(), ...deferred];
   }
+  thresholds.onMode?.('a snapshot has all keys in itself');
   const live = versions.live.view();
   const old = versions.old.view();
   const changes = versions.changes.view();
@@ -70,42 +68,47 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
   return (function* parts(): Iterable<Uint8Array> {
     yield header;
     yield* leases;
-    yield* encoded(entriesOf(live), (writer, [, kv]) => {
+    yield* encoded(entriesOf(live, thresholds), thresholds, (writer, [, kv]) => {
       writer.varint(tags.live);
       writeKeyValue(writer, pairOf(kv));
     });
-    yield* encoded(entriesOf(old), (writer, [key, kv]) => {
+    yield* encoded(entriesOf(old, thresholds), thresholds, (writer, [key, kv]) => {
       writer.varint(tags.old);
       writer.byteString(key);
       writeKeyValue(writer, pairOf(kv));
     });
-    yield* encoded(entriesOf(changes), (writer, [at, { key, replaced, isDeletion, hidden }]) => {
-      writer.varint(tags.changes);
-      writer.byteString(at);
-      writer.byteString(key);
-      writer.varint(replaced);
-      writer.varint((isDeletion ? marks.isDeletion : 0) + (hidden ? marks.hasHidden : 0));
-      if (hidden !== undefined) writeKeyValue(writer, hidden);
-    });
+    yield* encoded(
+      entriesOf(changes, thresholds),
+      thresholds,
+      (writer, [at, { key, replaced, isDeletion, hidden }]) => {
+        writer.varint(tags.changes);
+        writer.byteString(at);
+        writer.byteString(key);
+        writer.varint(replaced);
+        writer.varint((isDeletion ? marks.isDeletion : 0) + (hidden ? marks.hasHidden : 0));
+        if (hidden !== undefined) writeKeyValue(writer, hidden);
+      },
+    );
   })();
 }
 
 /** The entries of leases. If the versions are stored outside the snapshot, they may also follow all its other parts. */
-export function leaseParts(leases: Iterable<Pick<Lease, 'id' | 'ttl'>>): Iterable<Uint8Array> {
-  return encoded(leases, (writer, { id, ttl }) => {
+export function leaseParts(
+  leases: Iterable<Pick<Lease, 'id' | 'ttl'>>,
+  thresholds: Thresholds = defaultThresholds,
+): Iterable<Uint8Array> {
+  return encoded(leases, thresholds, (writer, { id, ttl }) => {
     writer.varint(tags.lease);
     writer.byteString(String(id));
     writer.varint(ttl);
   });
 }
 
-function* deferredParts({
-  revision,
-  position,
-  awaitsCompaction,
-  rest,
-  rewritten,
-}: Remaining): Iterable<Uint8Array> {
+function* deferredParts(
+  { revision, position, awaitsCompaction, rest, rewritten }: Remaining,
+  thresholds: Thresholds,
+): Iterable<Uint8Array> {
+  thresholds.onMode?.('a snapshot has a deferred deletion');
   const first = new Writer();
   first.varint(tags.deferred);
   first.varint(revision);
@@ -114,7 +117,7 @@ function* deferredParts({
   first.byteString(rest.from);
   first.byteString(rest.to ?? '');
   yield first.finish();
-  yield* encoded(entriesOf(rewritten), (writer, [key]) => {
+  yield* encoded(entriesOf(rewritten, thresholds), thresholds, (writer, [key]) => {
     writer.varint(tags.rewritten);
     writer.byteString(key);
   });
@@ -130,22 +133,26 @@ function headerOf(keyspace: Keyspace, isLevelled: boolean): Uint8Array {
   return writer.finish();
 }
 
-function* entriesOf<Value>(view: View<Value>): Iterable<Entries<Value>[number]> {
+function* entriesOf<Value>(
+  view: View<Value>,
+  { stepEntries }: Thresholds,
+): Iterable<Entries<Value>[number]> {
   for (let rest: KeyRange | null = everything; rest !== null; ) {
-    const entries = view.read(rest, partEntries) as Entries<Value>;
+    const entries = view.read(rest, stepEntries) as Entries<Value>;
     yield* entries;
-    rest = restOf(rest, entries, partEntries);
+    rest = restOf(rest, entries, stepEntries);
   }
 }
 
 function* encoded<Item>(
   items: Iterable<Item>,
+  { snapshotPartBytes }: Thresholds,
   write: (writer: Writer, item: Item) => void,
 ): Iterable<Uint8Array> {
   let writer = new Writer();
   for (const item of items) {
     write(writer, item);
-    if (writer.length <= partBytes) continue;
+    if (writer.length <= snapshotPartBytes) continue;
     yield writer.finish();
     writer = new Writer();
   }

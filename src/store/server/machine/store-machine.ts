@@ -45,9 +45,6 @@ export type StoreQuery = (machine: StoreMachine) => void;
 
 const nothing = new Uint8Array(0);
 
-/** A batch is applied without a pause until its results have this many bytes. */
-const shortResultBytes = 4 * 1024 * 1024;
-
 export class StoreMachine
   implements SteppingMachine<Uint8Array, StoreQuery, Uint8Array, Uint8Array>
 {
@@ -129,7 +126,7 @@ export class StoreMachine
   }
 
   apply(command: Uint8Array): Uint8Array {
-    const results = new BatchResult(command);
+    const results = new BatchResult(command, this.#keyspace.thresholds);
     for (const write of commandsIn(command)) results.add(this.#applyShort(write));
     return atOnce(results.encode());
   }
@@ -137,11 +134,12 @@ export class StoreMachine
   /** Like `apply`, but it lets other work run during a long write, and between large results. */
   #applyAll(disk: KeyStorage, batch: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const writes = commandsIn(batch);
-    const results = new BatchResult(batch, disk.maxResultBytes);
+    const { thresholds } = this.#keyspace;
+    const results = new BatchResult(batch, thresholds);
     if (disk.isUnprepared) return this.#applyRest(disk, results, null, writes);
     for (const [at, write] of writes.entries()) {
       const result = this.#applyOne(disk, write);
-      if (result instanceof Promise || results.bytes > shortResultBytes)
+      if (result instanceof Promise || results.bytes > thresholds.shortResultBytes)
         return this.#applyRest(disk, results, result, writes.slice(at + 1));
       results.add(result);
     }
@@ -155,6 +153,7 @@ export class StoreMachine
     current: Uint8Array | Promise<Uint8Array> | null,
     rest: readonly Uint8Array[],
   ): Promise<Uint8Array> {
+    if (rest.length > 0) this.#keyspace.thresholds.onMode?.('a batch is applied in steps');
     if (current !== null) results.add(await current);
     for (const write of rest) {
       await disk.pause();
@@ -184,6 +183,7 @@ export class StoreMachine
   }
 
   async #applyLong(disk: KeyStorage, command: Uint8Array): Promise<Uint8Array> {
+    this.#keyspace.thresholds.onMode?.('a command is applied in steps');
     const pause = async (): Promise<void> => {
       await disk.pause();
       disk.enter();
@@ -228,6 +228,7 @@ export class StoreMachine
   *#applyWrite(command: Uint8Array): Steps<Uint8Array> {
     const keyspace = this.#keyspace;
     keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
+    const { stepEntries } = keyspace.thresholds;
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put: {
@@ -238,12 +239,12 @@ export class StoreMachine
       case commandKinds.delete: {
         const result = yield* keyspace.deleteInSteps(deleteRangeRequest.decode(request));
         this.counts.deletions++;
-        return yield* encodeLongResult(result.revision, yield* encodeDeletion(result));
+        return yield* encodeLongResult(result.revision, yield* encodeDeletion(result, stepEntries));
       }
       case commandKinds.txn: {
         const result = yield* keyspace.transactInSteps(txnRequest.decode(request));
         this.counts.noteTransaction(result);
-        return yield* encodeLongResult(result.revision, yield* encodeTxn(result));
+        return yield* encodeLongResult(result.revision, yield* encodeTxn(result, stepEntries));
       }
       case commandKinds.compact:
       case commandKinds.ownCompact:

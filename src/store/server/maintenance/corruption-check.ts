@@ -124,7 +124,7 @@ export class CorruptionCheck {
       await wait(clock, lookMs);
     }
     try {
-      const pause = pauses(() => pace);
+      const pause = pauses(member.loop, () => pace);
       answer(
         await releasing(member.machine.keyspace.view(), (state) => hashOf(state, revision, pause)),
       );

@@ -1,7 +1,6 @@
 import { crc32c } from '../../../storage/crc32c.ts';
 import { type RangeState, takeRange } from '../../mvcc/ranges.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import { pauses } from '../state/pauses.ts';
 
 /**
  * A checksum of all keys at a revision, the same on every member. It must never change: members of
@@ -10,7 +9,7 @@ import { pauses } from '../state/pauses.ts';
 export async function hashOf(
   state: RangeState,
   revision: number,
-  pause: () => Promise<void> | null = pauses(),
+  pause: () => Promise<void> | null,
 ): Promise<number> {
   let hash = 0;
   const all = takeRange(state, { from: '', to: null }, revision, {

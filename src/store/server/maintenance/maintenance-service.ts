@@ -18,6 +18,7 @@ import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
+import { pauses } from '../state/pauses.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
@@ -38,7 +39,9 @@ export function maintenanceServices(
   const { machine, replica } = member;
   /** Never 0, because JSON omits it and clients would see no hash. */
   const hashAt = async (revision: number): Promise<number> =>
-    (await releasing(machine.keyspace.view(), (state) => hashOf(state, revision))) || 1;
+    (await releasing(machine.keyspace.view(), (state) =>
+      hashOf(state, revision, pauses(member.loop)),
+    )) || 1;
   return [
     [
       '/etcdserverpb.Maintenance/Status',
@@ -53,7 +56,7 @@ export function maintenanceServices(
       unary((_, call) => {
         const reply = (): void => call.reply(emptyMessage.encode({}));
         if (machine.keyspace.isSizeExact) reply();
-        else void collectGarbage(machine).then(reply);
+        else void collectGarbage(machine, member.loop).then(reply);
       }),
     ],
     [

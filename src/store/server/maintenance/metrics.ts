@@ -7,7 +7,6 @@ import {
   exponentialBuckets,
   type ReadValue,
   type Registry,
-  registerNodejsFamilies,
   registerProcessFamilies,
 } from '../../../observe/metrics/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
@@ -54,7 +53,6 @@ export function registerStoreMetrics(
   clock: Clock,
 ): StoreMetrics {
   registerProcessFamilies(registry);
-  registerNodejsFamilies(registry);
   const raft = registerRaftMetrics(registry, { version, clock });
   // In the order of the alphabet, as in etcd, because scripts search for whole series.
   const labels = ['grpc_method', 'grpc_service', 'grpc_type'] as const;

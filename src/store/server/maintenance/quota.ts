@@ -21,20 +21,24 @@ export class Quota {
   readonly bytes: number;
   /** What has last happened to the alarm NOSPACE: a refused write has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
-  readonly #machine: Member['machine'];
+  readonly #member: Pick<Member, 'machine' | 'loop'>;
   readonly #clock: Pick<Clock, 'after'>;
   /** The calls that wait for the size. */
   readonly #waiting = new Set<() => void>();
   #isCollecting = false;
 
-  constructor(machine: Member['machine'], bytes: number, clock: Pick<Clock, 'after'>) {
-    this.#machine = machine;
+  constructor(
+    member: Pick<Member, 'machine' | 'loop'>,
+    bytes: number,
+    clock: Pick<Clock, 'after'>,
+  ) {
+    this.#member = member;
     this.bytes = bytes;
     this.#clock = clock;
   }
 
   get isExceeded(): boolean {
-    return this.#machine.keyspace.databaseBytes > this.bytes;
+    return this.#member.machine.keyspace.databaseBytes > this.bytes;
   }
 
   /** Goes on with a request that makes the database larger, unless the quota is used up. */
@@ -44,14 +48,16 @@ export class Quota {
       if (this.alarm !== null) throw apiError('noSpace');
       next(bytes);
     };
-    if (!this.isExceeded || this.#machine.keyspace.isSizeExact) return decide(request);
+    if (!this.isExceeded || this.#member.machine.keyspace.isSizeExact) return decide(request);
     const kept = Buffer.from(request);
     this.whenExact(call, () => decide(kept), kept.length);
   }
 
   /** Calls `next` when the size is exact, or the wait is over. Its errors end the call. */
   whenExact(call: UnaryCall, next: () => void, requestBytes = 0): void {
-    if (this.#machine.keyspace.isSizeExact) return next();
+    const { machine, loop } = this.#member;
+    if (machine.keyspace.isSizeExact) return next();
+    machine.keyspace.thresholds.onMode?.('a call waits for the size');
     const { account } = call;
     if (!account.requests.take(callBytes + requestBytes)) throw account.refuse();
     const goOn = (): void => {
@@ -64,7 +70,7 @@ export class Quota {
     this.#waiting.add(goOn);
     if (this.#isCollecting) return;
     this.#isCollecting = true;
-    void collectGarbage(this.#machine).then(() => {
+    void collectGarbage(machine, loop).then(() => {
       this.#isCollecting = false;
       for (const waiting of [...this.#waiting]) waiting();
     });

@@ -1,9 +1,9 @@
 /** Reports alarms, and a quota or a file system that is nearly full. */
 
-import { statfs } from 'node:fs/promises';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
+import type { Host } from '../host.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member.ts';
 import type { Quota } from './quota.ts';
@@ -14,8 +14,7 @@ export interface SpaceWatchOptions {
   readonly flags: Pick<MemberFlags, 'dataDir'>;
   readonly clock: Clock;
   readonly problems: Problems;
-  /** Only tests set it. */
-  readonly measure?: (path: string) => Promise<{ bsize: number; blocks: number; bavail: number }>;
+  readonly measure: Host['statfs'];
 }
 
 const lookMs = 1000;
@@ -69,7 +68,7 @@ function corruption({ machine: { roster } }: Member): Problem | null {
   };
 }
 
-function watchFileSystem({ flags, clock, problems, measure = statfs }: SpaceWatchOptions): void {
+function watchFileSystem({ flags, clock, problems, measure }: SpaceWatchOptions): void {
   const look = async (): Promise<void> => {
     // Not every file system tells its size.
     const found = await measure(flags.dataDir).catch(() => null);

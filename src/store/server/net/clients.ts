@@ -8,8 +8,8 @@ import type { Clock } from '../../../replica/index.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import { guaranteedBytes, Pool } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Keepalive } from '../config/connection-flags.ts';
-import type { MemoryLimits } from '../config/memory.ts';
 import type { Problems } from '../log/problems.ts';
 import { Client, type ClientSocket, type Pools } from './client.ts';
 
@@ -26,7 +26,7 @@ const unusedMs = 1000;
 const idleMs = 30_000;
 
 export interface ClientsOptions {
-  readonly memory: MemoryLimits;
+  readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
   /** Left out or null: clients get no pings. */
@@ -43,7 +43,7 @@ export class Clients {
 
   constructor(options: ClientsOptions) {
     this.#options = options;
-    const { callsBytes, requestsBytes, answersBytes } = options.memory;
+    const { callsBytes, requestsBytes, answersBytes } = options.thresholds;
     this.#pools = {
       calls: new Pool(callsBytes),
       requests: new Pool(requestsBytes),
@@ -65,8 +65,8 @@ export class Clients {
   }
 
   get #maxConnections(): number {
-    const { descriptors, memory } = this.#options;
-    return Math.min(descriptors(), Math.floor(memory.connectionsBytes / connectionBytes));
+    const { descriptors, thresholds } = this.#options;
+    return Math.min(descriptors(), Math.floor(thresholds.connectionsBytes / connectionBytes));
   }
 
   #forget(client: Client): void {
@@ -150,9 +150,9 @@ export class Clients {
 
   /** Stalled clients may keep a quarter of the memory for requests and answers. Those with the most go first. */
   #closeStalled(nowMs: number): void {
-    const { memory, problems } = this.#options;
+    const { thresholds, problems } = this.#options;
     const stalled = [...this.#open].filter(({ progressMs }) => nowMs - progressMs >= stalledMs);
-    const allowedBytes = Math.min(memory.requestsBytes, memory.answersBytes) / 4;
+    const allowedBytes = Math.min(thresholds.requestsBytes, thresholds.answersBytes) / 4;
     let bytes = stalled.reduce((sum, { blockedBytes }) => sum + blockedBytes, 0);
     for (const client of stalled.sort((a, b) => b.blockedBytes - a.blockedBytes)) {
       if (bytes <= allowedBytes) return;

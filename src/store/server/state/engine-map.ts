@@ -7,6 +7,7 @@ import type {
   KeyRange as StoredRange,
   View as StoredView,
 } from '../../../lsm/index.ts';
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import {
   type Change,
   type Entries,
@@ -15,19 +16,18 @@ import {
   type KeyRange,
   type OrderedMap,
   restOf,
-  stepBytes,
   type View,
 } from '../../mvcc/ordered-map.ts';
 import type { Version } from '../../mvcc/versions.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { KeyCounts } from './key-counts.ts';
 import { pauses } from './pauses.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 
-/** How many entries `parts` reads at a time. */
-const partEntries = 1000;
-
 /** The engine, as its maps use it. */
 export interface SharedEngine {
+  readonly thresholds: Thresholds;
+  readonly loop: EventLoop;
   /** The prefetched entries. Only these can be read synchronously. */
   readonly loaded: Loaded;
   write(changes: readonly StoredChange[]): void;
@@ -124,15 +124,16 @@ export class EngineMap<Value> implements OrderedMap<Value> {
     return value instanceof Promise ? value.then(found) : found(value);
   }
 
-  /** All entries, `partEntries` at a time. */
+  /** All entries, some at a time. */
   async *parts(): AsyncIterable<Entries<Value>> {
     const view = this.view();
-    const pause = pauses();
+    const { stepEntries, stepBytes } = this.#engine.thresholds;
+    const pause = pauses(this.#engine.loop);
     try {
       for (let rest: KeyRange | null = everything; rest !== null; await pause()) {
-        const entries: Entries<Value> = await view.read(rest, partEntries, false, stepBytes);
+        const entries: Entries<Value> = await view.read(rest, stepEntries, false, stepBytes);
         yield entries;
-        rest = restOf(rest, entries, partEntries);
+        rest = restOf(rest, entries, stepEntries);
       }
     } finally {
       view.release?.();
@@ -156,7 +157,7 @@ export class CountedMap extends EngineMap<Version> {
   constructor(keys: EngineMap<true>, ...map: ConstructorParameters<typeof EngineMap<Version>>) {
     super(...map);
     this.#keys = keys;
-    this.counts = new KeyCounts(() => keys.view());
+    this.counts = new KeyCounts(() => keys.view(), map[0].thresholds, map[0].loop);
   }
 
   override write(changes: readonly Change<Version>[]): void {

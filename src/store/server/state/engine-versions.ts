@@ -1,6 +1,7 @@
 /** The versions of keys in a storage engine, with an index of the keys that have a lease. */
 
 import type { Change, Engine, Loaded, View } from '../../../lsm/index.ts';
+import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import type { Needs } from '../../mvcc/ordered-map.ts';
 import { UseCount } from '../../mvcc/use-count.ts';
 import { isPair } from '../../mvcc/values.ts';
@@ -12,6 +13,7 @@ import {
   type Versions,
   valueKey,
 } from '../../mvcc/versions.ts';
+import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { CountedMap, EngineMap, type SharedEngine } from './engine-map.ts';
 import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
 import {
@@ -33,12 +35,14 @@ interface SharedView {
 export class EngineVersions implements Versions, SharedEngine {
   /** The keys of `live`. */
   readonly keys: EngineMap<true> = new EngineMap(this, 'k', keyFormat);
-  readonly live: CountedMap = new CountedMap(this.keys, this, 'l', newestFormat);
+  readonly live: CountedMap;
   readonly old: EngineMap<Version> = new EngineMap(this, 'o', oldFormat);
   readonly changes: EngineMap<ChangeRecord> = new EngineMap(this, 'c', changeFormat);
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
   /** Its prefix is the last one. So new values lie behind all other keys, and the engine need not merge them. */
   readonly values: EngineMap<string> = new EngineMap(this, 'v', valueFormat);
+  readonly thresholds: Thresholds;
+  readonly loop: EventLoop;
   readonly #engine: Engine;
   #loaded: Loaded | null = null;
   /** A view of the current contents, shared by readers until the next write. */
@@ -47,8 +51,15 @@ export class EngineVersions implements Versions, SharedEngine {
   #last: View | null = null;
   #leasedKeys: LeasedKey[] = [];
 
-  constructor(engine: Engine) {
+  constructor(
+    engine: Engine,
+    thresholds: Thresholds = defaultThresholds,
+    loop: EventLoop = realLoop,
+  ) {
     this.#engine = engine;
+    this.thresholds = thresholds;
+    this.loop = loop;
+    this.live = new CountedMap(this.keys, this, 'l', newestFormat);
   }
 
   /** Loads the leased keys, which a keyspace needs before it can use these versions. */
@@ -84,7 +95,7 @@ export class EngineVersions implements Versions, SharedEngine {
     const shared = { view, uses: new UseCount(() => view.release()) };
     const release = shared.uses.add();
     this.#shared = shared;
-    setImmediate(() => {
+    this.loop.nextTurn(() => {
       if (this.#shared === shared) this.#shared = null;
       release();
     });

@@ -1,5 +1,6 @@
 /** Deletes compacted versions in the background, a few at a time. */
 
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
@@ -15,8 +16,6 @@ const failures = new WeakMap<StoreMachine, unknown>();
 /** How soon a pass that has failed is tried again, in milliseconds. */
 const retryMs = 10_000;
 
-const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
 /**
  * Collects after each compaction. The error of a pass is thrown in an action of the clock, which then tries again.
  *
@@ -25,10 +24,11 @@ const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 export function keepCollecting(
   machine: StoreMachine,
   clock: Pick<Clock, 'every'>,
+  loop: EventLoop,
   reclaim?: () => Promise<void>,
 ): void {
   machine.onGarbage = () => {
-    collectGarbage(machine)
+    collectGarbage(machine, loop)
       .then(reclaim)
       .catch((error: unknown) => failures.set(machine, error));
   };
@@ -45,16 +45,17 @@ export function keepCollecting(
 }
 
 /** Resolves when all compacted versions are deleted, or the attempt has failed. */
-export function collectGarbage(machine: StoreMachine): Promise<void> {
+export function collectGarbage(machine: StoreMachine, loop: EventLoop): Promise<void> {
   again.add(machine);
   const known = running.get(machine);
   if (known !== undefined) return known;
-  const work = collectAll(machine);
+  const work = collectAll(machine, loop);
   running.set(machine, work);
   return work;
 }
 
-async function collectAll(machine: StoreMachine): Promise<void> {
+async function collectAll(machine: StoreMachine, loop: EventLoop): Promise<void> {
+  const nextTurn = (): Promise<void> => new Promise((resolve) => loop.nextTurn(resolve));
   try {
     while (again.delete(machine)) {
       do await (machine.pause() ?? nextTurn());

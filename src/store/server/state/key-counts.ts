@@ -1,24 +1,24 @@
 /**
- * Divides the keys into parts of about 1,000, and keeps the count of each. Counting a range then only scans the parts
+ * Divides the keys into parts of `countedKeys`, and keeps the count of each. Counting a range then only scans the parts
  * at its two ends.
  *
  * At first, all keys are counted in the background. Later, parts that have grown are divided.
  * Changes that arrive while a part is being counted are recorded, and added afterwards.
  */
 
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { type Entries, isIn, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { pauses } from './pauses.ts';
-
-/** The number of keys in a new part, and the number above which a part is divided. */
-const partKeys = 1000;
-const mostKeys = 4000;
 
 /** A key that was added (1) or deleted (-1). */
 type CountChange = readonly [key: string, change: number];
 
 export class KeyCounts {
   readonly #keys: () => View<unknown>;
+  readonly #thresholds: Thresholds;
+  readonly #loop: EventLoop;
   /** Maps the first key of each part to the number of keys in that part. */
   readonly #parts = new MemoryMap<number>();
   #state: 'new' | 'begun' | 'complete' = 'new';
@@ -26,7 +26,9 @@ export class KeyCounts {
   #since: CountChange[] | null = null;
 
   /** @param keys returns the present keys */
-  constructor(keys: () => View<unknown>) {
+  constructor(keys: () => View<unknown>, thresholds: Thresholds, loop: EventLoop) {
+    this.#thresholds = thresholds;
+    this.#loop = loop;
     this.#keys = keys;
   }
 
@@ -48,7 +50,9 @@ export class KeyCounts {
       if (count >= most) [largest, most] = [from, count];
     }
     if (this.#state !== 'complete' || this.#since !== null) return;
-    if ((this.#parts.get(largest) ?? 0) > mostKeys) void this.#divide(largest);
+    if ((this.#parts.get(largest) ?? 0) <= 4 * this.#thresholds.countedKeys) return;
+    this.#thresholds.onMode?.('a part of the counts is divided');
+    void this.#divide(largest);
   }
 
   #add(key: string, change: number): readonly [from: string, count: number] {
@@ -67,15 +71,21 @@ export class KeyCounts {
     this.#since = since;
     const [next] = this.#parts.read({ from: `${from}\0`, to: null }, 1);
     const end = next?.[0] ?? null;
-    const found: [string, number][] = [];
-    const pause = pauses();
+    const { countedKeys, stepBytes } = this.#thresholds;
+    let part: [from: string, count: number] = [from, 0];
+    const found = [part];
+    const pause = pauses(this.#loop);
     const keys = this.#keys();
     try {
       for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
-        const entries: Entries<unknown> = await keys.read(rest, partKeys);
+        const entries: Entries<unknown> = await keys.read(rest, countedKeys, false, stepBytes);
         // An empty part behind the last key could begin where the next part does, and replace its count.
-        if (entries.length > 0 || found.length === 0) found.push([rest.from, entries.length]);
-        rest = restOf(rest, entries, partKeys);
+        if (part[1] >= countedKeys && entries.length > 0) {
+          part = [rest.from, 0];
+          found.push(part);
+        }
+        part[1] += entries.length;
+        rest = restOf(rest, entries, countedKeys);
         await pause();
       }
     } catch {

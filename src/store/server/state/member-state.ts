@@ -7,11 +7,13 @@
  * limit, it moves to the engine while the member runs. It returns when compactions have made it small again.
  */
 
-import { type Disk, EngineFault, type EngineOptions, MachineEngine } from '../../../lsm/index.ts';
+import { type Disk, EngineFault, MachineEngine } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
+import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import { singleKeysOf } from '../../mvcc/needs.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
+import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { commandsIn } from '../machine/batch.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
@@ -22,12 +24,6 @@ import { outlineOf } from './outline.ts';
 import { type Pace, pauses } from './pauses.ts';
 import { Prefetch } from './prefetch.ts';
 import { storedChanges } from './stored-changes.ts';
-
-/** Changes up to this size can be written to the engine without a pause. */
-const fewBytes = 128 * 1024;
-
-/** At the end of a move to the engine, commands wait while the last changes are written, up to this size. */
-const lastBytes = 1024 * 1024;
 
 /** Changes on their way from memory to the engine. */
 interface Writing {
@@ -55,26 +51,20 @@ const restingPurgeMs = 5000;
 /** The pace when writes wait for the background work, or soon will. */
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 
-export interface StateOptions extends EngineOptions {
-  /** A keyspace up to this size stays in memory, in bytes. */
-  readonly memoryBytes: number;
+/** Thresholds that are left out have their defaults. */
+export interface StateOptions extends Partial<Thresholds> {
   /** Called when the keyspace has moved between memory and the disk. */
   readonly onMoved?: (isOnDisk: boolean) => void;
-  /** A command that deletes or reads more keys than this is applied in steps. */
-  readonly shortKeys?: number;
-  /** See `KeyStorage`. */
-  readonly maxResultBytes?: number;
+  readonly loop?: EventLoop;
 }
 
 export class MemberState implements KeyStorage, MachineFiles {
   readonly #files: MachineEngine;
-  readonly #maxBytes: number;
+  readonly #thresholds: Thresholds;
+  readonly #loop: EventLoop;
   readonly #onMoved: StateOptions['onMoved'];
-  /** Less garbage than this is not worth a purge, in bytes. */
-  readonly #leastGarbageBytes: number;
   readonly #prefetch: Prefetch;
   readonly files: this = this;
-  readonly maxResultBytes: number | undefined;
   #machine: StoreMachine | null = null;
   /** The versions in the engine; null before it is open. */
   #versions: EngineVersions | null = null;
@@ -96,22 +86,22 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
   #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
 
-  constructor(
-    disk: Disk,
-    { memoryBytes, onMoved, shortKeys, maxResultBytes, ...options }: StateOptions,
-  ) {
-    const pause = pauses(() => this.#pace);
-    this.#files = new MachineEngine(disk, { pause: async () => void (await pause()), ...options });
+  constructor(disk: Disk, { onMoved, loop = realLoop, ...given }: StateOptions) {
+    const thresholds = { ...defaultThresholds, ...given };
+    const { memtableBytes, tableBytes, cacheBytes } = thresholds;
+    const rest = pauses(loop, () => this.#pace);
+    const pause = async (): Promise<void> => void (await rest());
+    this.#files = new MachineEngine(disk, { memtableBytes, tableBytes, cacheBytes, pause });
+    this.#thresholds = thresholds;
+    this.#loop = loop;
     this.#onMoved = onMoved;
-    this.#leastGarbageBytes = options.memtableBytes ?? 0;
-    this.#prefetch = new Prefetch(shortKeys, options.cacheBytes);
-    this.maxResultBytes = maxResultBytes;
-    this.#maxBytes = memoryBytes;
-    this.#memoryBytes = memoryBytes;
+    this.#prefetch = new Prefetch(thresholds, loop);
+    this.#memoryBytes = thresholds.keysBytes;
   }
 
   createMachine(): StoreMachine {
-    const createKeyspace = (): Keyspace => new Keyspace(this.#memory ?? this.#opened);
+    const createKeyspace = (): Keyspace =>
+      new Keyspace(this.#memory ?? this.#opened, this.#thresholds);
     this.#machine = new StoreMachine(createKeyspace, this);
     return this.#machine;
   }
@@ -144,7 +134,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       this.#held !== null ||
       (this.#versions !== null && this.#files.engine.isLagging);
     if (isUrgent) return whileOthersWait;
-    const nowMs = performance.now();
+    const nowMs = this.#loop.now();
     const isQuiet = nowMs - this.#lastCommandMs >= quietMs;
     return isQuiet || nowMs - this.#purgingSinceMs > restingPurgeMs ? withoutRests : inBackground;
   }
@@ -171,14 +161,16 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#copy = null;
     const snapshot = await this.#files.open(manifest);
     const { engine } = this.#files;
-    const versions = new EngineVersions(engine);
+    const versions = new EngineVersions(engine, this.#thresholds, this.#loop);
     this.#versions = versions;
     this.#writing = null;
     // On the first call, reuse the empty versions with which the machine was created.
     const memory = isFirst && this.#memory !== null ? this.#memory : new MemoryVersions();
     const expectedBytes = engine.diskBytes + entryBytes * snapshot.entries;
-    const isSmall =
-      expectedBytes <= this.#maxBytes && (await memory.fill(versions, this.#maxBytes));
+    const { keysBytes, onMode } = this.#thresholds;
+    const isSmall = expectedBytes <= keysBytes && (await memory.fill(versions, keysBytes));
+    if (snapshot.entries > 0)
+      onMode?.(isSmall ? 'a state opens in memory' : 'a state opens on the disk');
     this.#memory = isSmall ? memory : null;
     if (!isSmall) {
       await versions.begin();
@@ -224,7 +216,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     } finally {
       if (this.#writing?.done === done) this.#writing = null;
       // Deferred, so that `#move` handles a failure before the waiting commands go on.
-      setImmediate(() => this.#release());
+      this.#loop.nextTurn(() => this.#release());
     }
   }
 
@@ -243,6 +235,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const { engine } = this.#files;
     const room = engine.room();
     if (room === null) return null;
+    this.#thresholds.onMode?.('commands wait for the engine');
     this.#isLate = true;
     // Tables are written in the background, so the disk may work again by now.
     const retry = async (error: unknown): Promise<void> => {
@@ -260,7 +253,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
-    this.#lastCommandMs = performance.now();
+    this.#lastCommandMs = this.#loop.now();
     if (this.#copy?.isFilled) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
       if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
@@ -295,8 +288,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     const changed = memory.changedBytes - throttledAt[0] + coming;
     const excess = keyspace.bytes / this.#memoryBytes;
     const untilBytes =
-      bytes > lastBytes ? throttledAt[1] + 2 * changed * excess ** 2 : Number.POSITIVE_INFINITY;
+      bytes > this.#thresholds.moveEndBytes
+        ? throttledAt[1] + 2 * changed * excess ** 2
+        : Number.POSITIVE_INFINITY;
     if (this.#copiedBytes >= untilBytes) return null;
+    this.#thresholds.onMode?.('the move to the disk slows commands down');
     return new Promise<void>((goOn) => {
       this.#held = { untilBytes, goOn };
     }).then(() => this.prepare(keyspace, commands) ?? undefined);
@@ -315,7 +311,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const refuse = (): void => {
       this.#memoryBytes = 1.1 * keyspace.bytes;
     };
-    if (memory.unwrittenBytes > fewBytes || this.#hasFailed) {
+    if (memory.unwrittenBytes > this.#thresholds.moveAtOnceBytes || this.#hasFailed) {
       this.#write(memory, async () => {}).catch(refuse);
       return false;
     }
@@ -329,26 +325,29 @@ export class MemberState implements KeyStorage, MachineFiles {
     keyspace.moveTo(versions);
     versions.live.counts.begin();
     this.#memory = null;
+    this.#thresholds.onMode?.('keys move to the disk');
     this.#onMoved?.(true);
     return true;
   }
 
   /**
    * Removes collected versions from the tables. That writes the others again, so it waits until the garbage has a
-   * quarter of their size.
+   * quarter of their size, and that of a memtable.
    *
    * @returns whether it has done so. The space is then back with the next snapshot
    */
   async reclaim(keyspace: Keyspace): Promise<boolean> {
     const { collectedBytes, bytes } = keyspace;
-    if (collectedBytes < Math.max(this.#leastGarbageBytes, bytes / 4)) return false;
+    if (collectedBytes < Math.max(this.#thresholds.memtableBytes, bytes / 4)) return false;
     if (!this.#has(keyspace)) return false;
     keyspace.collectedBytes = 0;
-    this.#purgingSinceMs = Math.min(this.#purgingSinceMs, performance.now());
+    this.#purgingSinceMs = Math.min(this.#purgingSinceMs, this.#loop.now());
     try {
       if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
       await this.#files.engine.purge();
-      if (keyspace.isOnDisk && keyspace.bytes < this.#maxBytes / 4) await this.#copyBack(keyspace);
+      this.#thresholds.onMode?.('tables are purged');
+      if (keyspace.isOnDisk && keyspace.bytes < this.#thresholds.keysBytes / 4)
+        await this.#copyBack(keyspace);
     } catch (error) {
       keyspace.collectedBytes += collectedBytes;
       if (this.#has(keyspace)) throw error;
@@ -367,7 +366,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     if (this.#copy !== null || !this.#has(keyspace)) return;
     const copy = new MemoryCopy(this.#opened);
     this.#copy = copy;
-    await copy.fill(this.#maxBytes / 2).finally(() => {
+    await copy.fill(this.#thresholds.keysBytes / 2).finally(() => {
       if (copy.isFilled) return;
       copy.cancel();
       if (this.#copy === copy) this.#copy = null;
@@ -381,9 +380,10 @@ export class MemberState implements KeyStorage, MachineFiles {
     if (!keyspace.deferred.isEmpty) return copy.cancel();
     this.#memory = copy.finish();
     // The present ones have counted their keys, and would not see the writes from memory.
-    this.#versions = new EngineVersions(this.#files.engine);
+    this.#versions = new EngineVersions(this.#files.engine, this.#thresholds, this.#loop);
     this.#prefetch.release();
     keyspace.moveTo(this.#memory);
+    this.#thresholds.onMode?.('keys move back to memory');
     this.#onMoved?.(false);
   }
 

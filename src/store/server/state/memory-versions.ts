@@ -1,7 +1,7 @@
 /** The versions of a small keyspace's keys: all in memory, and written to the engine for snapshots. */
 
 import { MemoryMap } from '../../mvcc/memory-map.ts';
-import { everything } from '../../mvcc/ordered-map.ts';
+import { type Entries, everything, type KeyRange } from '../../mvcc/ordered-map.ts';
 import type { Tree } from '../../mvcc/tree.ts';
 import { changesBetween } from '../../mvcc/tree-changes.ts';
 import { bytesOf, type ChangeRecord, type Version, type Versions } from '../../mvcc/versions.ts';
@@ -131,6 +131,36 @@ export class TrackedMap<Value> extends MemoryMap<Value> {
   constructor(sizeOf: (value: Value) => number) {
     super();
     this.#sizeOf = sizeOf;
+  }
+
+  override read(
+    range: KeyRange,
+    limit: number,
+    isReverse?: boolean,
+    maxBytes?: number,
+  ): Entries<Value> {
+    return this.#within(super.read(range, limit, isReverse), maxBytes);
+  }
+
+  override view(): ReturnType<MemoryMap<Value>['view']> {
+    const { get, read, count } = super.view();
+    return {
+      get,
+      count,
+      read: (range, limit, isReverse, maxBytes?: number) =>
+        this.#within(read(range, limit, isReverse), maxBytes),
+    };
+  }
+
+  /** Reading costs no memory here, but the reader goes on to hash or encode all that it gets. */
+  #within(entries: Entries<Value>, maxBytes: number | undefined): Entries<Value> {
+    if (maxBytes === undefined) return entries;
+    let leftBytes = maxBytes;
+    const last = entries.findIndex(([key, value]) => {
+      leftBytes -= key.length + this.#sizeOf(value);
+      return leftBytes <= 0;
+    });
+    return last < 0 ? entries : Object.assign(entries.slice(0, last + 1), { isCut: true });
   }
 
   override set(key: string, value: Value): void {

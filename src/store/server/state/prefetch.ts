@@ -4,17 +4,18 @@
  */
 
 import { LoadTooLarge } from '../../../lsm/index.ts';
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandsIn } from '../machine/batch.ts';
 import { countKeys } from './long-commands.ts';
 import { type Outline, outlineOf } from './outline.ts';
 import { pauses } from './pauses.ts';
 
 export class Prefetch {
-  readonly #shortKeys: number;
-  readonly #maxBytes: number;
+  readonly #thresholds: Thresholds;
   /** See `KeyStorage`. */
   isUnprepared = false;
   #loaded: LoadedVersions | null = null;
@@ -24,15 +25,12 @@ export class Prefetch {
   #touchedKeys = 0;
   /** How many of the prepared commands are not applied yet. */
   #waitingCommands = 0;
-  readonly pause: () => Promise<void> | null = pauses();
+  readonly pause: () => Promise<void> | null;
 
-  /**
-   * @param shortKeys short commands delete or read at most this many keys without a pause
-   * @param maxBytes and load at most this much together
-   */
-  constructor(shortKeys = 1000, maxBytes: number = Number.POSITIVE_INFINITY) {
-    this.#maxBytes = maxBytes;
-    this.#shortKeys = shortKeys;
+  /** Short commands touch at most `shortKeys` without a pause, and load at most `cacheBytes` together. */
+  constructor(thresholds: Thresholds, loop: EventLoop) {
+    this.#thresholds = thresholds;
+    this.pause = pauses(loop);
   }
 
   /** Loads the keys that the next commands of the log read. Returns null if no wait is needed. */
@@ -48,12 +46,13 @@ export class Prefetch {
       this.#long = commands.filter((_, at) => areLong[at]);
       const short = outlines.filter((_, at) => !areLong[at]);
       const long = outlines.filter((_, at) => areLong[at]);
-      const loading = this.#load(keyspace, short, long, this.#maxBytes);
+      const loading = this.#load(keyspace, short, long, this.#thresholds.cacheBytes);
       return loading?.catch((error: unknown) => loadLess(error) ?? undefined) ?? null;
     };
     /** Several writes are prepared one by one, and a single one is applied in steps. */
     const loadLess = (error: unknown): Promise<void> | null => {
       if (!(error instanceof LoadTooLarge)) throw error;
+      this.#thresholds.onMode?.('a load is too large');
       this.isUnprepared = commands.length > 1;
       if (this.isUnprepared) return null;
       this.#long = commands;
@@ -66,7 +65,7 @@ export class Prefetch {
 
   /** Adds a command's keys to `#touchedKeys`. Returns false instead if that would exceed the limit. */
   #fits(keys: number): boolean {
-    if (this.#touchedKeys + keys > this.#shortKeys) return false;
+    if (this.#touchedKeys + keys > this.#thresholds.shortKeys) return false;
     this.#touchedKeys += keys;
     return true;
   }

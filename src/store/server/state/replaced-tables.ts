@@ -4,16 +4,15 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberState } from './member-state.ts';
 
 const checkMs = 1000;
 
-/** Fewer bytes are not worth a snapshot. */
-const leastBytes = 32 * 1024 * 1024;
-
 /** Asks for a snapshot whenever the replaced tables have grown by a quarter of the others. */
 export function limitReplacedTables(
   state: Pick<MemberState, 'diskBytes' | 'replacedBytes'>,
+  thresholds: Thresholds,
   clock: Pick<Clock, 'every'>,
   renewSnapshot: () => void,
 ): void {
@@ -22,7 +21,8 @@ export function limitReplacedTables(
   clock.every(checkMs, () => {
     const { diskBytes, replacedBytes } = state;
     keptBytes = Math.min(keptBytes, replacedBytes);
-    if (replacedBytes - keptBytes < Math.max(leastBytes, diskBytes / 4)) return;
+    if (replacedBytes - keptBytes < Math.max(thresholds.replacedBytes, diskBytes / 4)) return;
+    thresholds.onMode?.('replaced tables cause a snapshot');
     keptBytes = replacedBytes;
     renewSnapshot();
   });

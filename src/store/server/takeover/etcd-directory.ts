@@ -5,6 +5,7 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { nodeDisk } from '../../../storage/index.ts';
 import { AccessControl } from '../../mvcc/access.ts';
 import { type Loading, loadBackup } from '../backup/load-backup.ts';
@@ -97,7 +98,7 @@ function opened(
     try {
       const machine = await reopened(loaded, state);
       const requests = new EtcdRequests(machine, backup);
-      const pause = pauses();
+      const pause = pauses(realLoop);
       for (const entry of log.entriesAfter(applied, "applying etcd's log")) {
         await requests.apply(entry);
         await pause();

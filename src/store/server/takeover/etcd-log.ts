@@ -6,6 +6,7 @@
  */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { realLoop } from '../../../replica/event-loop.ts';
 import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
@@ -97,7 +98,7 @@ export class EtcdLog {
   }
 
   async #scan(): Promise<void> {
-    const pause = pauses();
+    const pause = pauses(realLoop);
     let [commit, newest] = [0, this.snapshot];
     for (const { type, data, place } of this.#records(0, "checking etcd's log")) {
       if (type === recordTypes.metadata) this.owner = metadata.decode(data);

@@ -6,9 +6,7 @@
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { UseCount } from '../../mvcc/use-count.ts';
-
-/** For a reader that has stalled, the history is kept this long, in milliseconds. */
-const keptHistoryMs = 30_000;
+import type { Thresholds } from '../../tuning/thresholds.ts';
 
 type HistoryView = ReturnType<Keyspace['historyView']>;
 
@@ -23,14 +21,13 @@ interface Kept {
 
 export class KeptHistory {
   readonly #clock: Pick<Clock, 'after'>;
-  readonly #maxBytes: number;
+  readonly #thresholds: Thresholds;
   /** The oldest first. Each view reaches at least to the compacted revision of the next. */
   readonly #kept: Kept[] = [];
 
-  /** @param maxBytes the views may keep about this much of what is written after the oldest */
-  constructor(clock: Pick<Clock, 'after'>, maxBytes: number) {
+  constructor(clock: Pick<Clock, 'after'>, thresholds: Thresholds) {
     this.#clock = clock;
-    this.#maxBytes = maxBytes;
+    this.#thresholds = thresholds;
   }
 
   /** The first revision that is kept; infinite if none is. */
@@ -41,7 +38,9 @@ export class KeptHistory {
   /** Call it before a compaction. */
   keep(keyspace: Keyspace): void {
     const { writtenBytes } = keyspace.sizes;
-    this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > this.#maxBytes);
+    const { revisionBytes, keptHistoryMs } = this.#thresholds;
+    // Views keep what was written between them in memory.
+    this.#dropWhile((oldest) => writtenBytes - oldest.writtenBytes > revisionBytes);
     const view = keyspace.historyView();
     const uses = new UseCount(view.release);
     const cancelTimer = this.#clock.after(keptHistoryMs, () =>
@@ -54,6 +53,7 @@ export class KeptHistory {
   viewFrom(revision: number, keyspace: Keyspace): HistoryView {
     const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
     if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.historyView();
+    this.#thresholds.onMode?.('history is kept for a watch');
     return { ...kept.view, release: kept.uses.add() };
   }
 

@@ -7,6 +7,7 @@
  */
 
 import { messageOf } from '../../../common/message-of.ts';
+import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import {
   allEvents,
@@ -23,6 +24,7 @@ import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
 import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../state/pauses.ts';
 import { KeptHistory } from './kept-history.ts';
@@ -50,35 +52,13 @@ export interface WatchHubOptions {
   readonly keyspace: () => Keyspace;
   readonly clock: Pick<Clock, 'after' | 'defer'>;
   readonly log: Log;
-  /** The most memory for the events of one step, in bytes. Default: no limit. */
-  readonly maxBytes?: number;
-  /** Called when a watch ends, because its events of one revision exceed that. */
+  readonly loop: EventLoop;
+  /** Called when a watch ends, because its events of one revision exceed `revisionBytes`. */
   readonly onTooLarge?: (watch: Watch, revision: number) => void;
 }
 
 /** When to try again to send to slow readers, in milliseconds. */
 const slowReaderMs = 50;
-
-/** With more new revisions than this at once, live watches fall behind and catch up in steps. */
-const maxLiveRevisions = 1000;
-
-/** The same limit for changes, because one revision may have millions. */
-const maxLiveChanges = 10_000;
-
-/** The same limit for the bytes of events that are read from the disk. */
-const maxLiveBytes = 4 * 1024 * 1024;
-
-/** How many events are compared with the watches at once. */
-const stepEvents = 1000;
-
-/**
- * How many watches that are behind read the history together. When a member stops, all its watches move to the others
- * at once, and most have missed little.
- */
-const groupSize = 10_000;
-
-/** A group stops reading at this many events, until they are delivered. */
-const groupEvents = 100_000;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
@@ -86,7 +66,7 @@ export class WatchHub {
   readonly #behind = new Set<Watch>();
   /** The size of the events for which a watch had no room. They are read again only when it has. */
   readonly #refusedBytes = new WeakMap<Watch, number>();
-  readonly #maxBytes: number;
+  readonly #thresholds: Thresholds;
   readonly #kept: KeptHistory;
   #keyspace: Keyspace;
   /** The live watches have all events up to this revision. */
@@ -100,9 +80,9 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
-    this.#maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
-    this.#kept = new KeptHistory(options.clock, this.#maxBytes);
     this.#keyspace = options.keyspace();
+    this.#thresholds = this.#keyspace.thresholds;
+    this.#kept = new KeptHistory(options.clock, this.#thresholds);
     this.#seen = this.#keyspace.revision;
   }
 
@@ -163,9 +143,10 @@ export class WatchHub {
     if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
       const view = keyspace.isOnDisk ? keyspace.historyView() : null;
       const state = view ?? keyspace.history;
-      if (isReplaced || revision - this.#seen > maxLiveRevisions || this.#isMuch(state)) {
-        for (const watch of this.#live.all()) this.#lose(watch, this.#seen + 1);
-      } else this.#tell(state, view === null ? Number.POSITIVE_INFINITY : maxLiveBytes);
+      const { liveRevisions, liveBytes } = this.#thresholds;
+      if (isReplaced || revision - this.#seen > liveRevisions || this.#isMuch(state)) {
+        this.#loseAll(this.#seen + 1);
+      } else this.#tell(state, view === null ? Number.POSITIVE_INFINITY : liveBytes);
       view?.release();
     }
     this.#seen = revision;
@@ -174,7 +155,7 @@ export class WatchHub {
   /** Whether there are too many changes to deliver in one step. */
   #isMuch({ changes }: HistoryState): boolean {
     const count = changes.count({ from: sortable(this.#seen + 1), to: null });
-    return !(count instanceof Promise) && count > maxLiveChanges;
+    return !(count instanceof Promise) && count > this.#thresholds.liveChanges;
   }
 
   #tell(state: HistoryState, maxBytes: number): void {
@@ -183,12 +164,9 @@ export class WatchHub {
       const read: History | null = this.#readAtOnce(
         state,
         from,
-        Math.min(leftBytes, this.#maxBytes),
+        Math.min(leftBytes, this.#thresholds.revisionBytes),
       );
-      if (read === null) {
-        for (const watch of this.#live.all()) this.#lose(watch, from);
-        return;
-      }
+      if (read === null) return this.#loseAll(from);
       const { revisions, next }: History = read;
       for (const { revision, events } of revisions) {
         leftBytes -= bytesOfEvents(events);
@@ -217,9 +195,10 @@ export class WatchHub {
     revision: number,
     events: readonly KeyEvent[],
   ): Steps<ReadonlyMap<Watch, KeyEvent[]>> {
+    const { stepEntries } = this.#thresholds;
     const found = new Map<Watch, KeyEvent[]>();
     for (const [at, event] of events.entries()) {
-      if (at % stepEvents === stepEvents - 1) yield;
+      if (at % stepEntries === stepEntries - 1) yield;
       index.find(event.kv.key, (watch) => {
         if (revision < watch.next || !watch.isWanted(event)) return;
         const seen = found.get(watch);
@@ -233,6 +212,11 @@ export class WatchHub {
   #send(watch: Watch, revision: number, events: readonly KeyEvent[]): void {
     this.sentEvents += events.length;
     watch.deliver(revision, events);
+  }
+
+  #loseAll(revision: number): void {
+    this.#thresholds.onMode?.('live watches fall behind');
+    for (const watch of this.#live.all()) this.#lose(watch, revision);
   }
 
   /** Moves a live watch to those that are behind. It continues at `revision`. */
@@ -250,8 +234,8 @@ export class WatchHub {
   }
 
   async #catchUp(): Promise<void> {
-    const { clock, log } = this.#options;
-    const pause = pauses();
+    const { clock, log, loop } = this.#options;
+    const pause = pauses(loop);
     await new Promise<void>((resolve) => clock.defer(resolve));
     while (this.#behind.size > 0) {
       const group = this.#readyGroup();
@@ -286,7 +270,8 @@ export class WatchHub {
     const group: Watch[] = [];
     for (const watch of this.#behind) {
       if (!watch.isFull(this.#refusedBytes.get(watch) ?? 0)) group.push(watch);
-      if (group.length === groupSize) break;
+      else this.#thresholds.onMode?.('a watch waits for its reader');
+      if (group.length === this.#thresholds.groupWatches) break;
     }
     for (const watch of group) {
       this.#behind.delete(watch);
@@ -332,6 +317,7 @@ export class WatchHub {
     this.advance();
     for (const [first, group] of alike) {
       if (postponed.has(first)) continue;
+      if (group.length > 1) this.#thresholds.onMode?.('watches catch up as one');
       const events = news.get(first);
       const bytes = bytesOfEvents(events ?? []);
       for (const watch of group) {
@@ -366,6 +352,7 @@ export class WatchHub {
     }
     for (const watch of groups.flat()) {
       if (!this.#behind.delete(watch)) continue;
+      this.#thresholds.onMode?.('a revision is too large for a watch');
       this.#options.onTooLarge?.(watch, revision);
       watch.compacted(revision + 1);
     }
@@ -375,13 +362,13 @@ export class WatchHub {
   /** The next events for these watches, and the revision at which to continue. */
   *#newsFor(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<News> {
     const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
-    const interest = { wants, maxBytes: this.#maxBytes };
+    const interest = { wants, maxBytes: this.#thresholds.revisionBytes };
     const { revisions, next: rest } = yield* readHistory(state, from, interest);
     const news = new Map<Watch, KeyEvent[]>();
     let next = rest;
     let found = 0;
     for (const { revision, events } of revisions) {
-      if (found >= groupEvents) {
+      if (found >= this.#thresholds.groupEvents) {
         next = revision;
         break;
       }
@@ -396,10 +383,11 @@ export class WatchHub {
     const postponed = new Set<Watch>();
     let bytes = 0;
     for (const [watch, events] of news) {
-      if (bytes > this.#maxBytes / 4) postponed.add(watch);
+      if (bytes > this.#thresholds.revisionBytes / 4) postponed.add(watch);
       else if (watch.prepare) yield* watch.prepare(events);
       bytes += bytesOfEvents(events);
     }
+    if (postponed.size > 0) this.#thresholds.onMode?.('a group of watches is postponed');
     return { news, postponed, next };
   }
 }

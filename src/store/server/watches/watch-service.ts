@@ -32,9 +32,6 @@ export interface WatchServiceOptions {
   readonly progressIntervalMs: number;
 }
 
-/** A reader with more unread bytes than this gets no more events until it has caught up. */
-const maxUnreadBytes = 1024 * 1024;
-
 /** The memory of a watch besides its keys, in bytes. */
 const watchBytes = 200;
 
@@ -182,7 +179,14 @@ class WatchStream implements MessageReceiver {
     const { waitingBytes, account } = this.#call;
     // The events of one revision must be sent together, even if they are more than the pool ever has free.
     const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
-    return waitingBytes > maxUnreadBytes || !account.answers.hasRoom(neededBytes);
+    return (
+      waitingBytes > this.#member.thresholds.unreadBytes || !account.answers.hasRoom(neededBytes)
+    );
+  }
+
+  /** This many events are joined into one part of a message. */
+  get joinedEvents(): number {
+    return this.#member.thresholds.stepEntries;
   }
 
   get maxFragmentBytes(): number {
@@ -201,9 +205,6 @@ class WatchStream implements MessageReceiver {
 
 /** The encoded events of a message. */
 type Encoded = readonly Uint8Array[];
-
-/** This many events are joined into one part of a message. */
-const joinedEvents = 1000;
 
 /** Lists of events that are encoded already. Only watches that are alike share a list. */
 const prepared = new WeakMap<readonly KeyEvent[], readonly Encoded[]>();
@@ -257,7 +258,8 @@ class StreamWatch implements Watch {
   }
 
   *prepare(events: readonly KeyEvent[]): Steps<void> {
-    if (events.length > joinedEvents) prepared.set(events, yield* this.#encode(events));
+    if (events.length > this.#stream.joinedEvents)
+      prepared.set(events, yield* this.#encode(events));
   }
 
   deliver(revision: number, events: readonly KeyEvent[]): void {
@@ -294,7 +296,7 @@ class StreamWatch implements Watch {
       }
       bytes += encoded.length;
       message.push(encoded);
-      if (message.length - single < joinedEvents) continue;
+      if (message.length - single < this.#stream.joinedEvents) continue;
       message.push(Buffer.concat(message.splice(single)));
       single = message.length;
       yield;

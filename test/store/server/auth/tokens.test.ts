@@ -1,16 +1,17 @@
 /** How long a member accepts a simple token. */
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
-import { maxTokens, Tokens } from '../../../../src/store/server/auth/tokens.ts';
+import { maxTokens, newSecret, Tokens } from '../../../../src/store/server/auth/tokens.ts';
 
 test('a token ends when it has not been used for its time to live', async () => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000);
-  const used = tokens.addLocal({ user: 'anna', since: 1 }, 1);
-  const unused = tokens.addLocal({ user: 'ben', since: 1 }, 1);
+  const used = tokens.addLocal({ user: 'anna', since: 1 }, 1, newSecret(randomBytes));
+  const unused = tokens.addLocal({ user: 'ben', since: 1 }, 1, newSecret(randomBytes));
   await clock.advance(999);
   assert.equal(tokens.find(used)?.user, 'anna');
   await clock.advance(999);
@@ -26,7 +27,11 @@ test('a token is freed when it ends, also if nobody logs in any more', async () 
   const access = new AccessControl();
   for (const user of ['anna', 'ben', 'carl']) {
     access.addUser(user, 'password');
-    tokens.addLocal({ user, since: access.user(user).since }, access.revision);
+    tokens.addLocal(
+      { user, since: access.user(user).since },
+      access.revision,
+      newSecret(randomBytes),
+    );
   }
   const left = (): number => {
     tokens.deleteEnded(access);
@@ -44,7 +49,7 @@ test('a token is freed when it ends, also if nobody logs in any more', async () 
 test('with too many tokens, those that were unused for longest end', () => {
   const tokens = new Tokens(new VirtualClock(), 1000);
   const [used = '', unused = ''] = ['anna', 'ben'].map((user) =>
-    tokens.addLocal({ user, since: 1 }, 1),
+    tokens.addLocal({ user, since: 1 }, 1, newSecret(randomBytes)),
   );
   tokens.find(used);
   for (let at = 1; at < maxTokens; at++) tokens.add({ user: 'carl', since: 1, digest: `${at}` }, 1);

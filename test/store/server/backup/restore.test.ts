@@ -6,7 +6,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { realClock } from '../../../../src/replica/index.ts';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { FileStore, nodeDisk } from '../../../../src/storage/index.ts';
 import type { KeyValue } from '../../../../src/store/api/kv.ts';
@@ -22,6 +21,7 @@ import {
   saveBootstrap,
 } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
 import { storedFormat } from '../../../../src/store/server/machine/sessions.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { deep } from '../../../deep.ts';
@@ -41,7 +41,7 @@ function stored(name: string, backup: Uint8Array): string {
 /** Writes the directory of a member without keys. */
 function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
   return writeNewDirectory(path, (parts) => {
-    const files = new MemberState(nodeDisk(join(parts, 'state')), { memoryBytes: 0 });
+    const files = new MemberState(nodeDisk(join(parts, 'state')), { keysBytes: 0 });
     return writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
   });
 }
@@ -248,7 +248,7 @@ test('a member that joins a restored cluster knows its name after an interrupted
   };
   saveBootstrap(dataDir, bootstrap);
   const flags = parseMemberFlags(['--data-dir', dataDir, '--initial-cluster-token', 'token'], {});
-  assert.deepEqual(await findBootstrap(flags, null, realClock), bootstrap);
+  assert.deepEqual(await findBootstrap(flags, null, realHost), bootstrap);
 });
 
 test('the restore decides who the members are, and the first start where', async () => {
@@ -257,6 +257,6 @@ test('the restore decides who the members are, and the first start where', async
   await writeEmpty(path, bootstrap);
   const flags = ['--data-dir', path, '--name', 'c', '--initial-cluster-token', 'token'];
   const stated = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
-  const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realClock);
+  const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realHost);
   assert.deepEqual(found, { ...bootstrap, addresses: { c: 'c:2' } });
 });

@@ -13,7 +13,6 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
-import { maxBatchBytes } from '../../../../src/store/server/batching/write-batches.ts';
 import {
   BatchResult,
   batchOf,
@@ -30,6 +29,7 @@ import { decodeResult } from '../../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { type Answering, Member, requestTimeoutMs } from '../../../../src/store/server/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { operationOf, putOf } from '../../mvcc/requests.ts';
@@ -145,11 +145,11 @@ test('writes that arrive while a batch is under way are the next batch', async (
 
 test('a full batch leaves at once, and other writes do not wait for it', async () => {
   const { put, sizes } = setUp();
-  void put({ key: 'large', value: 'x'.repeat(maxBatchBytes) });
+  void put({ key: 'large', value: 'x'.repeat(defaultThresholds.batchBytes) });
   assert.deepEqual(await sizes(), [1]);
   void put({ key: 'small' });
   assert.deepEqual(await sizes(), [1, 1]);
-  for (const key of 'abc') void put({ key, value: 'x'.repeat(0.4 * maxBatchBytes) });
+  for (const key of 'abc') void put({ key, value: 'x'.repeat(0.4 * defaultThresholds.batchBytes) });
   assert.deepEqual(await sizes(), [1, 1, 2]);
 });
 
@@ -160,7 +160,7 @@ test('any number of writes make batches within the limit', async () => {
     const answers = Promise.all(revisions.map((revision) => put({ key: `${revision}`, value })));
     await commitAll();
     assert.deepEqual(await answers, revisions);
-    assert.ok(log.length < 40 && log.every(({ bytes }) => bytes <= maxBatchBytes));
+    assert.ok(log.length < 40 && log.every(({ bytes }) => bytes <= defaultThresholds.batchBytes));
   }
 });
 
@@ -227,8 +227,8 @@ test('a malformed result leaves the outcome of its writes unknown', async () => 
 });
 
 /** A machine whose commands are long if they touch more than four keys. */
-async function openMachine(memoryBytes: number) {
-  const state = new MemberState(new MemoryDisk(), { memoryBytes, shortKeys: 4 });
+async function openMachine(keysBytes: number) {
+  const state = new MemberState(new MemoryDisk(), { keysBytes, shortKeys: 4 });
   const machine = state.createMachine();
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]) => {
@@ -249,13 +249,13 @@ const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
 const deletionOf = (key: string): Uint8Array =>
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
 
-for (const [where, memoryBytes] of Object.entries({ 'in memory': 1e9, 'on disk': 0 })) {
+for (const [where, keysBytes] of Object.entries({ 'in memory': 1e9, 'on disk': 0 })) {
   test(`many short deletions in a batch share the limit of one step, ${where}`, async () => {
-    const { state, machine, apply } = await openMachine(memoryBytes);
+    const { state, machine, apply } = await openMachine(keysBytes);
     const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
     await apply(keys.map((key) => putCommand({ key })));
     const { isAtOnce, answers } = await apply([...'abcde'].map(deletionOf));
-    assert.deepEqual([isAtOnce, machine.keyspace.isOnDisk], [false, memoryBytes === 0]);
+    assert.deepEqual([isAtOnce, machine.keyspace.isOnDisk], [false, keysBytes === 0]);
     assert.deepEqual(
       answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
       [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
@@ -264,7 +264,7 @@ for (const [where, memoryBytes] of Object.entries({ 'in memory': 1e9, 'on disk':
   });
 
   test(`a batch with large results is applied with pauses, ${where}`, async () => {
-    const { state, apply } = await openMachine(memoryBytes);
+    const { state, apply } = await openMachine(keysBytes);
     const keys = [...'abcdefgh'];
     for (const key of keys) await apply([putCommand({ key, value: key.repeat(2 ** 20) })]);
     const { isAtOnce, answers } = await apply(keys.map((key) => putCommand({ key, prevKv: true })));
@@ -290,7 +290,10 @@ test('a batch of long writes prepares each of them at most twice', async (t) => 
 });
 
 test('results beyond the limit are left out, and the first never is', () => {
-  const results = new BatchResult(Uint8Array.of(commandKinds.batch), 3);
+  const results = new BatchResult(Uint8Array.of(commandKinds.batch), {
+    ...defaultThresholds,
+    resultBytes: 3,
+  });
   for (const text of ['long', 'a']) results.add(Buffer.from(text));
   assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
 });

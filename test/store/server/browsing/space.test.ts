@@ -10,8 +10,8 @@ import {
 } from '../../../../src/store/api/browsing.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { everything, type KeyRange } from '../../../../src/store/mvcc/ordered-map.ts';
+import { databaseBytesOf } from '../../../../src/store/mvcc/sizes.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
-import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
 import { SpaceSurvey } from '../../../../src/store/server/browsing/space-survey.ts';
 import { SpaceTally } from '../../../../src/store/server/browsing/space-tally.ts';
 import { putOf } from '../../mvcc/requests.ts';
@@ -85,7 +85,9 @@ test('each sum is that of all versions with its prefix, and the total is the siz
     }
     const sumOf = (isMeant: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
       const [live = [], old = []] = [keyspace.versions.live, keyspace.versions.old].map((map) =>
-        map.read(everything, 9999).flatMap(([, kv]) => (isMeant(kv.key) ? [bytesOf(kv)] : [])),
+        map
+          .read(everything, 9999)
+          .flatMap(([, kv]) => (isMeant(kv.key) ? [databaseBytesOf(kv)] : [])),
       );
       const sum = (all: number[]): number => all.reduce((a, b) => a + b, 0);
       return { keys: live.length, bytes: sum(live) + sum(old), historyBytes: sum(old) };
@@ -97,7 +99,7 @@ test('each sum is that of all versions with its prefix, and the total is the siz
       { from: 'b', to: null },
     ]);
 
-    assert.equal(all?.total?.bytes, keyspace.bytes);
+    assert.equal(all?.total?.bytes, keyspace.databaseBytes);
     assert.equal(all.largest.length, 25);
     for (const { name, isKey, ...sums } of all.largest) {
       assert.deepEqual(

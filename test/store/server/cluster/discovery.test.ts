@@ -12,6 +12,7 @@ import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts
 import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
 import { membersInDns, type Names } from '../../../../src/store/server/cluster/dns-discovery.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
 import { hangMs } from '../../../process.ts';
 import { Members } from '../members.ts';
 
@@ -71,7 +72,7 @@ test('a member from DNS has the node id that the others give it', async () => {
     founder: 'a:1',
     initialCluster: new Map([['a:1', ['http://a:1']]]),
   };
-  const { node, first } = await findBootstrap(flags, null, realClock);
+  const { node, first } = await findBootstrap(flags, null, realHost);
   assert.deepEqual([node, first], ['a:1', ['a:1']]);
 });
 

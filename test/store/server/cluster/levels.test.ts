@@ -10,6 +10,7 @@ import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { ownLevel } from '../../../../src/store/server/config/version.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
 import { commandKinds, neededLevels } from '../../../../src/store/server/machine/commands.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -109,7 +110,10 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   const flags = ['--name', 'b', '--data-dir', '/nowhere', '--initial-cluster-state', 'existing'];
   const more = ['--initial-cluster-token', 'x', '--initial-cluster', cluster];
   await assert.rejects(
-    findBootstrap(parseMemberFlags([...flags, ...more], {}), null, turningClock),
+    findBootstrap(parseMemberFlags([...flags, ...more], {}), null, {
+      ...realHost,
+      clock: turningClock,
+    }),
     remedy,
   );
 });

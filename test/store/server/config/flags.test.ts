@@ -104,8 +104,7 @@ test('a retention is a time, or a number of revisions', () => {
 });
 
 test('elections are quick, unless they are to wait', () => {
-  const settings = (args: string[]) =>
-    raftSettings(1000, parseMemberFlags(args, {}).electionTimes, 1e6);
+  const settings = (args: string[]) => raftSettings(parseMemberFlags(args, {}), 0);
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.deepEqual(settings([]).electionTimeoutTicks, electionTimeoutTicks);
   const slow = settings(['--heartbeat-interval=250', '--election-timeout=5000']);

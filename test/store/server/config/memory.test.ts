@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { getHeapStatistics } from 'node:v8';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
-const memoryOf = (...args: string[]) => parseMemberFlags(args, {}).memory;
+const memoryOf = (...args: string[]) => parseMemberFlags(args, {}).thresholds;
 
 test('a size may have a unit, in any letter case', () => {
   for (const text of ['268435456', '256M', '256Mi', '256MiB', '256mb', '0.25G', '256 MiB']) {

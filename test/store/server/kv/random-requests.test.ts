@@ -58,10 +58,14 @@ class Service {
     const limits = {
       maxRequestBytes: 1e6,
       maxTxnOps: 20,
-      quota: new Quota(machine, 1e9, realClock),
+      quota: new Quota(member, 1e9, realClock),
       checkLeases() {},
     };
-    const reads = new Reads(2 ** 24, realClock);
+    const reads = new Reads(
+      { ...member.thresholds, answersBytes: 2 ** 24 },
+      realClock,
+      member.loop,
+    );
     const methods = kvService(member, reads, limits);
     this.#methods = new Map([...methods, rangeStream(member, reads)]);
   }
@@ -211,7 +215,7 @@ test('users are refused what they may not do, and get the same answers to all el
 
 test('a store on disk answers every request as the API says', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) {
-    const state = new MemberState(new MemoryDisk(), { memoryBytes: 0, shortKeys: 2 });
+    const state = new MemberState(new MemoryDisk(), { keysBytes: 0, shortKeys: 2 });
     const machine = state.createMachine();
     await state.open(null);
     await new Service(machine).apply(allAreNew);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
 import type { Answering } from '../../../../src/store/server/member.ts';
 import { accountOf } from '../net/accounts.ts';
@@ -10,6 +11,7 @@ import { accountOf } from '../net/accounts.ts';
 function setUp() {
   const queries: (Answering & { readonly confirm: () => void })[] = [];
   const reads = new ReadBatches({
+    loop: realLoop,
     query: (read, call) => queries.push({ ...call, confirm: read as () => void }),
   });
   const ended: string[] = [];

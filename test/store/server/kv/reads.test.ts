@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { Reads, type Turn } from '../../../../src/store/server/kv/reads.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
@@ -12,7 +14,7 @@ const tooMany = 'etcdserver: too many requests';
 /** With two long turns. */
 function setUp() {
   const clock = new VirtualClock();
-  const reads = new Reads(8 * 2 ** 20, clock);
+  const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, realLoop);
   const clients = clientsOf();
   const events: string[] = [];
   const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>

@@ -12,6 +12,7 @@ import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
 interface Running {
   readonly keyspace: Keyspace;
@@ -46,6 +47,7 @@ class Cluster {
     if (this.#leader === node) this.#leader = null;
     const clock = new TimerScope(this.#clock);
     const leaseClock = new LeaseClock({
+      thresholds: defaultThresholds,
       clock,
       leases: () => keyspace.leases,
       hasLeader: () => this.#leader !== null,

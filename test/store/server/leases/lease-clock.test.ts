@@ -10,6 +10,7 @@ import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../retained.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
@@ -18,6 +19,7 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
   const keyspace = new Keyspace();
   const commands: number[] = [];
   const leaseClock = new LeaseClock({
+    thresholds: defaultThresholds,
     clock,
     leases: () => keyspace.leases,
     hasLeader: () => true,
@@ -228,6 +230,7 @@ test('a member that stops when it has just been elected does not try for ever to
   let attempts = 0;
   const clock = new TimerScope(virtual);
   const leaseClock = new LeaseClock({
+    thresholds: defaultThresholds,
     clock,
     leases: () => new Keyspace().leases,
     hasLeader: () => true,

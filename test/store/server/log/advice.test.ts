@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { EngineFault } from '../../../../src/lsm/index.ts';
-import { realClock } from '../../../../src/replica/index.ts';
 import { StoreRefusal } from '../../../../src/storage/index.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
 import { withAdvice } from '../../../../src/store/server/log/advice.ts';
 
 const destructive = /\b(delete|remove|empty directory|aside)\b/i;
@@ -43,7 +43,7 @@ test('a list of members that cannot be opened is not called damaged', async (t) 
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-advice-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const adviceAt = (path: string): Promise<unknown> =>
-    findBootstrap(parseMemberFlags(['--data-dir', path], {}), null, realClock).catch((error) =>
+    findBootstrap(parseMemberFlags(['--data-dir', path], {}), null, realHost).catch((error) =>
       withAdvice(error, path),
     );
   writeFileSync(join(directory, 'members.json'), '{');

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import type { HttpExchange } from '../../../../src/store/server/http/http-exchange.ts';
 import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
@@ -60,8 +61,8 @@ test('garbage collection that has failed is reported, and continues without anot
   mock.mockImplementationOnce(() => {
     throw failure('EIO');
   });
-  keepCollecting(machine, clock);
-  await collectGarbage(machine);
+  keepCollecting(machine, clock, realLoop);
+  await collectGarbage(machine, realLoop);
   await virtual.advance(10_000);
   while (mock.callCount() < 2) await setImmediate();
   assert.deepEqual(lines, ['EIO: failed']);

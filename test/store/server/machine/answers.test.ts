@@ -33,7 +33,7 @@ test('the answer to a transaction is the same in parts, if it has many pairs', (
       ...within,
       responses: [...responses, { kind: 'txn', result: within } as const],
     };
-    const parts = atOnce(encodeTxn(result));
+    const parts = atOnce(encodeTxn(result, 1000));
     return { parts: parts.length, answer: txnResponse.decode(Buffer.concat(parts)) };
   };
   const [few, many] = [decoded(pairs.slice(0, 1)), decoded(pairs)];

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { SessionMachine } from '../../../../src/machine/sessions.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import { MemoryStore } from '../../../../src/storage/memory.ts';
 import {
@@ -31,6 +32,7 @@ import {
 } from '../../../../src/store/server/machine/store-machine.ts';
 import { collectGarbage } from '../../../../src/store/server/state/garbage-collection.ts';
 import { Prefetch } from '../../../../src/store/server/state/prefetch.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { DelayedMap } from '../../mvcc/delayed-map.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
@@ -44,7 +46,10 @@ test('commands wait until the map has what they read', async () => {
       return { enter() {}, release() {} };
     },
   };
-  const machine = new StoreMachine(() => new Keyspace(versions), new Prefetch());
+  const machine = new StoreMachine(
+    () => new Keyspace(versions),
+    new Prefetch(defaultThresholds, realLoop),
+  );
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
@@ -177,7 +182,7 @@ const compactionAt = (revision: number): Uint8Array =>
 /** A machine with many versions of a key, which deletes useless ones by itself. */
 function withVersions(): StoreMachine {
   const machine = new StoreMachine();
-  machine.onGarbage = () => void collectGarbage(machine);
+  machine.onGarbage = () => void collectGarbage(machine, realLoop);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
   }
@@ -198,7 +203,7 @@ test('a compaction during the last step of another one gives its space back, too
     return hasMore;
   };
   machine.apply(compactionAt(1000));
-  await collectGarbage(machine);
+  await collectGarbage(machine, realLoop);
   assert.equal(oldVersions(machine), 0);
 });
 
@@ -206,7 +211,7 @@ test('a member goes on with a compaction that had not ended when its snapshot wa
   const machine = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
   const other = new StoreMachine();
-  other.onGarbage = () => void collectGarbage(other);
+  other.onGarbage = () => void collectGarbage(other, realLoop);
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);
   for (let turns = 0; turns < 100; turns++) await setImmediate();

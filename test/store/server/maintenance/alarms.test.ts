@@ -68,7 +68,7 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   } as unknown as Member;
   const events: unknown[] = [];
   const method = alarmMethod(member, {
-    quota: new Quota(member.machine, 1, realClock),
+    quota: new Quota(member, 1, realClock),
     compareKeys: () => events.push('compare'),
   });
   const reply = (_: unknown, body: Uint8Array) =>

@@ -22,19 +22,23 @@ test('the hash never changes: members of two versions compare theirs', async () 
   keyspace.put(putOf('a', '\xff'));
   keyspace.put(putOf('b', 'second'));
   const bytes = Buffer.from('a\x002\x002\x001\x000\0\xffb\x003\x003\x001\x000\0second', 'latin1');
-  assert.equal(await hashOf(keyspace.view(), 0), crc32c(bytes));
+  assert.equal(await hashOf(keyspace.view(), 0, () => null), crc32c(bytes));
   keyspace.put(putOf('a', 'other'));
-  assert.equal(await hashOf(keyspace.view(), 3), crc32c(bytes), 'at an earlier revision');
-  assert.notEqual(await hashOf(keyspace.view(), 0), crc32c(bytes));
-  await assert.rejects(hashOf(keyspace.view(), 9));
+  assert.equal(
+    await hashOf(keyspace.view(), 3, () => null),
+    crc32c(bytes),
+    'at an earlier revision',
+  );
+  assert.notEqual(await hashOf(keyspace.view(), 0, () => null), crc32c(bytes));
+  await assert.rejects(hashOf(keyspace.view(), 9, () => null));
 });
 
 test('a large state is read in parts that need little memory', async () => {
   const keyspace = filled();
   const state: RangeState = keyspace.view();
-  const newest = await hashOf(state, 0);
+  const newest = await hashOf(state, 0, () => null);
   keyspace.put(putOf('long 7', 'changed'));
-  assert.equal(await hashOf(keyspace.view(), state.revision), newest);
+  assert.equal(await hashOf(keyspace.view(), state.revision, () => null), newest);
   for (const revision of [0, state.revision]) {
     let most = 0;
     const all = takeRange(keyspace.view(), { from: '', to: null }, revision, {

@@ -11,7 +11,7 @@ test('the quota, alarms and a full file system are reported while they last', as
   const machine = { keyspace: { databaseBytes: 0 }, roster: new Roster() };
   const disk = { bsize: 4096, blocks: 1000, bavail: 500 };
   const member = { hasCaughtUp: true, machine } as unknown as Member;
-  const quota = new Quota(member.machine, 100, world.clock);
+  const quota = new Quota(member, 100, world.clock);
   const flags = { dataDir: 'data' };
   watchSpace({ ...world, member, quota, flags, measure: async () => disk });
   const openAt = async (bytes: number): Promise<string> => {

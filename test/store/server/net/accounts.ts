@@ -1,10 +1,10 @@
 /** Connections with limits, without a member. */
 
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
-import { memoryLimits } from '../../../../src/store/server/config/memory.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
+import { thresholdsFor } from '../../../../src/store/tuning/thresholds.ts';
 
 export class FakeSocket {
   remoteAddress = '10.0.0.9';
@@ -39,7 +39,7 @@ export function clientsOf({
   noted = [],
 }: ClientsSetup = {}): Clients {
   const problems = { note: (_: string, problem: Problem): void => void noted.push(problem) };
-  return new Clients({ memory: memoryLimits(budgetBytes), descriptors, clock, problems });
+  return new Clients({ thresholds: thresholdsFor(budgetBytes), descriptors, clock, problems });
 }
 
 export const accountOf = (clients: Clients = clientsOf()): Client =>

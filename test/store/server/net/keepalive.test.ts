@@ -14,7 +14,7 @@ const parse = (...args: string[]) => parseMemberFlags(args, {});
 
 /** Clients whose time passes when the test says so. */
 function watched(...args: string[]): { clients: Clients; pass: (ms: number) => void } {
-  const { memory, keepalive } = parse(...args);
+  const { thresholds, keepalive } = parse(...args);
   let pass = (_: number): void => {};
   const every = (lookMs: number, look: () => void) => {
     pass = (ms) => {
@@ -24,7 +24,7 @@ function watched(...args: string[]): { clients: Clients; pass: (ms: number) => v
   };
   const [clock, problems] = [{ now: () => 0, every }, { note: () => {} }];
   return {
-    clients: new Clients({ memory, keepalive, descriptors: () => 9, clock, problems }),
+    clients: new Clients({ thresholds, keepalive, descriptors: () => 9, clock, problems }),
     pass,
   };
 }

@@ -29,7 +29,7 @@ const deletion = (key: string, rangeEnd: string, prevKv = false): Uint8Array =>
 const compaction = (revision: number): Uint8Array =>
   commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
 
-const options = { memoryBytes: 0, memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
+const options = { keysBytes: 0, memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
 
 class Twins {
   readonly #disk = new MemoryDisk();
@@ -66,6 +66,7 @@ class Twins {
     const seen = async (machine: StoreMachine): Promise<object> => ({
       ...((await visible(machine)) as object),
       bytes: 0,
+      databaseBytes: 0,
     });
     assert.deepEqual(await seen(this.machine), await seen(this.reference));
   }

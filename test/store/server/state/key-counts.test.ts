@@ -4,10 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Engine } from '../../../../src/lsm/index.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { MemoryMap } from '../../../../src/store/mvcc/memory-map.ts';
 import type { KeyRange, View } from '../../../../src/store/mvcc/ordered-map.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -74,7 +76,7 @@ test('a range is counted without looking at most of its keys, also after a failu
       },
     };
   };
-  const counts = new KeyCounts(view);
+  const counts = new KeyCounts(view, defaultThresholds, realLoop);
   const all = { from: '000100', to: '049900' };
   assert.equal(await counts.view(view())(all), 49_800);
   for (let turns = 0; counted > 0 && turns < 10_000; turns++) {
@@ -88,7 +90,7 @@ test('a range is counted without looking at most of its keys, also after a failu
 
 test('a part that is divided without a remainder leaves the count of the next part alone', async () => {
   const keys = new MemoryMap<true>();
-  const counts = new KeyCounts(() => keys.view());
+  const counts = new KeyCounts(() => keys.view(), defaultThresholds, realLoop);
   const add = async (prefix: string, count: number): Promise<void> => {
     const added = Array.from({ length: count }, (_, at) => `${prefix}${1e4 + at}`);
     keys.write(added.map((key) => [key, true]));

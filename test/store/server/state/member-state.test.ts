@@ -70,14 +70,14 @@ const seen = {
   valuesApart: 0,
 };
 
-/** @param memoryBytes a larger store moves to the disk while it runs */
+/** @param keysBytes a larger store moves to the disk while it runs */
 async function open(
   disk: MemoryDisk,
   saved: Saved | null,
-  memoryBytes: number,
+  keysBytes: number,
 ): Promise<[MemberState, StoreMachine]> {
   const onMoved = (isOnDisk: boolean): void => void seen[isOnDisk ? 'moves' : 'returns']++;
-  const state = new MemberState(disk, { ...options, memoryBytes, onMoved });
+  const state = new MemberState(disk, { ...options, keysBytes, onMoved });
   const machine = state.createMachine();
   await state.open(saved?.files.manifest ?? null);
   if (saved !== null) machine.restore(saved.state);
@@ -338,10 +338,10 @@ test('commands do not wait for a large deletion, also for its keys and after a r
   await state.close();
   inMemory.apply(put('k1600'));
   const expected = { ...((await visible(inMemory)) as object), bytes: 0 };
-  for (const memoryBytes of [0, 1e9]) {
-    const [later, restored] = await open(disk.copy(), saved, memoryBytes);
+  for (const keysBytes of [0, 1e9]) {
+    const [later, restored] = await open(disk.copy(), saved, keysBytes);
     await apply(restored, [put('k1600')]);
-    assert.equal(restored.keyspace.deferred.remaining[0]?.rest.from, memoryBytes ? undefined : 'k');
+    assert.equal(restored.keyspace.deferred.remaining[0]?.rest.from, keysBytes ? undefined : 'k');
     assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
     await later.close();
   }
@@ -401,11 +401,11 @@ test('a snapshot of level 5, as its first version wrote it, opens in memory and 
   for (const command of levelFiveLog) inMemory.apply(command);
   // The first snapshot is of a release that stores no database size.
   const cases = ['snapshot', 'snapshot-with-size'].flatMap((name) =>
-    [0, 1e9].map((memoryBytes) => ({ name, memoryBytes })),
+    [0, 1e9].map((keysBytes) => ({ name, keysBytes })),
   );
-  for (const { name, memoryBytes } of cases) {
+  for (const { name, keysBytes } of cases) {
     const disk = new MemoryDisk(files);
-    const state = new MemberState(disk, { memoryBytes });
+    const state = new MemberState(disk, { keysBytes });
     const machine = state.createMachine();
     await state.open(await disk.read('snapshot-manifest'));
     machine.restore(await disk.read(name));
@@ -483,23 +483,23 @@ test('a store moves to the disk also while it gets many keys at once', async () 
 });
 
 test('commands go on while a few large values move to the disk', async () => {
-  const memoryBytes = 10_000_000;
-  const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+  const keysBytes = 10_000_000;
+  const [state, machine] = await open(new MemoryDisk(), null, keysBytes);
   await apply(machine, [allAreNew]);
   const value = 'v'.repeat(100_000);
   for (let at = 0; !machine.keyspace.isOnDisk; at++) {
-    assert.ok(machine.keyspace.bytes < 2 * memoryBytes, 'it never moves');
+    assert.ok(machine.keyspace.bytes < 2 * keysBytes, 'it never moves');
     const put = putRequest.encode(putOf(`k${at}`, value));
     await apply(machine, [commandOf(commandKinds.put, put)]);
   }
-  assert.ok(machine.keyspace.bytes > 1.1 * memoryBytes, 'they have waited for the whole move');
+  assert.ok(machine.keyspace.bytes > 1.1 * keysBytes, 'they have waited for the whole move');
   await state.close();
 });
 
-for (const memoryBytes of [0, 1e9]) {
-  const place = memoryBytes === 0 ? 'disk' : 'memory';
+for (const keysBytes of [0, 1e9]) {
+  const place = keysBytes === 0 ? 'disk' : 'memory';
   test(`many keys in ${place} are deleted in steps, and reads see all of them or none`, async () => {
-    const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+    const [state, machine] = await open(new MemoryDisk(), null, keysBytes);
     const inMemory = new StoreMachine();
     const both = async (commands: readonly Uint8Array[]): Promise<void> => {
       assert.deepEqual(await apply(machine, commands), await apply(inMemory, commands));
@@ -549,7 +549,7 @@ for (const memoryBytes of [0, 1e9]) {
   });
 
   test(`a transaction reads many keys in ${place} in steps`, async () => {
-    const [state, machine] = await open(new MemoryDisk(), null, memoryBytes);
+    const [state, machine] = await open(new MemoryDisk(), null, keysBytes);
     const inMemory = new StoreMachine();
     const both = async (commands: readonly Uint8Array[]): Promise<void> => {
       assert.deepEqual(await apply(machine, commands), await apply(inMemory, commands));
@@ -591,7 +591,7 @@ after(() => {
 });
 
 test('commands that read more than the cache holds are applied without loading it all', async () => {
-  const state = new MemberState(new MemoryDisk(), { ...options, shortKeys: 1000, memoryBytes: 0 });
+  const state = new MemberState(new MemoryDisk(), { ...options, shortKeys: 1000, keysBytes: 0 });
   const [machine, plain] = [state.createMachine(), new StoreMachine()];
   await state.open(null);
   const applyAll = async (commands: readonly Uint8Array[]): Promise<void> => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limitReplacedTables } from '../../../../src/store/server/state/replaced-tables.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
 /** The sizes of the replaced tables at which a snapshot is asked for, in MB. */
 function renewals(diskMegabytes: number, replacedMegabytes: readonly number[]): number[] {
@@ -11,7 +12,9 @@ function renewals(diskMegabytes: number, replacedMegabytes: readonly number[]): 
     check = action;
     return () => {};
   };
-  limitReplacedTables(state, { every }, () => asked.push(state.replacedBytes / 1e6));
+  limitReplacedTables(state, defaultThresholds, { every }, () =>
+    asked.push(state.replacedBytes / 1e6),
+  );
   for (const megabytes of replacedMegabytes) {
     state.replacedBytes = megabytes * 1e6;
     check();

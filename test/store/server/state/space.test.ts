@@ -19,14 +19,14 @@ function tableBytes(members: Members): number {
   return readdirSync(directory).reduce((sum, name) => sum + sizeOf(name), 0);
 }
 
-for (const [place, memoryBytes] of [
+for (const [place, keysBytes] of [
   ['on disk', 600_000],
   ['in memory', 1e8],
 ] as const) {
   test(`an idle store with its keys ${place} gives the space back after a compaction`, async () => {
     const members = await Members.start(1, [
       ...['--unsafe-no-fsync', '--snapshot-count', '50', '--memtable-bytes', '100000'],
-      ...['--keys-in-memory-bytes', `${memoryBytes}`],
+      ...['--keys-in-memory-bytes', `${keysBytes}`],
     ]);
     const [port] = members.ports;
     using store = connect({ endpoints: [`http://127.0.0.1:${port}`] });

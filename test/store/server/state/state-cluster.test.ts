@@ -17,6 +17,7 @@ import {
   nextInteger,
   type Random,
 } from '../../../../src/raft/index.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { Replica } from '../../../../src/replica/index.ts';
 import type { Disk, DiskFile } from '../../../../src/storage/disk.ts';
 import { FileStore } from '../../../../src/storage/index.ts';
@@ -122,7 +123,7 @@ class Cluster {
     const share = this.#slowShare;
     const state = new MemberState(slow(disks.state, this.#random, share), {
       ...{ memtableBytes: 3000, tableBytes: 3000, cacheBytes: 8000, shortKeys: 2 },
-      memoryBytes: this.#oneOf([0, 8000, 1e9]),
+      keysBytes: this.#oneOf([0, 8000, 1e9]),
     });
     const machine = state.createMachine();
     const reclaim = async (): Promise<void> => {
@@ -130,7 +131,7 @@ class Cluster {
     };
     // It fails when the member stops.
     machine.onGarbage = () =>
-      void collectGarbage(machine)
+      void collectGarbage(machine, realLoop)
         .then(reclaim)
         .catch(() => {});
     const member: Node = {
@@ -229,7 +230,7 @@ class Cluster {
     } while (!haveAll());
     const states = [];
     for (const { machine } of this.all) {
-      await collectGarbage(machine);
+      await collectGarbage(machine, realLoop);
       const { bytes, ...state } = (await visible(machine)) as { readonly bytes: number };
       assert.ok(bytes >= 0);
       states.push(state);

@@ -17,10 +17,10 @@ import type { SnapshotPart, Store, StoreWrite } from '../../../../src/storage/st
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { readRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import { apartBytes } from '../../../../src/store/mvcc/values.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { isDeep } from '../../../deep.ts';
 import { disksAfter } from '../../../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../../../storage/recorded-disk.ts';
@@ -33,7 +33,7 @@ const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entr
 
 /** Every eighth is large enough to be kept apart. */
 const valueAt = (index: number): string =>
-  `value ${index}`.padEnd(index % 8 === 3 ? apartBytes : 0);
+  `value ${index}`.padEnd(index % 8 === 3 ? defaultThresholds.apartBytes : 0);
 
 /** The command at an index of the log, from 1 on. */
 const commandAt = (index: number): Uint8Array =>
@@ -61,16 +61,16 @@ class Node {
   readonly #logStore: Store<Uint8Array>;
   index = 0;
 
-  private constructor(disks: Disks, memoryBytes: number) {
+  private constructor(disks: Disks, keysBytes: number) {
     const small = { memtableBytes: 1000, tableBytes: 1000, pause: () => Promise.resolve() };
-    this.#state = new MemberState(disks.state, { ...small, memoryBytes });
+    this.#state = new MemberState(disks.state, { ...small, keysBytes });
     this.machine = this.#state.createMachine();
     this.#files = new FileStore({ disk: disks.log, node: 'n1', format, segmentBytes: 2048 });
     this.#logStore = withFiles({ store: this.#files, machine: this.machine }).store;
   }
 
-  static async start(disks: Disks, memoryBytes: number): Promise<Node> {
-    const node = new Node(disks, memoryBytes);
+  static async start(disks: Disks, keysBytes: number): Promise<Node> {
+    const node = new Node(disks, keysBytes);
     const { snapshot, entries } = await load({ store: node.#logStore, machine: node.machine });
     node.index = snapshot?.index ?? 0;
     for (const entry of entries) {
@@ -155,9 +155,9 @@ interface NodePoint extends CrashPoint {
   readonly written: number;
 }
 
-async function recordPoints(memoryBytes: number): Promise<NodePoint[]> {
+async function recordPoints(keysBytes: number): Promise<NodePoint[]> {
   const points: NodePoint[] = [];
-  const leader = await Node.start(mounted({ log: createDisk(), state: createDisk() }), memoryBytes);
+  const leader = await Node.start(mounted({ log: createDisk(), state: createDisk() }), keysBytes);
   for (let at = 0; at < 60; at++) await leader.command();
   await leader.snapshot();
   let node: Node | null = null;
@@ -171,7 +171,7 @@ async function recordPoints(memoryBytes: number): Promise<NodePoint[]> {
     });
   node = await Node.start(
     { log: record('log', disks.state), state: record('state', disks.log) },
-    memoryBytes,
+    keysBytes,
   );
   for (let round = 0; round < 12; round++) {
     for (let at = 0; at < 3; at++) await node.command();
@@ -206,7 +206,7 @@ async function keysOf(machine: StoreMachine): Promise<unknown> {
   return [await run(from), await run(rangeOf('\0', '\0'))];
 }
 
-for (const [where, memoryBytes] of [
+for (const [where, keysBytes] of [
   ['in memory', 1e9],
   ['on disk', 0],
 ] as const) {
@@ -217,14 +217,14 @@ for (const [where, memoryBytes] of [
       if (index > 0) plain.apply(commandAt(index));
       expected.push(await keysOf(plain));
     }
-    const points = await recordPoints(memoryBytes);
+    const points = await recordPoints(keysBytes);
     const random = createRandom(3);
     let crashes = 0;
     for (const [at, point] of points.entries()) {
       if (!isDeep && at % 5 !== 0) continue;
       for (const { disks, what } of crashesAt(point, random)) {
         crashes++;
-        const node = await Node.start(mounted(disks), memoryBytes).catch((error) => {
+        const node = await Node.start(mounted(disks), keysBytes).catch((error) => {
           throw new Error(`a crash before "${what}"`, { cause: error });
         });
         const { index } = node;

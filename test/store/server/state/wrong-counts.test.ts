@@ -15,7 +15,7 @@ import { allAreNew } from '../all-are-new.ts';
 for (const wrongCount of [0, 1_000_000]) {
   test(`lists and deletions follow the keys, although each count is ${wrongCount}`, async (t) => {
     t.mock.method(KeyCounts.prototype, 'view', () => () => wrongCount);
-    const state = new MemberState(new MemoryDisk(), { memoryBytes: 0, shortKeys: -1 });
+    const state = new MemberState(new MemoryDisk(), { keysBytes: 0, shortKeys: -1 });
     const machine = state.createMachine();
     await state.open(null);
     const apply = async (command: Uint8Array): Promise<void> => {

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realClock } from '../../../../src/replica/index.ts';
 import { Writer } from '../../../../src/rpc/protobuf/writer.ts';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
@@ -14,6 +13,7 @@ import { barrier, checkNotInterrupted } from '../../../../src/store/server/backu
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
 import { EtcdLog } from '../../../../src/store/server/takeover/etcd-log.ts';
 import {
   directoryWith,
@@ -285,7 +285,7 @@ test('changes of members that etcd has refused do not count, nor does an old --i
   const flags = ['--data-dir', data, '--name=e'];
   assert.deepEqual((await restored(data, ...flags)).members, ['e', 'f', 'g', 'h']);
   const old = parseMemberFlags([...flags, '--initial-cluster=e=http://e:1,h=http://h:1'], {});
-  const { addresses } = await findBootstrap(old, null, realClock);
+  const { addresses } = await findBootstrap(old, null, realHost);
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
 });
 

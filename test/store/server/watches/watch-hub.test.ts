@@ -253,7 +253,7 @@ test('a watch goes on when the disk can be read again, and the log has both once
 });
 
 test('many megabytes of events on disk are delivered in steps', async () => {
-  const state = new MemberState(new MemoryDisk(), { memoryBytes: 0 });
+  const state = new MemberState(new MemoryDisk(), { keysBytes: 0 });
   const machine = state.createMachine();
   await state.open(null);
   const apply = async (commands: readonly Uint8Array[]): Promise<void> => {

@@ -1,0 +1,19 @@
+/** What long work needs of the event loop, to share it with other work. A simulation passes its own. */
+
+import { grouping } from '../common/end-of-turn.ts';
+import { type Clock, realClock } from './clock.ts';
+
+/** `now` only measures how long work has taken. */
+export interface EventLoop extends Pick<Clock, 'now' | 'after'> {
+  /** Calls `action` when the events that wait now are handled. */
+  nextTurn(action: () => void): void;
+  /** Calls `action` when all requests of this turn are read, and before the replica works. */
+  afterRequests(action: () => void): void;
+}
+
+export const realLoop: EventLoop = {
+  now: realClock.now,
+  after: realClock.after,
+  nextTurn: (action) => void setImmediate(action),
+  afterRequests: grouping.add,
+};

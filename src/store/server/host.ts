@@ -1,0 +1,48 @@
+/**
+ * What a running member takes from its machine: time, chance, files and the network to the other members. It takes
+ * nothing from elsewhere, so that a simulation can run it. Listeners, certificates, backups and the audit log stay outside.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { statfs } from 'node:fs/promises';
+import { working } from '../../common/end-of-turn.ts';
+import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
+import { type Clock, realClock } from '../../replica/index.ts';
+import { type Disk, type DiskObserver, nodeDisk } from '../../storage/index.ts';
+import { type Network, TcpNetwork, type TcpNetworkOptions } from '../../transport/index.ts';
+import { askNode } from '../../transport/tcp/ask.ts';
+import { hashPassword, isPassword } from './auth/passwords.ts';
+import { realFiles, type TextFiles } from './directory/text-files.ts';
+
+export type PeerNetwork = Network &
+  Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode' | 'renewTls'>;
+
+export interface Host {
+  /** A busy member handles the requests of all its clients, and then writes and sends once, by `defer`. */
+  readonly clock: Clock;
+  readonly loop: EventLoop;
+  readonly randomBytes: (length: number) => Buffer;
+  /** They take long, in other threads. */
+  readonly hashPassword: typeof hashPassword;
+  readonly isPassword: typeof isPassword;
+  readonly files: TextFiles;
+  /** @param neverWaits whether this thread must not even wait for a quick read or sync */
+  disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
+  /** The size of a file system, in blocks. */
+  statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number }>;
+  network(options: TcpNetworkOptions): PeerNetwork;
+  readonly ask: typeof askNode;
+}
+
+export const realHost: Host = {
+  clock: { ...realClock, defer: working.add },
+  loop: realLoop,
+  randomBytes,
+  hashPassword,
+  isPassword,
+  files: realFiles,
+  disk: (path, observer, neverWaits) => nodeDisk(path, observer, { neverWaits }),
+  statfs: (path) => statfs(path),
+  network: (options) => new TcpNetwork(options),
+  ask: askNode,
+};

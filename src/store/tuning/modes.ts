@@ -1,0 +1,58 @@
+/**
+ * The modes that thresholds lead to. The code reports each by `Thresholds.onMode`, and a test fails if the simulator
+ * never reaches one.
+ */
+
+export const modes = [
+  // The state.
+  'keys move to the disk',
+  'the move to the disk slows commands down',
+  'keys move back to memory',
+  'a state opens on the disk',
+  'a state opens in memory',
+  'commands wait for the engine',
+  'tables are purged',
+  'replaced tables cause a snapshot',
+  'a snapshot has all keys in itself',
+  'a snapshot has a deferred deletion',
+  'the size is measured',
+  'a call waits for the size',
+  'a part of the counts is divided',
+  // Writes.
+  'a value is kept apart',
+  'a transaction hides its own put',
+  'writes share a batch',
+  'a batch is full',
+  'a batch is applied in steps',
+  'a command is applied in steps',
+  'a load is too large',
+  'a result is left out',
+  'a result is too large to be sent',
+  'a write tries its ranges first',
+  // Deferred deletions.
+  'a deletion is deferred',
+  'a deletion finds no place',
+  'a deletion waits for a compaction',
+  'a deletion ends its wait, because its range is refilled',
+  'a deletion is carried out after its compaction',
+  'rewritten keys slow writes down',
+  'rewritten keys stop writes',
+  // Reads.
+  'a read waits for a long turn',
+  'an answer is read twice',
+  'a read waits for its client',
+  'a key has more versions than a step reads',
+  // Watches.
+  'live watches fall behind',
+  'a watch waits for its reader',
+  'watches catch up as one',
+  'a group of watches is postponed',
+  'a revision is read in steps',
+  'a revision is too large for a watch',
+  'history is kept for a watch',
+  // Leases.
+  'a renewal is logged',
+  'a member learns the age of a lease',
+] as const;
+
+export type Mode = (typeof modes)[number];

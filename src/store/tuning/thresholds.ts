@@ -1,0 +1,223 @@
+/**
+ * Every threshold of a member, with its default. None changes an answer or the replicated state, so members may have
+ * different ones, unless the comment says otherwise. The simulator draws them all from its seed, so that a few hundred
+ * keys reach what otherwise takes millions: see lab/store-simulation/thresholds.ts.
+ */
+
+import type { Mode } from './modes.ts';
+
+export interface Thresholds {
+  // Memory. Few of these are full at the same time. The rest of the budget is for Node.js and for garbage.
+
+  readonly budgetBytes: number;
+  /** Keys are in memory up to this size. A larger state is on disk, and has memtables and a cache instead. */
+  readonly keysBytes: number;
+  readonly memtableBytes: number;
+  readonly cacheBytes: number;
+  /**
+   * The log behind the last snapshot. Twice as much may be uncommitted, unapplied, or kept for followers. A start
+   * applies it again, which takes seconds if it has many small keys.
+   */
+  readonly logBytes: number;
+  /** Messages that wait for one other member. */
+  readonly peerBytes: number;
+  /** The most that `--max-request-bytes` can allow. A member holds several copies of a request on its way. */
+  readonly longestRequestBytes: number;
+  readonly connectionsBytes: number;
+  /** Open calls and watches. */
+  readonly callsBytes: number;
+  /** Requests that are arriving, or wait for Raft. */
+  readonly requestsBytes: number;
+  /** Answers and events that are being built, or that clients have not read. */
+  readonly answersBytes: number;
+  /** The events of one revision, while they are read for watches. */
+  readonly revisionBytes: number;
+  /** Leases, and the names of their keys. */
+  readonly leasesBytes: number;
+
+  // Files.
+
+  /** A segment of the log. */
+  readonly segmentBytes: number;
+  /** A table of the engine. Each needs a file descriptor. */
+  readonly tableBytes: number;
+  /** Replaced tables of fewer bytes are not worth a snapshot. */
+  readonly replacedBytes: number;
+  /** A part of a snapshot ends after the entry that makes it longer than this. */
+  readonly snapshotPartBytes: number;
+  /** How much of a snapshot and its tables one message carries. */
+  readonly snapshotChunkBytes: number;
+  /** Values of at least this many bytes are kept apart from their keys. */
+  readonly apartBytes: number;
+  /** Keys move to the disk without a pause if their unwritten changes have at most this size. */
+  readonly moveAtOnceBytes: number;
+  /** At the end of that move, commands wait while the last changes are written, up to this size. */
+  readonly moveEndBytes: number;
+  /** The keys on disk are counted in parts of this many. A part is divided when it has four times as many. */
+  readonly countedKeys: number;
+
+  // Steps of long work.
+
+  /** About how many bytes one step reads. The first step of a read loads an eighth, because it may begin again. */
+  readonly stepBytes: number;
+  /** How many pairs the first step of a read takes. */
+  readonly firstPairs: number;
+  /** How many pairs a later step of a read takes or sorts. */
+  readonly stepPairs: number;
+  /** How many entries one step compares, encodes or copies. */
+  readonly stepEntries: number;
+  /** How many keys one step deletes or collects. */
+  readonly stepKeys: number;
+
+  // Writes.
+
+  /**
+   * The limit of a batch. LevelDB has the same one after a small write. Batches pass larger writes that wait at the
+   * replica: see replica/turns.ts.
+   */
+  readonly batchBytes: number;
+  /** Commands that delete or read more keys than this are applied in steps. */
+  readonly shortKeys: number;
+  /** A batch is applied without a pause until its results have this many bytes. */
+  readonly shortResultBytes: number;
+  /** Larger results do not fit into a message between members, so each member uses its own. */
+  readonly sentResultBytes: number;
+  /**
+   * When a batch's results have this many bytes, later ones are left out. It may differ between members only from
+   * 16 MiB on, because sessions keep no result of that size.
+   */
+  readonly resultBytes: number;
+
+  // Deferred deletions.
+
+  /** A deletion of this many keys is very large. */
+  readonly manyKeys: number;
+  /** How many deletions may be unfinished. Each makes reads a little slower. */
+  readonly deferredDeletions: number;
+  /** Very large ones have this many more places. */
+  readonly reservedDeletions: number;
+  /** This many very large deletions may wait for a compaction. */
+  readonly awaitingDeletions: number;
+  /** With this many bytes of rewritten keys, a deletion stops waiting. */
+  readonly refilledBytes: number;
+  /** The names of rewritten keys are in memory and in snapshots. Writes slow down at this size, and stop at four times it. */
+  readonly rewrittenBytes: number;
+  /** The most rewritten keys that one step of a read looks up, or passes over. */
+  readonly rewrittenKeys: number;
+
+  // Reads.
+
+  /** Ranges in memory with more keys are read in steps. */
+  readonly shortRangeKeys: number;
+  /** Each read may hold this much without asking, because the turns limit how many there are. */
+  readonly freeReadBytes: number;
+  /** A client with more unread bytes gets no more pairs or events until it has caught up. */
+  readonly unreadBytes: number;
+  /** The messages of `RangeStream` do not grow beyond about this size. */
+  readonly streamPartBytes: number;
+
+  // Watches.
+
+  /** With more new revisions than this at once, live watches fall behind and catch up in steps. */
+  readonly liveRevisions: number;
+  /** The same limit for changes, because one revision may have millions. */
+  readonly liveChanges: number;
+  /** The same limit for the bytes of events that are read from the disk. */
+  readonly liveBytes: number;
+  /**
+   * How many watches that are behind read the history together. When a member stops, all its watches move to the
+   * others at once, and most have missed little.
+   */
+  readonly groupWatches: number;
+  /** A group stops reading at this many events, until they are delivered. */
+  readonly groupEvents: number;
+  /** Watches that are behind may read the history from before a compaction for this long. */
+  readonly keptHistoryMs: number;
+
+  // Leases.
+
+  /** Longer leases have their renewals in the log: see leases/lease-ages.ts. All members must have the same. */
+  readonly longLeaseMs: number;
+  /** How many leases end by one command. */
+  readonly expiredLeases: number;
+  /** The most leases in one question to the leader. */
+  readonly askedLeases: number;
+
+  /** Is told of each mode that the member reaches. Only the simulator sets it. */
+  readonly onMode?: (mode: Mode) => void;
+}
+
+export type ThresholdName = Exclude<keyof Thresholds, 'onMode'>;
+
+const kibibyte = 2 ** 10;
+const mebibyte = 2 ** 20;
+
+/** The defaults for a member that may use this much memory. */
+export function thresholdsFor(budgetBytes: number): Thresholds {
+  const part = (divisor: number, mostMebibytes = Number.POSITIVE_INFINITY): number =>
+    Math.floor(Math.min(budgetBytes / divisor, mostMebibytes * mebibyte));
+  return {
+    budgetBytes,
+    keysBytes: part(16, 256),
+    memtableBytes: part(64, 16),
+    cacheBytes: part(32, 64),
+    logBytes: part(64, 32),
+    peerBytes: Math.max(part(16, 64), 16 * mebibyte),
+    longestRequestBytes: Math.max(part(16, 128), 10 * mebibyte),
+    connectionsBytes: part(8),
+    callsBytes: part(16),
+    requestsBytes: part(16),
+    answersBytes: part(12),
+    revisionBytes: part(12),
+    leasesBytes: part(6),
+
+    segmentBytes: 8 * mebibyte,
+    tableBytes: 8 * mebibyte,
+    replacedBytes: 32 * mebibyte,
+    snapshotPartBytes: 128 * kibibyte,
+    snapshotChunkBytes: mebibyte,
+    apartBytes: kibibyte,
+    moveAtOnceBytes: 128 * kibibyte,
+    moveEndBytes: mebibyte,
+    countedKeys: 1000,
+
+    stepBytes: 512 * kibibyte,
+    firstPairs: 100,
+    stepPairs: 2000,
+    stepEntries: 1000,
+    stepKeys: 500,
+
+    batchBytes: 128 * kibibyte,
+    shortKeys: 1000,
+    shortResultBytes: 4 * mebibyte,
+    sentResultBytes: 15 * mebibyte,
+    resultBytes: Math.max(part(24, 512), 16 * mebibyte),
+
+    manyKeys: 10_000,
+    deferredDeletions: 48,
+    reservedDeletions: 16,
+    awaitingDeletions: 4,
+    refilledBytes: 512 * kibibyte,
+    rewrittenBytes: 4 * mebibyte,
+    rewrittenKeys: 200,
+
+    shortRangeKeys: 1000,
+    freeReadBytes: 64 * kibibyte,
+    unreadBytes: mebibyte,
+    streamPartBytes: mebibyte,
+
+    liveRevisions: 1000,
+    liveChanges: 10_000,
+    liveBytes: 4 * mebibyte,
+    groupWatches: 10_000,
+    groupEvents: 100_000,
+    keptHistoryMs: 30_000,
+
+    longLeaseMs: 60_000,
+    expiredLeases: 100,
+    askedLeases: 10_000,
+  };
+}
+
+/** For a state that belongs to no running member, as during a restore. */
+export const defaultThresholds: Thresholds = thresholdsFor(4096 * mebibyte);

@@ -170,7 +170,12 @@ function* eventsOf(
     const wanted = interest.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
-    const isPrevKept = wanted === 'previous' && replaced > 0 && revision > state.compactRevision;
+    // A put that creates its key has no pair before it, even if its transaction has just deleted one.
+    const isPrevKept =
+      wanted === 'previous' &&
+      change.replaced > 0 &&
+      replaced > 0 &&
+      revision > state.compactRevision;
     const prevKv = isPrevKept ? yield* versionAt(state, key, replaced) : undefined;
     const kv = isDeletion
       ? deleted(key, revision)

@@ -14,7 +14,7 @@ const urls = {
       const place = relative(programs, dirname(path));
       const text = await readFile(path, 'utf8');
       const contents = text.replace(/new URL\('(.*?)', import\.meta\.url\)/g, (call, file) =>
-        file === './soak-worker.js'
+        file.endsWith('soak-worker.js')
           ? call
           : `new URL('${posix.join(place, file)}', import.meta.url)`,
       );
@@ -45,6 +45,7 @@ await build({
     'member-thread': 'dist/src/store/thread/main.js',
     'short-raft': 'dist/course/raft.js',
     'soak-worker': 'dist/src/lab/simulation/soak-worker.js',
+    'store-soak-worker': 'dist/src/lab/store-simulation/store-soak-worker.js',
     'jumping-clock': 'dist/src/lab/store/jumping-clock.js',
     'failing-disk': 'dist/src/lab/store/failing-disk.js',
   },

@@ -1,8 +1,8 @@
 /** Clusters with guards on virtual time, for stories that are told step by step. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../src/lab/identity/hosts.ts';
 import { createSite, Machine, type World } from '../../src/lab/identity/site.ts';
+import { Hosts } from '../../src/lab/simulation/hosts.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { asNodeId, createRandom } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';

@@ -23,6 +23,7 @@ import { demandResultsDirectory } from './results-directory.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
+import { isOfStore, storeSimulationCommand } from './store-simulation-command.ts';
 
 export const simulateHelp: string = `Usage: raftwright simulate [--seed N | --seeds FROM..TO] [flags]
 
@@ -51,6 +52,7 @@ run on every machine.
       --store DIRECTORY  where failures and pages are written; default: store
 
 \`raftwright simulate --identity\` wipes, rolls back and clones nodes instead: see its --help.
+\`raftwright simulate --store\`, without a directory, runs whole clusters of the store: see its --help.
 
 A single run writes its pages to STORE/simulation/seed-N/: report.html, diagram.html, and
 counterexample.html when the history is not linearizable. Many runs write
@@ -77,6 +79,7 @@ interface SimulateFlags {
 
 export async function simulateCommand(args: readonly string[]): Promise<number> {
   if (args.includes('--identity')) return await identityCommand(args);
+  if (isOfStore(args)) return await storeSimulationCommand(args);
   const flags = parse(args);
   if (flags === null) {
     process.stdout.write(simulateHelp);

@@ -11,9 +11,9 @@ import {
   nextInteger,
   type Random,
 } from '../../raft/index.ts';
+import { Hosts } from '../simulation/hosts.ts';
 import { VirtualClock } from '../testbed/virtual-clock.ts';
 import { type Accident, Accidents, accidents, savedCluster } from './accidents.ts';
-import { Hosts } from './hosts.ts';
 import { createSite, type Machine, type World } from './site.ts';
 
 export interface IdentityResult {

@@ -3,8 +3,8 @@
 import type { Standing } from '../../identity/index.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
+import type { Hosts } from '../simulation/hosts.ts';
 import { SimulatedDisk } from '../simulation/simulated-disk.ts';
-import type { Hosts } from './hosts.ts';
 import { Process } from './process.ts';
 
 export interface World {

@@ -7,7 +7,7 @@
 import type { TxnRequest, TxnResponse } from '../../store/api/kv.ts';
 import { filterTypes, type WatchCreateRequest } from '../../store/api/watch.ts';
 import { mayBeOld } from './drawn-transactions.ts';
-import { transact } from './model.ts';
+import { transact, within } from './model.ts';
 import { showOperations } from './ranges.ts';
 import {
   firstFrom,
@@ -222,37 +222,53 @@ export function judgeRevisions(events: readonly StoreEvent[], last: number): str
 /** Each watch must have each event once and in order, from where it began, with the value before. */
 export function judgeWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
-  return watches.flatMap(({ name, from, until, seen, request }) => {
-    const where = `the watch ${name} from revision ${from}`;
-    const end = until === undefined ? events.length : firstFrom(events, until + 1);
-    const all = events.slice(firstFrom(events, from), end);
-    const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
-    const count = until === undefined ? seen.length : wanted.length;
-    for (let at = 0; at < Math.max(count, seen.length); at++) {
-      const [event, right] = [seen[at], wanted[at]];
-      if (showEvent(event) !== showEvent(right)) {
-        const known = until === undefined ? '' : `, and was told that it knows all until ${until}`;
-        return [`${where} got ${showEvent(event)} where ${showEvent(right)} comes next${known}`];
-      }
-      const pair = event?.pair && timeline.pairAt(event.key, event.revision);
-      if (event?.pair && pair && showPair(event.pair) !== showPair(pair)) {
-        return [`${where} got ${showPair(event.pair)}, and it was ${showPair(pair)}`];
-      }
-      if (event?.before === undefined) continue;
-      const before = timeline.valueAt(event.key, event.revision - 1);
-      if (event.before === before) continue;
-      const told = `${event.key} was ${event.before} before revision ${event.revision}`;
-      return [`${where} was told that ${told}, and it was ${before}`];
-    }
-    return [];
-  });
+  return watches.flatMap((watched) => judgeWatch(watched, events, timeline) ?? []);
 }
 
-function isWanted({ key, value }: Write, request: WatchCreateRequest): boolean {
-  const isWithin = key >= request.key && key < (request.rangeEnd || `${request.key}\0`);
-  return (
-    isWithin && !request.filters.includes(value === null ? filterTypes.noDelete : filterTypes.noPut)
-  );
+/** The first fault of one watch, or null. @param timeline of these events */
+export function judgeWatch(
+  { name, from, until, seen, request }: Watched,
+  events: readonly StoreEvent[],
+  timeline: Timeline,
+): string | null {
+  const where = `the watch ${name} from revision ${from}`;
+  const end = until === undefined ? events.length : firstFrom(events, until + 1);
+  const all = events.slice(firstFrom(events, from), end);
+  const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
+  const count = until === undefined ? seen.length : wanted.length;
+  for (let at = 0; at < Math.max(count, seen.length); at++) {
+    const [event, right] = [seen[at], wanted[at]];
+    if (event === undefined || right === undefined || showEvent(event) !== showEvent(right)) {
+      const known = until === undefined ? '' : `, and was told that it knows all until ${until}`;
+      return `${where} got ${showEvent(event)} where ${showEvent(right)} comes next${known}`;
+    }
+    const fault = faultOfPairs(event, right, timeline);
+    if (fault !== null) return `${where} ${fault}`;
+  }
+  return null;
+}
+
+/** What is wrong with the pairs that a watch was told with the right event, or null. */
+function faultOfPairs(event: StoreEvent, right: StoreEvent, timeline: Timeline): string | null {
+  const { key, revision, before, previous } = event;
+  // Only the event has a pair that its own transaction has deleted.
+  const pair = event.pair && (timeline.pairAt(key, revision) ?? right.pair);
+  if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
+    return `got ${showPair(event.pair)}, and it was ${showPair(pair)}`;
+  }
+  // A put that creates its key has no pair before it, even if its transaction has just deleted one.
+  const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
+  const [told, was] =
+    previous === undefined
+      ? [before, earlier?.value ?? null]
+      : [previous && showPair(previous), earlier && showPair(earlier)];
+  if (told === undefined || told === was) return null;
+  return `was told that ${key} was ${told} before revision ${revision}, and it was ${was}`;
+}
+
+function isWanted(event: Write, request: WatchCreateRequest): boolean {
+  const filter = event.value === null ? filterTypes.noDelete : filterTypes.noPut;
+  return within([event], request).length > 0 && !request.filters.includes(filter);
 }
 
 /** The state in a backup, as of its revision. */

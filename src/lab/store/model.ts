@@ -4,11 +4,14 @@ import {
   type Compare,
   deleteRangeResponse,
   keyValue,
+  type PutRequest,
   putResponse,
   type RangeRequest,
   type RangeResponse,
+  type RequestOp,
   type ResponseOp,
   rangeResponse,
+  responseHeader,
   responseOp,
   type TxnRequest,
   type TxnResponse,
@@ -29,7 +32,7 @@ const sortValues: readonly ((pair: Pair) => string | number)[] = [
 
 export const sortTargetCount: number = sortValues.length;
 
-const within = <Some extends { readonly key: string }>(
+export const within = <Some extends { readonly key: string }>(
   state: readonly Some[],
   { key, rangeEnd }: { readonly key: string; readonly rangeEnd: string },
 ): Some[] => {
@@ -45,7 +48,12 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
   const isWithin = (revision: number, min: number, max: number): boolean =>
     revision >= min && (max === 0 || revision <= max);
   const found = within(state, request);
-  const wanted = found.filter(
+  const hasFilter = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
+    Boolean,
+  );
+  // Without an order or a filter, etcd reads one key more than the limit, and sorts only these.
+  const isCut = limit > 0 && sortOrder === 0 && !hasFilter;
+  const wanted = (isCut ? found.slice(0, limit + 1) : found).filter(
     ({ modRevision, createRevision }) =>
       !countOnly &&
       isWithin(modRevision, minModRevision, maxModRevision) &&
@@ -59,7 +67,7 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
     if (first === second) return 0;
     return first < second ? -sign : sign;
   });
-  const kvs = limit === 0 ? wanted : wanted.slice(0, limit);
+  const kvs = limit <= 0 ? wanted : wanted.slice(0, limit);
   return {
     kvs: keysOnly ? kvs.map((pair) => ({ ...pair, value: '' })) : kvs,
     more: kvs.length < wanted.length,
@@ -71,12 +79,12 @@ const none: Pair = { key: '', value: '', createRevision: 0, modRevision: 0, vers
 
 /** A key that is not there has no value to compare, and 0 for all numbers. */
 function holds(state: readonly Pair[], comparison: Compare): boolean {
-  const { target, result, version, createRevision, modRevision, value } = comparison;
-  const wanted = [version, createRevision, modRevision, value][target] ?? 0;
+  const { target, result, version, createRevision, modRevision, value, lease = 0n } = comparison;
+  const wanted = [version, createRevision, modRevision, value, lease][target] ?? 0;
   const found = within(state, comparison);
   if (found.length === 0 && value !== undefined) return false;
   return (found.length === 0 ? [none] : found).every((pair) => {
-    const actual = (sortValues[target + 1] as (pair: Pair) => string | number)(pair);
+    const actual = sortValues[target + 1]?.(pair) ?? pair.lease ?? 0n;
     return [actual === wanted, actual > wanted, actual < wanted, actual !== wanted][result];
   });
 }
@@ -84,6 +92,8 @@ function holds(state: readonly Pair[], comparison: Compare): boolean {
 export interface Outcome {
   readonly response: TxnResponse;
   readonly writes: readonly Write[];
+  /** The operations of the branches that it takes, without the transactions around them. */
+  readonly taken: readonly RequestOp[];
 }
 
 /** @param revision the one that the transaction makes, if it writes */
@@ -91,32 +101,48 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const before = timeline.stateAt(revision - 1);
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
   const writes: Write[] = [];
+  const taken: RequestOp[] = [];
+  /** An operation tells the new revision once something has changed. */
+  const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
   /** What there is now. Later operations see what earlier ones have written. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-  const put = (key: string, value: string | null): void => {
+  const put = (request: PutRequest): void => {
+    const { key, ignoreValue, ignoreLease } = request;
     const earlier = pairs.get(key);
-    const after = { key, value: value ?? earlier?.value ?? '', modRevision: revision };
+    const value = ignoreValue ? (earlier?.value ?? '') : request.value;
+    const lease = ignoreLease ? (earlier?.lease ?? 0n) : request.lease;
+    const write = { key, value, ...(lease && { lease }) };
     const createRevision = earlier?.createRevision ?? revision;
-    pairs.set(key, { ...after, createRevision, version: (earlier?.version ?? 0) + 1 });
-    writes.push({ key, value: after.value });
+    pairs.set(key, {
+      ...write,
+      modRevision: revision,
+      createRevision,
+      version: (earlier?.version ?? 0) + 1,
+    });
+    writes.push(write);
   };
   const carryOut = ({ compare, success, failure }: TxnRequest): TxnResponse => {
     // All comparisons are made before the first operation.
     const succeeded = compare.every((comparison) => holds(before, comparison));
     const responses = (succeeded ? success : failure).map((operation): ResponseOp => {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+      if (requestTxn === undefined) taken.push(operation);
       if (requestRange !== undefined) {
         const { revision: earlier } = requestRange;
         const found = readRange(earlier > 0 ? timeline.stateAt(earlier) : state(), requestRange);
         const kvs = found.kvs.map((pair) => keyValue.create(pair));
-        return responseOp.create({ responseRange: rangeResponse.create({ ...found, kvs }) });
+        return responseOp.create({
+          responseRange: rangeResponse.create({ ...found, kvs, header: header() }),
+        });
       }
       if (requestPut !== undefined) {
-        const { key, value, prevKv, ignoreValue } = requestPut;
+        const { key, prevKv } = requestPut;
         const earlier = prevKv ? pairs.get(key) : undefined;
-        put(key, ignoreValue ? null : value);
+        put(requestPut);
         const told = earlier && { prevKv: keyValue.create(earlier) };
-        return responseOp.create({ responsePut: putResponse.create(told ?? {}) });
+        return responseOp.create({
+          responsePut: putResponse.create({ ...told, header: header() }),
+        });
       }
       if (requestDeleteRange !== undefined) {
         const gone = within(state(), requestDeleteRange);
@@ -125,12 +151,17 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
           writes.push({ key, value: null });
         }
         const prevKvs = requestDeleteRange.prevKv ? gone.map((pair) => keyValue.create(pair)) : [];
-        const deletion = deleteRangeResponse.create({ deleted: gone.length, prevKvs });
+        const deletion = deleteRangeResponse.create({
+          deleted: gone.length,
+          prevKvs,
+          header: header(),
+        });
         return responseOp.create({ responseDeleteRange: deletion });
       }
-      return responseOp.create({ responseTxn: carryOut(requestTxn as TxnRequest) });
+      const nested = carryOut(requestTxn as TxnRequest);
+      return responseOp.create({ responseTxn: { ...nested, header: responseHeader.create({}) } });
     });
     return txnResponse.create({ succeeded, responses });
   };
-  return { response: carryOut(request), writes };
+  return { response: carryOut(request), writes, taken };
 }

@@ -4,12 +4,16 @@ export interface Write {
   readonly key: string;
   /** Null deletes the key. Every other value is unique, and begins with the number of its call. */
   readonly value: string | null;
+  /** Default: none. */
+  readonly lease?: bigint;
 }
 
 export interface StoreEvent extends Write {
   readonly revision: number;
   /** The value before, as the watch was told; null for none. Left out if it may be compacted. */
   readonly before?: string | null;
+  /** The same with all fields of the pair. */
+  readonly previous?: Pair | null;
   /** All that the watch was told of a key that was put. */
   readonly pair?: Pair;
 }
@@ -22,32 +26,49 @@ export interface Pair {
   readonly modRevision: number;
   /** The number of puts since it was created. */
   readonly version: number;
+  /** Default: none. */
+  readonly lease?: bigint;
 }
 
-export const showPair = ({ key, value, createRevision, modRevision, version }: Pair): string =>
-  `${key} = ${value} (version ${version}, of ${createRevision} and ${modRevision})`;
+export const showPair = ({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: Pair): string =>
+  `${key} = ${value} (version ${version}, of ${createRevision} and ${modRevision}${lease ? `, lease ${lease}` : ''})`;
 
 export class Timeline {
   /** What each revision has changed. */
   readonly revisions: Map<number, StoreEvent[]> = new Map();
   /** The states of each key, from the first one on. */
   readonly #keys = new Map<string, { readonly revision: number; readonly pair: Pair | null }[]>();
-  readonly #sorted: readonly string[];
+  readonly #sorted: string[] = [];
+  #sortedCount = 0;
 
   /** @param events in the order of their revisions */
-  constructor(events: readonly StoreEvent[]) {
-    for (const event of events) {
-      const { key, value, revision } = event;
-      addTo(this.revisions, revision, event);
-      const before = this.#keys.get(key)?.at(-1)?.pair;
-      const pair = value !== null && {
-        ...{ key, value, modRevision: revision },
-        createRevision: before?.createRevision ?? revision,
-        version: (before?.version ?? 0) + 1,
-      };
-      addTo(this.#keys, key, { revision, pair: pair || null });
-    }
-    this.#sorted = [...this.#keys.keys()].sort();
+  constructor(events: readonly StoreEvent[] = []) {
+    for (const event of events) this.add(event);
+  }
+
+  /** Adds the next event. Returns the pair that it leaves, or null. */
+  add(event: StoreEvent): Pair | null {
+    const { key, value, lease, revision } = event;
+    addTo(this.revisions, revision, event);
+    if (!this.#keys.has(key)) this.#sorted.push(key);
+    const before = this.#keys.get(key)?.at(-1)?.pair;
+    const pair = value !== null && {
+      key,
+      value,
+      modRevision: revision,
+      createRevision: before?.createRevision ?? revision,
+      version: (before?.version ?? 0) + 1,
+      ...(lease && { lease }),
+    };
+    addTo(this.#keys, key, { revision, pair: pair || null });
+    return pair || null;
   }
 
   pairAt(key: string, revision: number): Pair | null {
@@ -62,6 +83,7 @@ export class Timeline {
 
   /** All pairs as of a revision, in the order of their keys. */
   stateAt(revision: number): readonly Pair[] {
+    if (this.#sortedCount < this.#sorted.length) this.#sortedCount = this.#sorted.sort().length;
     return this.#sorted.flatMap((key) => this.pairAt(key, revision) ?? []);
   }
 }

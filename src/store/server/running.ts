@@ -45,9 +45,6 @@ import { MemberState } from './state/member-state.ts';
 import { stateDirectory } from './state/state-directory.ts';
 import { withoutSync } from './state/without-sync.ts';
 
-/** A gRPC message may exceed the longest request by this many bytes. */
-const grpcOverheadBytes = 512 * 1024;
-
 /** What a member offers to its clients. */
 export interface Offer {
   readonly member: Member;
@@ -294,7 +291,7 @@ export class Running {
       clock: host.clock,
       loop: host.loop,
     });
-    const maxMessageBytes = flags.maxRequestBytes + grpcOverheadBytes;
+    const maxMessageBytes = flags.maxRequestBytes + flags.thresholds.messageOverheadBytes;
     const services = new Services({
       member,
       flags,

@@ -21,6 +21,8 @@ export interface Thresholds {
   readonly logBytes: number;
   /** Messages that wait for one other member. */
   readonly peerBytes: number;
+  /** A gRPC message may exceed the longest request by this much. Longer ones to a watch may come in fragments. */
+  readonly messageOverheadBytes: number;
   /** The most that `--max-request-bytes` can allow. A member holds several copies of a request on its way. */
   readonly longestRequestBytes: number;
   readonly connectionsBytes: number;
@@ -164,6 +166,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     logBytes: part(64, 32),
     peerBytes: Math.max(part(16, 64), 16 * mebibyte),
     longestRequestBytes: Math.max(part(16, 128), 10 * mebibyte),
+    messageOverheadBytes: 512 * kibibyte,
     connectionsBytes: part(8),
     callsBytes: part(16),
     requestsBytes: part(16),

@@ -18,6 +18,7 @@ import { sessions } from './sessions.ts';
 import { slowLinks } from './slow-links.ts';
 import { snapshots } from './snapshots.ts';
 import { store } from './store.ts';
+import { storeState } from './store-state.ts';
 
 /** The list of well-known defects has so many lines. */
 export const listedCount = 50;
@@ -38,6 +39,7 @@ export const exhibits: readonly Exhibit[] = [
   ...secondLives,
   ...slowLinks,
   ...store,
+  ...storeState,
   ...identity,
   ...floods,
 ].sort((a, b) => a.number - b.number);

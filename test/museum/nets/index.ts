@@ -5,7 +5,7 @@ import { crashes } from './crashes.ts';
 import { exploration } from './exploration.ts';
 import { faults } from './faults.ts';
 import { rules } from './rules.ts';
-import { accidents, simulation, specification } from './simulation.ts';
+import { accidents, simulatedStore, simulation, specification } from './simulation.ts';
 import { identityStories, storeStories, stories } from './stories.ts';
 
 export const nets: readonly Net[] = [
@@ -16,6 +16,7 @@ export const nets: readonly Net[] = [
   specification,
   exploration,
   storeStories,
+  simulatedStore,
   faults,
   identityStories,
   accidents,

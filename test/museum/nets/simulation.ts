@@ -3,7 +3,7 @@
 import { runNode } from '../child.ts';
 import { type Build, type Catch, isOfIdentity, isOfServer, type Net, type Task } from '../net.ts';
 
-/** A seed takes about 0.05 s, and ten times as long with --identity. */
+/** A seed takes about 0.05 s, and ten times as long with --identity or --store. */
 const secondsPerSeed = 5;
 
 async function simulate(
@@ -20,7 +20,7 @@ async function simulate(
   if (end !== null) return { by: end };
   const [failure] = (JSON.parse(stdout) as Summary).failures;
   if (failure === undefined) return null;
-  const { seed, net = 'identity', rule } = failure;
+  const { seed, net = flags[0]?.slice(2), rule } = failure;
   return { by: `seed ${seed}: ${net}: ${rule}`, seeds: seed };
 }
 
@@ -56,4 +56,12 @@ export const accidents: Net = {
   isRandom: true,
   reaches: isOfIdentity,
   run: (build, task) => simulate(build, task, ['--identity']),
+};
+
+export const simulatedStore: Net = {
+  name: 'simulated store',
+  what: '`raftwright simulate --store`: whole clusters with tiny thresholds, against a plain model',
+  isRandom: true,
+  reaches: isOfServer,
+  run: (build, task) => simulate(build, task, ['--store', '--jobs', '1']),
 };

@@ -60,12 +60,7 @@ export const stories: Net = testsOf(
 export const storeStories: Net = testsOf(
   'stories of the store',
   [
-    ...[
-      'store/mvcc',
-      'store/server/leases/lease-clock',
-      'store/server/simulated-store',
-      'store/server/machine/store-machine',
-    ],
+    ...['store/mvcc', 'store/server/leases/lease-clock', 'store/server/machine/store-machine'],
     ...['store/server/cluster/reconfiguration', 'store/server/watches/watch-hub'],
   ],
   isOfServer,

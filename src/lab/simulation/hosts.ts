@@ -7,14 +7,28 @@ import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Checkpoint } from '../../transport/gate.ts';
-import type { Network, NetworkPlace } from '../../transport/index.ts';
+import type {
+  Network,
+  NetworkPlace,
+  TcpNetwork,
+  TcpNetworkOptions,
+} from '../../transport/index.ts';
+import type { Reply } from '../../transport/tcp/ask.ts';
 import { maxClosedPortRetryMs, maxRetryMs, silenceMs } from '../../transport/tcp/options.ts';
 
 interface Host {
   readonly address: string;
   readonly place: NetworkPlace;
+  readonly options: HostOptions;
+  /** Where its peers are. */
+  readonly addresses: ReadonlyMap<string, string>;
   readonly connections: Set<Connection>;
 }
+
+/** These do what they do in `TcpNetwork`. */
+export type HostOptions = Pick<TcpNetworkOptions, 'about' | 'admit' | 'introduction' | 'observer'>;
+
+export type HostNetwork = Network & Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode'>;
 
 export class Hosts {
   readonly #clock: Clock;
@@ -31,27 +45,68 @@ export class Hosts {
   }
 
   /** The network of one process, which knows its peers by these addresses. */
-  networkAt(address: string, addresses: ReadonlyMap<string, string>): Network {
-    const open: Network['open'] = async (place) => {
-      const host = { address, place, connections: new Set<Connection>() };
-      const outgoing = new Map<string, Connection>();
-      const peers = [...addresses.keys()].filter((peer) => peer !== place.id);
-      const call = (peer: string): void => {
-        const again = (retryMs: number): void => {
-          place.clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
-        };
-        outgoing.set(peer, this.#connect(host, peer, addresses.get(peer) ?? '', again));
+  networkAt(
+    address: string,
+    first: ReadonlyMap<string, string>,
+    options: HostOptions = {},
+  ): HostNetwork {
+    const addresses = new Map(first);
+    const outgoing = new Map<string, Connection>();
+    let host: Host | null = null;
+    const call = (peer: string): void => {
+      const [caller, to] = [host, addresses.get(peer)];
+      if (caller === null || to === undefined) return;
+      const again = (retryMs: number): void => {
+        caller.place.clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
       };
+      outgoing.set(peer, this.#connect(caller, peer, to, again));
+    };
+    const open: Network['open'] = async (place) => {
+      const peers = (): string[] => [...addresses.keys()].filter((peer) => peer !== place.id);
+      host = { address, place, options, addresses, connections: new Set() };
       this.#hosts.set(address, host);
       place.gate?.begin();
-      peers.forEach(call);
+      peers().forEach(call);
       return {
-        peers,
+        get peers() {
+          return peers();
+        },
         send: (to, message) => outgoing.get(to)?.send(message),
-        close: async () => {},
+        close: async () => {
+          if (this.#hosts.get(address) === host) this.leave(address, false);
+          host = null;
+        },
       };
     };
-    return { maxMessageBytes: 2 ** 24, open };
+    return {
+      maxMessageBytes: 2 ** 24,
+      open,
+      addNode(node, at) {
+        if (addresses.has(node)) return;
+        addresses.set(node, at);
+        call(node);
+        host?.place.added(node);
+      },
+      moveNode: (node, at) => void (addresses.has(node) && addresses.set(node, at)),
+      removeNode(node) {
+        outgoing.get(node)?.break(0);
+        if (addresses.delete(node)) host?.place.removed?.(node);
+      },
+    };
+  }
+
+  /** Asks the node at an address for its introduction, as `askNode` does. */
+  ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
+    return new Promise((resolve) => {
+      const callee = this.#hosts.get(address);
+      const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
+      clock.after(callee === undefined ? this.#latencyMs : timeoutMs, unreachable);
+      if (callee === undefined || this.#isCut({ address: from }, callee)) return;
+      callee.place.clock.after(this.#latencyMs, async () => {
+        const text = await callee.options.introduction?.();
+        if (text) clock.after(this.#latencyMs, () => resolve({ kind: 'answer', text }));
+      });
+    });
   }
 
   #connect(
@@ -69,7 +124,7 @@ export class Hosts {
     return connection;
   }
 
-  #isCut(a: Host, b: Host): boolean {
+  #isCut(a: Pick<Host, 'address'>, b: Host): boolean {
     return this.#isolated.has(a.address) !== this.#isolated.has(b.address);
   }
 
@@ -153,7 +208,7 @@ class Connection {
     callee.connections.add(this);
     const greeting = near.checkpoint?.greeting() ?? null;
     this.#carry(far, () => {
-      if (callee.place.id !== this.#options.to) throw new Error('this is another node');
+      this.#checkNames(callee);
       far.checkpoint = callee.place.gate?.watch(this.caller.place.id, {
         isOutgoing: false,
         tell: (credentials) => this.#tell(near, credentials),
@@ -161,12 +216,29 @@ class Connection {
         onOpen: () => {},
       });
       far.checkpoint?.hear(greeting);
+      callee.options.observer?.onWelcomed?.(this.caller.place.id, this.caller.options.about);
       this.#carry(near, () => {
         this.#isWelcome = true;
+        near.host.options.observer?.onConnected?.(this.#options.to);
         if (far.checkpoint === undefined) near.checkpoint?.hear(null);
         near.host.place.lost(this.#options.to);
       });
     });
+  }
+
+  /** @throws Error saying why the caller is refused */
+  #checkNames({ place, options, addresses }: Host): void {
+    const { id, cluster } = this.caller.place;
+    const { about } = this.caller.options;
+    try {
+      if (place.cluster !== cluster) throw new Error('this is another cluster');
+      if (place.id !== this.#options.to) throw new Error('this is another node');
+      options.admit?.(id, about ?? null);
+      if (!addresses.has(id)) throw new Error(`${id} is no peer`);
+    } catch (error) {
+      options.observer?.onTurnedAway?.(null, messageOf(error), about);
+      throw error;
+    }
   }
 
   send(message: Uint8Array): void {
@@ -219,6 +291,8 @@ class Connection {
     end.isClosed = true;
     end.checkpoint?.close();
     end.host.connections.delete(this);
-    if (end === this.#near) this.#options.again(retryMs);
+    if (end !== this.#near) return;
+    if (this.#isWelcome) end.host.options.observer?.onDisconnected?.(this.#options.to, 'closed');
+    this.#options.again(retryMs);
   }
 }

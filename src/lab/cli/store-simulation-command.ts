@@ -1,0 +1,150 @@
+/** `raftwright simulate --store`: whole clusters of the store on virtual time. */
+
+import { availableParallelism } from 'node:os';
+import { exitStatus, UsageError } from '../../cli/exit-status.ts';
+import { choiceFlag, integerFlag, parseFlags } from '../../cli/flags.ts';
+import { print } from '../../cli/print.ts';
+import type { Selection } from '../store-simulation/plan.ts';
+import { reduce } from '../store-simulation/reduce.ts';
+import { type StoreResult, simulateStore } from '../store-simulation/run.ts';
+import { soakStore } from '../store-simulation/soak.ts';
+import { drawnNames } from '../store-simulation/thresholds.ts';
+import { allModes, type Violation } from '../store-simulation/world.ts';
+import { interruptible } from './interruptible.ts';
+import { parseSeeds } from './seed-flags.ts';
+
+const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [flags]
+
+Runs a cluster of the store and its clients on virtual time, in one process. The members run the code of
+\`raftwright serve\` without sockets, each with tiny thresholds of its own. They crash, pause, lose their
+disks and are cut off. Every answer, event and size must be that of a plain model. The same seed gives the
+same run. A single run prints all that happens.
+
+      --seed N           one run; default: a new seed
+      --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
+      --jobs N           runs at a time; default: the number of cores
+      --max-failures N   stop after N failing seeds; default 10
+      --no-shrink        do not reduce the first failing seed to few steps and thresholds
+      --steps LIST       for one run: take only these steps, such as 3,17,40
+      --thresholds LIST  for one run: draw only these thresholds, such as keysBytes,countedKeys
+      --json             print only the results, as one line of JSON
+
+Exit status: 0 all valid, 1 a run was invalid, 2 a signal ended the command before all seeds had run,
+254 wrong flags.
+`;
+
+/** Elsewhere, `--store` is followed by the directory for results. */
+export function isOfStore(args: readonly string[]): boolean {
+  return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
+}
+
+export async function storeSimulationCommand(args: readonly string[]): Promise<number> {
+  const { values } = parseFlags({
+    args: [...args],
+    options: {
+      help: { type: 'boolean', short: 'h', default: false },
+      store: { type: 'boolean' },
+      seed: { type: 'string' },
+      seeds: { type: 'string' },
+      jobs: { type: 'string', default: String(availableParallelism()) },
+      'max-failures': { type: 'string', default: '10' },
+      'no-shrink': { type: 'boolean', default: false },
+      steps: { type: 'string' },
+      thresholds: { type: 'string' },
+      json: { type: 'boolean', default: false },
+    },
+  });
+  if (values.help) {
+    process.stdout.write(help);
+    return exitStatus.valid;
+  }
+  const { from, to } = parseSeeds(values.seed, values.seeds);
+  const jobs = integerFlag('jobs', values.jobs, 1, 1024);
+  const maxFailures = integerFlag('max-failures', values['max-failures'], 1, 1_000_000);
+  const selection = selectionOf(values);
+  const isWhole = Object.keys(selection).length === 0;
+  if (!isWhole && from !== to) throw new UsageError('--steps and --thresholds are for one --seed');
+  const tally = new Tally(values.json ? () => {} : print);
+  if (from === to) tally.add(await simulateStore(from, selection));
+  else {
+    const onResult = (result: StoreResult): void => tally.add(result);
+    await interruptible(
+      () => {},
+      (interrupt) => soakStore({ from, to, jobs, maxFailures, onResult, interrupt }),
+    );
+  }
+  const [failed] = tally.failures.toSorted((a, b) => a.seed - b.seed);
+  if (values.json) print(tally.json());
+  else {
+    tally.printSummary();
+    if (failed !== undefined && isWhole && !values['no-shrink']) await printReduced(failed.seed);
+  }
+  if (failed !== undefined) return exitStatus.invalid;
+  return tally.runs > to - from ? exitStatus.valid : exitStatus.unknown;
+}
+
+function selectionOf(values: { readonly steps?: string; readonly thresholds?: string }): Selection {
+  const items = (list: string): string[] => list.split(',').filter(Boolean);
+  const { steps, thresholds } = values;
+  return {
+    ...(steps !== undefined && {
+      steps: items(steps).map((step) => integerFlag('steps', step, 1, 10_000)),
+    }),
+    ...(thresholds !== undefined && {
+      thresholds: items(thresholds).map((name) => choiceFlag('thresholds', name, drawnNames)),
+    }),
+  };
+}
+
+class Tally {
+  runs = 0;
+  readonly failures: ({ readonly seed: number } & Violation)[] = [];
+  #revisions = 0;
+  /** For each mode, how often it was reached, and in how many runs. */
+  readonly #modes = new Map(allModes.map((mode) => [mode, { times: 0, runs: 0 }]));
+  readonly #print: (line: string) => void;
+
+  constructor(printLine: (line: string) => void) {
+    this.#print = printLine;
+  }
+
+  add({ seed, violation, story, reached, revisions }: StoreResult): void {
+    this.runs++;
+    this.#revisions += revisions;
+    for (const [mode, counts] of this.#modes) {
+      counts.times += reached.get(mode) ?? 0;
+      if (reached.has(mode)) counts.runs++;
+    }
+    if (story.length > 0) this.#print(story.join('\n'));
+    if (violation === null) return;
+    this.failures.push({ seed, ...violation });
+    this.#print(`seed ${seed}: broken: ${violation.rule}: ${violation.detail}`);
+  }
+
+  json(): string {
+    const { runs, failures } = this;
+    return JSON.stringify({
+      runs,
+      revisions: this.#revisions,
+      modes: Object.fromEntries(this.#modes),
+      failures,
+    });
+  }
+
+  printSummary(): void {
+    this.#print('\n     times    runs  mode');
+    for (const [mode, { times, runs }] of this.#modes)
+      this.#print(`${String(times).padStart(10)}${String(runs).padStart(8)}  ${mode}`);
+    this.#print(`\n${this.runs} ${this.runs === 1 ? 'run' : 'runs'}, ${this.#revisions} revisions`);
+    this.#print(this.failures.length === 0 ? 'VALID' : 'INVALID');
+  }
+}
+
+async function printReduced(seed: number): Promise<void> {
+  print(`\nReducing seed ${seed}, which may take a minute.`);
+  const { selection, result } = await reduce(await simulateStore(seed));
+  print(result.story.join('\n'));
+  print(`broken: ${result.violation?.rule}: ${result.violation?.detail}`);
+  const flags = `--steps=${selection.steps} --thresholds=${selection.thresholds}`;
+  print(`\nTo repeat it: raftwright simulate --store --seed ${seed} ${flags}`);
+}

@@ -1,0 +1,83 @@
+/** Runs many seeds of a simulation on all cores. */
+
+import { parentPort, Worker } from 'node:worker_threads';
+
+export interface SeedsOptions<Result> {
+  /** The first seed and the last. */
+  readonly from: number;
+  readonly to: number;
+  /** The number of seeds that run at the same time. */
+  readonly jobs: number;
+  /** After this many failures, no more seeds are started. */
+  readonly maxFailures: number;
+  readonly onResult: (result: Result) => void;
+  /** Ends the search early. */
+  readonly interrupt?: AbortSignal;
+}
+
+/** One kind of simulation. Its tasks and results pass between threads. */
+export interface Simulator<Task, Result> {
+  readonly taskOf: (seed: number) => Task;
+  readonly run: (task: Task) => Promise<Result>;
+  /** A program that gives the same function to `serveSeeds`. */
+  readonly worker: URL;
+  readonly isFailure: (result: Result) => boolean;
+}
+
+/** Resolves when all seeds are done, or enough have failed. Rejects on an error of the simulator itself. */
+export async function runSeeds<Task, Result>(
+  { from, to, jobs, maxFailures, onResult, interrupt }: SeedsOptions<Result>,
+  simulator: Simulator<Task, Result>,
+): Promise<void> {
+  let next = from;
+  let failures = 0;
+  const take = (): Task | null => {
+    const isOver = next > to || failures >= maxFailures || interrupt?.aborted === true;
+    return isOver ? null : simulator.taskOf(next++);
+  };
+  const note = (result: Result): void => {
+    if (simulator.isFailure(result)) failures++;
+    onResult(result);
+  };
+  const count = Math.min(jobs, to - from + 1);
+  if (count > 1) {
+    await Promise.all(Array.from({ length: count }, () => work(simulator.worker, take, note)));
+    return;
+  }
+  for (let task = take(); task !== null; task = take()) {
+    note(await simulator.run(task));
+    // Lets signals be handled between seeds.
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+/** Runs one seed after the other on one worker. */
+function work<Task, Result>(
+  program: URL,
+  take: () => Task | null,
+  note: (result: Result) => void,
+): Promise<void> {
+  const first = take();
+  if (first === null) return Promise.resolve();
+  const worker = new Worker(program);
+  worker.postMessage(first);
+  return new Promise<void>((resolve, reject) => {
+    worker.on('error', reject);
+    worker.on('exit', () => resolve());
+    worker.on('message', (result: Result) => {
+      note(result);
+      const task = take();
+      if (task === null) void worker.terminate();
+      else worker.postMessage(task);
+    });
+  });
+}
+
+/** Makes this worker thread run the tasks of `runSeeds`. */
+export function serveSeeds<Task, Result>(run: (task: Task) => Promise<Result>): void {
+  const port = parentPort;
+  if (port === null) throw new Error('this program is for a worker thread');
+  port.on('message', (task: Task) => {
+    void run(task).then((result) => port.postMessage(result));
+  });
+}

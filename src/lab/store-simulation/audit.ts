@@ -1,0 +1,251 @@
+/** The end of a run. The faults are over, and each member must show that it has all that the model has. */
+
+import {
+  headerResponse,
+  putRequest,
+  rangeRequest,
+  requestOp,
+  txnRequest,
+} from '../../store/api/kv.ts';
+import {
+  alarmRequest,
+  alarmResponse,
+  hashKvRequest,
+  hashKvResponse,
+} from '../../store/api/maintenance.ts';
+import { watchCreateRequest } from '../../store/api/watch.ts';
+import { EngineVersions } from '../../store/server/state/engine-versions.ts';
+import { Client, type Scene } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { Connection } from './connection.ts';
+import { Dice } from './dice.ts';
+import type { Machine } from './machine.ts';
+import { type Answer, type Operation, put, range, revocation, transaction } from './operations.ts';
+import { askStatus, plainCall } from './other-calls.ts';
+import { WatchStream } from './watch-stream.ts';
+import { asRoot, clear, type Workload } from './workload.ts';
+
+/** How long the cluster has for each thing, in milliseconds. */
+const patienceMs = 60_000;
+
+const all = { key: '\0', rangeEnd: '\0' };
+
+/** The response of an operation, in which these fields are not compared. */
+const ignoring = <Response extends Answer>(
+  { response }: Operation<Response>,
+  fields: Partial<Response>,
+): Operation<Response>['response'] => ({
+  encode: (answer) => response.encode({ ...answer, ...fields }),
+  decode: (bytes) => response.decode(bytes),
+});
+
+export class Audit {
+  readonly #scene: Scene;
+  readonly #cluster: Cluster;
+  readonly #workload: Workload;
+  readonly #dice: Dice;
+
+  constructor(scene: Scene, cluster: Cluster, workload: Workload) {
+    this.#scene = scene;
+    this.#cluster = cluster;
+    this.#workload = workload;
+    this.#dice = new Dice(scene.plan.seed + 1);
+  }
+
+  async run(): Promise<void> {
+    const { world, ledger, openCalls } = this.#scene;
+    world.tell('the faults end');
+    this.#cluster.heal();
+    await this.#demand(
+      () => openCalls.size === 0,
+      () => `no answer to ${[...openCalls][0]?.text}`,
+    );
+    await this.#checkMembers();
+    const isShort = (ttl: number): boolean => ttl < 60;
+    await this.#demand(
+      () => ![...ledger.model.state.leases.values()].some(isShort),
+      () => 'a lease does not expire',
+    );
+    await this.#checkWatches(this.#workload.streams);
+    world.tell('all members start again');
+    for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
+    this.#cluster.heal();
+    await this.#checkMembers();
+    await this.#spoilCounts();
+    await this.#makeRoom();
+    if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
+    if (this.#scene.plan.comparesHashes) await this.#damage();
+  }
+
+  async #demand(isOver: () => boolean, what: () => string): Promise<void> {
+    const { world } = this.#scene;
+    if (!(await world.until(isOver, patienceMs))) world.break('the cluster comes to rest', what());
+  }
+
+  /** Repeats some calls at a member, until they resolve to true. */
+  async #at(
+    machine: Machine,
+    what: string,
+    attempt: (root: Client) => Promise<boolean>,
+  ): Promise<void> {
+    const { world } = this.#scene;
+    let isDone = false;
+    let cancel = (): void => {};
+    const tryNow = async (): Promise<void> => {
+      const { life } = machine;
+      if (life?.offer && life.isReady) {
+        const connection = new Connection(life, life.offer, 1e9);
+        const credentials = this.#scene.plan.hasUsers ? asRoot : null;
+        isDone =
+          connection.isOpen &&
+          (await attempt(new Client(this.#scene, connection, credentials, what)));
+        connection.destroy();
+      }
+      if (!isDone) cancel = world.clock.after(100, begin);
+    };
+    const begin = (): void => void tryNow().catch((error: unknown) => world.noteThrown(error));
+    if (world.violation === null) begin();
+    await this.#demand(
+      () => isDone,
+      () => `${machine.name} does not finish ${what}`,
+    );
+    cancel();
+  }
+
+  async #checkMembers(): Promise<void> {
+    const { world, ledger } = this.#scene;
+    const hashes = new Map<number, number>();
+    for (const machine of this.#cluster.machines) {
+      await this.#at(machine, 'the audit', async (root) => {
+        const { revision, compactRevision, leases } = ledger.model.state;
+        const earlier = Math.max(1, compactRevision);
+        for (const more of [{}, { countOnly: true }, { revision: earlier }]) {
+          const { error } = await root.read(range(rangeRequest.create({ ...all, ...more })));
+          if (error) return false;
+        }
+        for (const id of leases.keys()) await this.#workload.leases.timeToLive(root, id);
+        await askStatus(root);
+        const request = hashKvRequest.encode({ revision });
+        const { answer } = await root.call(
+          plainCall('Maintenance/HashKV', request, hashKvResponse),
+        );
+        if (answer && answer.hash !== (hashes.get(revision) ?? answer.hash))
+          world.break(
+            'all members have the same hash',
+            `${machine.name} differs at revision ${revision}`,
+          );
+        if (answer) hashes.set(revision, answer.hash);
+        const history = watchCreateRequest.create({ ...all, startRevision: earlier, prevKv: true });
+        return await this.#catchesUp(new WatchStream(root, [history]));
+      });
+    }
+  }
+
+  /** Resolves to true when the stream has all events, or has ended. */
+  #catchesUp(stream: WatchStream): Promise<true> {
+    const { world, ledger } = this.#scene;
+    return new Promise((resolve) => {
+      const look = (): void => {
+        stream.askProgress();
+        if (stream.hasAllUntil(ledger.model.state.revision)) resolve(true);
+        else world.clock.after(20, look);
+      };
+      look();
+    });
+  }
+
+  async #checkWatches(streams: readonly WatchStream[]): Promise<void> {
+    const open = new Set(streams);
+    for (const stream of streams) void this.#catchesUp(stream).then(() => open.delete(stream));
+    await this.#demand(
+      () => open.size === 0,
+      () => `the watches of ${[...open][0]?.client.name} do not catch up`,
+    );
+  }
+
+  /** Makes the cached counts of one member wrong. Its lists must still end rightly, and it must still delete. */
+  async #spoilCounts(): Promise<void> {
+    const machine = this.#dice.one(this.#cluster.machines);
+    const versions = machine.life?.offer?.member.machine.keyspace.versions;
+    if (!(versions instanceof EngineVersions) || this.#dice.chance(0.5)) return;
+    this.#scene.world.tell(`${machine.name} counts no keys`);
+    const { counts } = versions.live;
+    const { view } = counts;
+    counts.view = () => () => 0;
+    await this.#at(machine, 'the test of counts', async (root) => {
+      const { revision } = this.#scene.ledger.model.state;
+      const list = range(rangeRequest.create({ ...all, limit: 1 }));
+      // A command that reads a given revision is applied in steps, whatever the counts say.
+      const requestRange = rangeRequest.create({ key: 'a', revision });
+      const operations = [{ requestRange }, { requestDeleteRange: { ...all, prevKv: false } }];
+      const deletion = transaction(
+        txnRequest.create({ success: operations.map((each) => requestOp.create(each)) }),
+      );
+      const replies = [
+        await root.read({ ...list, response: ignoring(list, { count: 0 }) }),
+        await root.write({ ...deletion, response: ignoring(deletion, { responses: [] }) }),
+        await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
+      ];
+      return replies.every(({ error }) => error === undefined);
+    });
+    counts.view = view;
+  }
+
+  /** Follows etcd's steps for leaving NOSPACE. Each member must then be empty, and take a put. */
+  async #makeRoom(): Promise<void> {
+    const { world, ledger } = this.#scene;
+    const { machines } = this.#cluster;
+    await this.#at(this.#dice.one(machines), 'making room', async (root) => {
+      for (const id of ledger.model.state.leases.keys()) await root.write(revocation(id));
+      return ledger.model.state.leases.size === 0 && (await clear(root));
+    });
+    for (const machine of machines) {
+      await this.#at(machine, 'making room', async (root) => {
+        const disarming = alarmRequest.encode({
+          action: 2,
+          alarm: 1,
+          memberID: root.connection.offer.member.id,
+        });
+        const replies = [
+          await root.read(range(rangeRequest.create(all))),
+          await root.call(plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse)),
+          await root.call(plainCall('Maintenance/Alarm', disarming, alarmResponse)),
+        ];
+        if (replies.some(({ error }) => error)) return false;
+        await askStatus(root);
+        const { error } = await root.write(put(putRequest.create({ key: machine.name })));
+        if (/space/.test(error?.message ?? ''))
+          world.break('an operator can leave NOSPACE', machine.name);
+        return error === undefined;
+      });
+    }
+  }
+
+  /** Changes a key at one member only. The comparison of hashes must blame it, if the other voters are a majority. */
+  async #damage(): Promise<void> {
+    const { world, ledger } = this.#scene;
+    const { machines, spare } = this.#cluster;
+    const machine =
+      machines.includes(spare) && this.#dice.chance(0.7) ? spare : this.#dice.one(machines);
+    const member = machine.life?.offer?.member;
+    if (member === undefined || world.violation !== null) return;
+    const { voters } = member.replica.status().membership;
+    if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
+    world.tell(`a key of ${machine.name} is damaged`);
+    const pair = {
+      key: 'n1',
+      value: 'damaged',
+      createRevision: 1,
+      modRevision: 1,
+      version: 2,
+      lease: 0n,
+    };
+    member.machine.keyspace.versions.live.set(pair.key, pair);
+    await this.#demand(
+      () => ledger.blamed.size > 0,
+      () => `nobody finds that ${machine.name} is damaged`,
+    );
+    if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
+    else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
+  }
+}

@@ -1,0 +1,275 @@
+/**
+ * Makes calls, and judges each answer at once.
+ *
+ * A write must have the outcome that the model has at its place in the log. A read must have the answer of some moment
+ * in its *window*. That begins with the newest committed write if the read is linearizable, and otherwise with the state
+ * of its member. It ends when the answer comes.
+ */
+
+import { codes } from '../../rpc/grpc/status.ts';
+import { type ApiErrorName, apiError } from '../../store/api/errors.ts';
+import { sizeWaitMs } from '../../store/server/maintenance/quota.ts';
+import type { CallError, Connection, Credentials } from './connection.ts';
+import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
+import { type State, sizeOf } from './model.ts';
+import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
+import type { Plan } from './plan.ts';
+import { show, type World } from './world.ts';
+
+/** How a call has ended. */
+export type Reply<Response> =
+  | { readonly answer: Response; readonly error?: undefined }
+  | { readonly answer?: undefined; readonly error: CallError };
+
+/** What is known at the end of a call. */
+export interface Ended<Response> {
+  readonly reply: Reply<Response>;
+  /** The states that a linearizable answer may be of. */
+  readonly since: readonly State[];
+  /** The states that the member may have had. */
+  readonly local: readonly State[];
+  /** Whether the call has taken so long that the member may have stopped waiting for its size. */
+  readonly hasWaited: boolean;
+}
+
+export interface Scene {
+  readonly world: World;
+  readonly ledger: Ledger;
+  readonly plan: Plan;
+  /** The calls that have no answer yet. */
+  readonly openCalls: Set<{ readonly text: string }>;
+}
+
+/** Longer than a member takes to give a request up. */
+const timeoutMs = 10_000;
+
+const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
+  message === apiError(name).message;
+
+export class Client {
+  readonly scene: Scene;
+  readonly connection: Connection;
+  readonly credentials: Credentials | null;
+  /** For the story. */
+  readonly name: string;
+
+  constructor(scene: Scene, connection: Connection, credentials: Credentials | null, step: string) {
+    this.scene = scene;
+    this.connection = connection;
+    this.credentials = credentials;
+    this.name = `${step} at ${connection.life.name}${credentials ? ` as ${credentials.user}` : ''}`;
+  }
+
+  /** The position of the first moment that the member may be at. */
+  get localMoment(): number {
+    const { revision, compactRevision } = this.connection.offer.member.machine.keyspace;
+    return this.scene.ledger.moments.findIndex(
+      ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
+    );
+  }
+
+  statesFrom(moment: number): State[] {
+    return this.scene.ledger.moments.slice(Math.max(0, moment)).map(({ state }) => state);
+  }
+
+  /**
+   * Makes a call whose answer is the sum of its messages. `judge` is called at the moment of its end, unless it may have
+   * failed for a reason that no model knows.
+   */
+  call<Response extends Answer>(
+    operation: Operation<Response>,
+    judge: (ended: Ended<Response>) => void = () => {},
+    request: Uint8Array = operation.request,
+  ): Promise<Reply<Response>> {
+    const { world, ledger, openCalls } = this.scene;
+    const [first, firstLocal, startMs] = [ledger.now, this.localMoment, world.clock.now()];
+    const open = { text: `${this.name}: ${operation.text}` };
+    const messages: Buffer[] = [];
+    world.tell(open.text);
+    openCalls.add(open);
+    return new Promise((resolve) => {
+      const onEnd = (error: CallError | null): void => {
+        openCalls.delete(open);
+        const reply = error
+          ? { error }
+          : {
+              answer: operation.response.decode(
+                Buffer.concat(operation.join?.(messages) ?? messages),
+              ),
+            };
+        const said = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
+        world.tell(`  ${this.name}: ${said}`);
+        resolve(reply);
+        if (error !== null && this.#isUnknown(open.text, error)) return;
+        const hasWaited =
+          world.clock.now() - startMs >= sizeWaitMs || this.connection.life.isTroubled();
+        const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
+        try {
+          judge({ reply, since, local, hasWaited });
+        } catch (thrown) {
+          world.noteThrown(thrown);
+        }
+      };
+      const { credentials } = this;
+      const onMessage = (message: Buffer): void => void messages.push(message);
+      const path = `/etcdserverpb.${operation.method}`;
+      this.connection.call(path, { credentials, timeoutMs, onMessage, onEnd }).send(request, true);
+    });
+  }
+
+  #isUnknown(text: string, { code, message }: CallError): boolean {
+    if (code === codes.internal && !this.connection.life.isTroubled())
+      this.scene.world.break('no call has an internal error', `${text}: ${message}`);
+    return code === codes.unavailable || code === codes.internal;
+  }
+
+  read<Response extends Answer>(read: Read<Response>): Promise<Reply<Response>> {
+    const { model } = this.scene.ledger;
+    return this.call(read, (ended) => {
+      const { reply, since, local } = ended;
+      if (this.isRefusedEarly(read, ended)) return;
+      const window = read.isSerializable ? local : since;
+      const revision = reply.answer?.header?.revision;
+      const states = window.filter((state) => reply.error || state.revision === revision);
+      const outcomeIn = (state: State): Outcome => outcomeOf(() => read.answer(model, state));
+      if (!this.mayBePermitted(read, local))
+        this.#wrong(read, reply, 'its user has no right to it');
+      else if (states[0] === undefined) {
+        this.#wrong(read, reply, `the store has been at ${window[0]?.revision} or later`);
+      } else if (!states.some((state) => agrees(read, reply, outcomeIn(state))))
+        this.#wrong(read, reply, difference(read, reply, outcomeIn(states[0])));
+    });
+  }
+
+  write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
+    const { ledger, plan } = this.scene;
+    const tag = ledger.expect(write, this.credentials?.user ?? null);
+    const first = ledger.now;
+    const { isMeasured } = this.connection.offer.member.machine.keyspace.sizes;
+    const judge = (ended: Ended<Response>): void => {
+      const { reply, local } = ended;
+      const name = write.nameIn?.(reply.answer ?? null) ?? `write ${tag}`;
+      const logged = ledger.moments.slice(first + 1).filter((moment) => moment.name === name);
+      const isRight = ({ state, outcome }: Moment): boolean =>
+        outcome !== undefined &&
+        agrees(write, reply, outcome) &&
+        (reply.error !== undefined || reply.answer.header?.revision === state.revision);
+      if (logged.some(isRight)) {
+        const hadRoom = local.some((state) => sizeOf(state) <= plan.quotaBytes);
+        if (write.takesSpace && reply.answer && isMeasured && !hadRoom)
+          this.#wrong(write, reply, 'the quota was used up');
+        if (reply.answer && write.faults?.length)
+          this.#wrong(write, reply, `it is ${write.faults}`);
+      } else if ((logged.length === 0 || write.nameIn) && this.isRefusedEarly(write, ended)) {
+        ledger.noteRefused(tag);
+      } else if (logged[0]?.outcome === undefined)
+        this.#wrong(write, reply, 'it is not in the log');
+      else {
+        const { state, outcome } = logged[0];
+        this.#wrong(
+          write,
+          reply,
+          `at revision ${state.revision}, ${difference(write, reply, outcome)}`,
+        );
+      }
+    };
+    return this.call(write, judge, Buffer.concat([write.request, tagField.encode({ tag })]));
+  }
+
+  /** Whether it has ended with an error that its member could rightly give without asking the others. */
+  isRefusedEarly(
+    operation: Pick<Write, 'request' | 'isPermitted' | 'faults' | 'takesSpace'>,
+    { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
+  ): boolean {
+    const { world, plan } = this.scene;
+    if (error === undefined) return false;
+    if (isError(error, 'noSpace')) {
+      world.reach('a write is refused for the quota');
+      const wasFull = hasWaited || local.some((state) => sizeOf(state) > plan.quotaBytes);
+      return operation.takesSpace === true && wasFull;
+    }
+    // The tag and etcd's own overhead count too.
+    if (isError(error, 'requestTooLarge'))
+      return operation.request.length + 30 > plan.maxRequestBytes;
+    if (error.code === codes.resourceExhausted) {
+      world.reach('a request is refused for memory');
+      return true;
+    }
+    if (this.#isRefusedForUser(operation, error, local)) {
+      world.reach('a request is refused for its user');
+      return true;
+    }
+    return operation.faults?.some((fault) => isError(error, fault)) ?? false;
+  }
+
+  #isRefusedForUser(
+    operation: Pick<Operation, 'isPermitted'>,
+    error: CallError,
+    states: readonly State[],
+  ): boolean {
+    const { credentials } = this;
+    const checked = states.filter(({ users }) => users.isEnabled);
+    if (checked.length === 0) return false;
+    if (credentials === null) return isError(error, 'userEmpty');
+    // A member forgets its tokens when it starts.
+    if (isError(error, 'invalidToken')) return credentials.token !== undefined;
+    const { model } = this.scene.ledger;
+    const isDenied = (state: State): boolean =>
+      !operation.isPermitted(model, state, credentials.user);
+    return isError(error, 'permissionDenied') && checked.some(isDenied);
+  }
+
+  mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
+    const { model } = this.scene.ledger;
+    const user = this.credentials?.user;
+    return states.some(
+      (state) =>
+        !state.users.isEnabled || (user !== undefined && operation.isPermitted(model, state, user)),
+    );
+  }
+
+  #wrong<Response extends Answer>(
+    operation: Operation<Response>,
+    reply: Reply<Response>,
+    why: string,
+  ): void {
+    const said = reply.error
+      ? `"${reply.error.message}"`
+      : `revision ${reply.answer.header?.revision}`;
+    const detail = `${this.name} was told ${said}, but ${why}. It has called ${operation.text}`;
+    this.scene.world.break('each answer is that of the model', detail);
+  }
+}
+
+const bodyOf = <Response extends Answer>(
+  { response }: Operation<Response>,
+  answer: Answer,
+): Uint8Array => response.encode({ ...answer, header: undefined } as Partial<Response>);
+
+function agrees<Response extends Answer>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): boolean {
+  if ('refusal' in outcome)
+    return reply.error !== undefined && isError(reply.error, outcome.refusal);
+  if (reply.error) return false;
+  return Buffer.compare(bodyOf(operation, reply.answer), bodyOf(operation, outcome.answer)) === 0;
+}
+
+/** Shows both answers, from shortly before the place where they differ. */
+function difference<Response extends Answer>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): string {
+  if ('refusal' in outcome) return `the model says "${apiError(outcome.refusal).message}"`;
+  const shown = (answer: Answer): string =>
+    show(operation.response.decode(bodyOf(operation, answer)));
+  const [told, right] = [shown(reply.answer ?? {}), shown(outcome.answer)];
+  let at = 0;
+  while (at < told.length && told[at] === right[at]) at++;
+  const part = (text: string): string =>
+    (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
+  return `the answer is ${part(told)} and the model's is ${part(right)}`;
+}

@@ -1,0 +1,61 @@
+/** Calls whose answers are no function of one state of the model. */
+
+import { authenticateRequest, authenticateResponse } from '../../store/api/auth.ts';
+import * as kv from '../../store/api/kv.ts';
+import * as api from '../../store/api/maintenance.ts';
+import type { Client } from './client.ts';
+import { type State, sizeOf } from './model.ts';
+import { type Answer, type Operation, password, type Read, range } from './operations.ts';
+
+/** A call that the model does not judge. */
+export const plainCall = <Response extends Answer>(
+  method: string,
+  request: Uint8Array,
+  response: Operation<Response>['response'],
+): Operation<Response> => ({ method, request, text: method, response, isPermitted: () => true });
+
+/** Resolves to the member's status. Its size must be that of the model. */
+export async function askStatus(client: Client): Promise<api.StatusResponse | undefined> {
+  const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
+  const { machine } = client.connection.offer.member;
+  const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
+    // In the middle of a long command, a part of its puts counts already.
+    if (answer === undefined || hasWaited || machine.keyspace.isChanging) return;
+    const states = local.filter(({ revision }) => revision === answer.header?.revision);
+    const sizes = states.map((state: State) => Math.max(1, sizeOf(state)));
+    if (sizes.includes(answer.dbSize)) return;
+    const detail = `${client.name} has ${answer.dbSize} bytes at revision ${answer.header?.revision}, and the model has ${sizes.join(' or ')}`;
+    client.scene.world.break('the size is that of the model', detail);
+  });
+  return answer;
+}
+
+/** A range whose answer comes in several messages. */
+export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> {
+  const { key, rangeEnd, limit, revision, serializable, keysOnly, countOnly } = request;
+  const read = range(
+    kv.rangeRequest.create({ key, rangeEnd, limit, revision, serializable, keysOnly, countOnly }),
+  );
+  return {
+    ...read,
+    method: 'KV/RangeStream',
+    text: read.text.replace('Range', 'RangeStream'),
+    join: (messages) =>
+      messages.map((each) =>
+        kv.rangeResponse.encode(kv.rangeStreamResponse.decode(each).rangeResponse ?? {}),
+      ),
+  };
+}
+
+/** Resolves to a token, unless the login fails. */
+export async function logIn(client: Client, name: string): Promise<string | undefined> {
+  const request = authenticateRequest.encode({ name, password });
+  const operation = plainCall('Auth/Authenticate', request, authenticateResponse);
+  const { answer } = await client.call(operation, ({ reply, local }) => {
+    if (reply.answer === undefined) return;
+    client.scene.world.reach('a user logs in');
+    if (!local.some(({ users }) => users.isEnabled && users.users.has(name)))
+      client.scene.world.break('only users log in', `${client.name} has a token of ${name}`);
+  });
+  return answer?.token;
+}

@@ -1,0 +1,147 @@
+/**
+ * All that a seed decides before a run begins. Each step has a seed of its own, so a plan with fewer steps is still a
+ * plan, and its steps do much the same.
+ */
+
+import type { ThresholdName } from '../../store/tuning/thresholds.ts';
+import { Dice } from './dice.ts';
+import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
+
+/** The kinds of steps, and how frequent each is in a run that has it. */
+const weights = {
+  put: 16,
+  fill: 10,
+  delete: 7,
+  transact: 12,
+  compact: 4,
+  clear: 1,
+  range: 12,
+  streamRange: 2,
+  readInTransaction: 3,
+  status: 3,
+  watch: 5,
+  askProgress: 3,
+  cancelWatch: 1,
+  stall: 1,
+  grant: 3,
+  revoke: 1.5,
+  renew: 3,
+  askLeases: 2,
+  changeUsers: 2,
+  logIn: 1,
+  kill: 1,
+  stop: 0.4,
+  pause: 0.4,
+  partition: 0.7,
+  breakDisk: 0.3,
+  moveLeader: 0.4,
+  wipe: 0.3,
+  addMember: 0.5,
+  forgetSize: 0.4,
+} as const;
+
+export type StepKind = keyof typeof weights | 'setUpUsers';
+
+export interface Step {
+  /** Its place in the whole plan, from 1. */
+  readonly number: number;
+  readonly atMs: number;
+  readonly kind: StepKind;
+  readonly seed: number;
+}
+
+export interface Plan {
+  /** For the network, the disks and the members. */
+  readonly seed: number;
+  /** How many members found the cluster. */
+  readonly founders: number;
+  /** Of the founders, and of one more member that may be added. */
+  readonly thresholds: readonly DrawnThresholds[];
+  /** The flags that all members get. */
+  readonly flags: readonly string[];
+  readonly quotaBytes: number;
+  readonly maxRequestBytes: number;
+  /** Whether the members compare their hashes. Then one is damaged in the end, and must be found. */
+  readonly comparesHashes: boolean;
+  readonly hasUsers: boolean;
+  /** How many different keys clients use. */
+  readonly keyCount: number;
+  /** The chance that a key or a value is very long. */
+  readonly longChance: number;
+  readonly latencyMs: number;
+  readonly diskMs: number;
+  /** The time between the starts of the founders is at most this. */
+  readonly spreadMs: number;
+  readonly steps: readonly Step[];
+}
+
+/** The parts of a plan to keep. */
+export interface Selection {
+  /** By their numbers. Default: all. */
+  readonly steps?: readonly number[];
+  /** The others have their defaults. Default: all. */
+  readonly thresholds?: readonly ThresholdName[];
+}
+
+export function drawPlan(seed: number): Plan {
+  const dice = new Dice(seed);
+  const founders = dice.one([1, 1, 2, 3, 3, 3]);
+  const quotaBytes = dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
+  const maxRequestBytes = dice.chance(0.3) ? 8000 : 1_500_000;
+  const comparesHashes = dice.chance(0.4);
+  const hasUsers = dice.chance(0.2);
+  return {
+    seed: dice.seed(),
+    founders,
+    thresholds: drawThresholds(dice, founders + 1),
+    flags: [
+      `--quota-backend-bytes=${quotaBytes}`,
+      `--max-request-bytes=${maxRequestBytes}`,
+      `--snapshot-count=${dice.one([3, 10, 30, 1000])}`,
+      `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) : 0}ms`,
+      `--auto-compaction-retention=${dice.chance(0.1) ? '1s' : 0}`,
+      '--watch-progress-notify-interval=500ms',
+      '--strict-reconfig-check=false',
+    ],
+    quotaBytes,
+    maxRequestBytes,
+    comparesHashes,
+    hasUsers,
+    keyCount: dice.one([6, 30, 100, 300, 1000]),
+    longChance: dice.one([0, 0.005, 0.03]),
+    latencyMs: dice.one([0.2, 1, 5]),
+    diskMs: dice.one([0, 0.5, 3]),
+    spreadMs: dice.one([10, 10, 10, 3000]),
+    steps: drawSteps(dice, hasUsers),
+  };
+}
+
+/** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
+function drawSteps(dice: Dice, hasUsers: boolean): readonly Step[] {
+  const isAllowed = (kind: string): boolean => hasUsers || !['changeUsers', 'logIn'].includes(kind);
+  const urn = Object.entries(weights)
+    .filter(([kind]) => isAllowed(kind))
+    .flatMap(([kind, weight]) =>
+      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 3])), () => kind as StepKind),
+    );
+  const longestGapMs = dice.one([20, 100, 200]);
+  let atMs = 0;
+  return Array.from({ length: dice.one([100, 200, 400]) }, (_, at): Step => {
+    // Steps at the same moment share batches.
+    if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
+    const kind = hasUsers && at === 10 ? 'setUpUsers' : dice.one(urn);
+    return { number: at + 1, atMs, kind, seed: dice.seed() };
+  });
+}
+
+export function select(plan: Plan, { steps, thresholds }: Selection): Plan {
+  const isKept = ([name]: readonly [string, unknown]): boolean =>
+    thresholds === undefined || [...thresholds, ...alwaysDrawn].includes(name as ThresholdName);
+  return {
+    ...plan,
+    steps: plan.steps.filter(({ number }) => steps?.includes(number) ?? true),
+    thresholds: plan.thresholds.map((own) =>
+      Object.fromEntries(Object.entries(own).filter(isKept)),
+    ),
+  };
+}

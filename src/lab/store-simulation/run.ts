@@ -1,0 +1,58 @@
+/**
+ * One run of `raftwright simulate --store`: a cluster of the store on virtual time, from one seed.
+ *
+ *     plan.ts, thresholds.ts                  what the seed decides
+ *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
+ *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
+ *     model.ts, users-model.ts, ledger.ts     the right answers, in the order of the log
+ *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
+ */
+
+import { settled } from '../testbed/virtual-clock.ts';
+import { Audit } from './audit.ts';
+import type { Scene } from './client.ts';
+import { Cluster } from './cluster.ts';
+import { Ledger } from './ledger.ts';
+import { drawPlan, type Selection, select } from './plan.ts';
+import { Workload } from './workload.ts';
+import { type Reached, type Violation, World } from './world.ts';
+
+export interface StoreResult {
+  readonly seed: number;
+  /** The first rule that was broken, or null. */
+  readonly violation: Violation | null;
+  /** What has happened, a line each. */
+  readonly story: readonly string[];
+  /** How often each mode was reached. */
+  readonly reached: ReadonlyMap<Reached, number>;
+  readonly revisions: number;
+}
+
+/** Only one may run at a time in a thread. */
+export async function simulateStore(seed: number, selection: Selection = {}): Promise<StoreResult> {
+  const plan = select(drawPlan(seed), selection);
+  const world = new World();
+  const ledger = new Ledger(world);
+  // A member's process would end. Node.js reports it only when the run returns to the event loop.
+  const onRejection = (error: unknown): void => world.noteThrown(error);
+  process.on('unhandledRejection', onRejection);
+  try {
+    await run({ world, ledger, plan, openCalls: new Set() });
+    await settled();
+  } finally {
+    process.off('unhandledRejection', onRejection);
+  }
+  const { violation, story, reached } = world;
+  return { seed, violation, story, reached, revisions: ledger.model.state.revision };
+}
+
+async function run(scene: Scene): Promise<void> {
+  const { world, ledger, plan } = scene;
+  const cluster = new Cluster(world, plan, ledger);
+  const workload = new Workload(scene, cluster);
+  // The steps begin when a member serves clients.
+  await world.until(() => cluster.machines.some(({ life }) => life?.isReady), 10_000);
+  for (const step of plan.steps) world.clock.after(step.atMs, () => workload.take(step));
+  await world.until(() => false, plan.steps.at(-1)?.atMs ?? 0);
+  await new Audit(scene, cluster, workload).run();
+}

@@ -1,0 +1,93 @@
+/** Draws the thresholds of a member, as FoundationDB's simulator draws its knobs. */
+
+import type { ThresholdName, Thresholds } from '../../store/tuning/thresholds.ts';
+import type { Dice } from './dice.ts';
+
+export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
+
+type Range = readonly [least: number, most: number];
+
+/** Null for one that is not drawn, because only sockets, flags and backups use it. */
+const ranges: { readonly [name in ThresholdName]: Range | null } = {
+  budgetBytes: null,
+  peerBytes: null,
+  longestRequestBytes: null,
+  messageOverheadBytes: [0, 1000],
+  keysBytes: [3000, 400_000],
+  memtableBytes: [4000, 200_000],
+  cacheBytes: [1000, 200_000],
+  logBytes: [30_000, 1_000_000],
+  connectionsBytes: [1_000_000, 10_000_000],
+  callsBytes: [20_000, 1_000_000],
+  requestsBytes: [50_000, 1_000_000],
+  answersBytes: [30_000, 2_000_000],
+  revisionBytes: [5000, 2_000_000],
+  leasesBytes: [3000, 100_000],
+  segmentBytes: [8000, 100_000],
+  tableBytes: [2000, 100_000],
+  replacedBytes: [1000, 100_000],
+  snapshotPartBytes: [1, 10_000],
+  snapshotChunkBytes: [2000, 100_000],
+  apartBytes: [1, 500],
+  moveAtOnceBytes: [0, 20_000],
+  moveEndBytes: [0, 50_000],
+  countedKeys: [1, 20],
+  stepBytes: [100, 30_000],
+  firstPairs: [1, 10],
+  stepPairs: [1, 50],
+  stepEntries: [1, 50],
+  stepKeys: [1, 30],
+  batchBytes: [300, 10_000],
+  shortKeys: [0, 30],
+  shortResultBytes: [0, 5000],
+  sentResultBytes: [50, 5000],
+  resultBytes: [2000, 200_000],
+  manyKeys: [1, 50],
+  deferredDeletions: [0, 6],
+  reservedDeletions: [0, 3],
+  awaitingDeletions: [1, 3],
+  refilledBytes: [100, 20_000],
+  rewrittenBytes: [100, 5000],
+  rewrittenKeys: [1, 10],
+  shortRangeKeys: [0, 30],
+  freeReadBytes: [0, 5000],
+  unreadBytes: [100, 30_000],
+  streamPartBytes: [1, 5000],
+  liveRevisions: [1, 10],
+  liveChanges: [1, 50],
+  liveBytes: [200, 30_000],
+  groupWatches: [1, 4],
+  groupEvents: [1, 50],
+  keptHistoryMs: [100, 30_000],
+  // A renewal must be answered within half of it.
+  longLeaseMs: [2000, 3500],
+  expiredLeases: [1, 3],
+  askedLeases: [1, 3],
+};
+
+export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as ThresholdName[]).filter(
+  (name) => ranges[name] !== null,
+);
+
+/** All members of a cluster must have the same. */
+const shared: readonly ThresholdName[] = ['resultBytes', 'longLeaseMs'];
+
+/** With their defaults, a run would spend its time on filling megabytes with zeros. */
+export const alwaysDrawn: readonly ThresholdName[] = ['segmentBytes', 'memtableBytes'];
+
+/** The thresholds of each member of a cluster. Those that are left out keep their defaults. */
+export function drawThresholds(dice: Dice, memberCount: number): readonly DrawnThresholds[] {
+  const draw = (names: readonly ThresholdName[]): DrawnThresholds => {
+    const share = dice.one([0.3, 0.7, 1]);
+    const chosen = names.filter((name) => alwaysDrawn.includes(name) || dice.chance(share));
+    return Object.fromEntries(
+      chosen.map((name) => [name, dice.between(...(ranges[name] as Range))]),
+    );
+  };
+  const ofCluster = draw(shared);
+  return dice.some(memberCount, () => ({
+    ...draw(drawnNames.filter((name) => !shared.includes(name))),
+    ...(dice.chance(0.3) && { keysBytes: 0 }),
+    ...ofCluster,
+  }));
+}

@@ -1,0 +1,223 @@
+/** Carries out the steps of a plan. */
+
+import { headerResponse } from '../../store/api/kv.ts';
+import * as api from '../../store/api/maintenance.ts';
+import { Client, type Scene } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import { Connection, type Credentials } from './connection.ts';
+import { Dice } from './dice.ts';
+import { LeaseCalls } from './lease-calls.ts';
+import { type Life, peerUrlOf } from './machine.ts';
+import { operationsIn } from './model.ts';
+import * as operations from './operations.ts';
+import { askStatus, logIn, plainCall, streamedRange } from './other-calls.ts';
+import type { Step, StepKind } from './plan.ts';
+import { Requests } from './requests.ts';
+import { WatchStream } from './watch-stream.ts';
+
+const userNames = ['root', 'ann', 'bob'];
+const roleNames = ['root', 'ann', 'bob', 'shared'];
+
+export const asRoot: Credentials = { user: 'root' };
+
+/** What a step has at hand. */
+interface Means {
+  readonly dice: Dice;
+  readonly requests: Requests;
+  readonly client: Client;
+  /** The same with all rights. */
+  readonly root: Client;
+}
+
+export class Workload {
+  readonly leases: LeaseCalls;
+  streams: WatchStream[] = [];
+  readonly #scene: Scene;
+  readonly #cluster: Cluster;
+  /** The open connections to each process. Some of their clients read slowly. */
+  readonly #connections = new WeakMap<Life, Connection[]>();
+  readonly #tokens = new Map<string, string>();
+  #isSpareAsked = false;
+
+  constructor(scene: Scene, cluster: Cluster) {
+    this.#scene = scene;
+    this.#cluster = cluster;
+    this.leases = new LeaseCalls(scene);
+  }
+
+  take({ number, kind, seed }: Step): void {
+    const dice = new Dice(seed);
+    const cluster = this.#cluster;
+    switch (kind) {
+      case 'kill':
+      case 'stop':
+      case 'pause':
+      case 'partition':
+      case 'breakDisk':
+      case 'wipe':
+      case 'forgetSize':
+        return cluster[kind](dice);
+    }
+    const connection = this.#connect(dice);
+    if (connection === null) return;
+    const [scene, step] = [this.#scene, `step ${number}`];
+    const means = {
+      dice,
+      requests: new Requests(dice, this.#scene.plan, scene.ledger.model),
+      client: new Client(scene, connection, this.#credentials(dice), step),
+      root: new Client(scene, connection, this.#scene.plan.hasUsers ? asRoot : null, step),
+    };
+    this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
+  }
+
+  /** Null if no member takes calls. */
+  #connect(dice: Dice): Connection | null {
+    const serving = this.#cluster.machines.flatMap(({ life }) => (life?.offer ? [life] : []));
+    const [life, at] = [dice.one(serving), dice.below(4)];
+    if (!life?.offer) return null;
+    const connections = this.#connections.get(life) ?? [];
+    this.#connections.set(life, connections);
+    if (!connections[at]?.isOpen)
+      connections[at] = new Connection(life, life.offer, at === 0 ? 200 : 1e6);
+    return connections[at]?.isOpen ? connections[at] : null;
+  }
+
+  #credentials(dice: Dice): Credentials | null {
+    if (!this.#scene.plan.hasUsers || dice.chance(0.05)) return null;
+    const user = dice.one(['root', 'root', ...userNames]);
+    return { user, token: dice.chance(0.5) ? this.#tokens.get(user) : undefined };
+  }
+
+  async #call(kind: StepKind, means: Means): Promise<unknown> {
+    const { dice, requests, client, root } = means;
+    this.streams = this.streams.filter(({ isOpen }) => isOpen);
+    switch (kind) {
+      case 'put':
+        return client.write(operations.put(requests.put()));
+      case 'fill':
+        return root.write(operations.transaction(requests.fill()));
+      case 'delete':
+        return client.write(operations.deletion(requests.deletion()));
+      case 'transact':
+      case 'readInTransaction': {
+        const request = requests.transaction(kind !== 'transact');
+        return operationsIn(request).every(({ requestRange }) => requestRange)
+          ? client.read(operations.readInTransaction(request))
+          : client.write(operations.transaction(request));
+      }
+      case 'compact':
+        return client.write(operations.compaction(requests.revision(), dice.chance(0.3)));
+      case 'clear':
+        return clear(root);
+      case 'range':
+        return client.read(operations.range(requests.range()));
+      case 'streamRange':
+        return client.read(streamedRange(requests.range()));
+      case 'status':
+        return askStatus(root);
+      case 'watch':
+        return this.streams.push(new WatchStream(client, requests.watches()));
+      case 'askProgress':
+        return dice.one(this.streams)?.askProgress();
+      case 'cancelWatch':
+        return dice.one(this.streams)?.cancelOne();
+      case 'stall':
+        return client.connection.stall(dice.between(10, 2000));
+      case 'grant':
+        return this.leases.grant(
+          client,
+          dice.chance(0.3) ? 0n : requests.leaseId(),
+          dice.one([1, 2, 3, 4, 600]),
+        );
+      case 'revoke':
+        return client.write(operations.revocation(requests.lease()));
+      case 'renew':
+        return this.leases.renew(client, requests.lease());
+      case 'askLeases':
+        return dice.chance(0.8)
+          ? this.leases.timeToLive(client, requests.lease())
+          : this.leases.list(client);
+      case 'setUpUsers':
+        return setUpUsers(root);
+      case 'changeUsers':
+        await (dice.chance(0.8) ? root : client).write(drawUsersChange(means));
+        return client.read(operations.authStatus);
+      case 'logIn':
+        return this.#logIn(client, dice.one(userNames));
+      case 'moveLeader':
+        return this.#moveLeader(means);
+      default:
+        return this.#addMember(means);
+    }
+  }
+
+  async #logIn(client: Client, user: string): Promise<void> {
+    const token = await logIn(client, user);
+    if (token !== undefined) this.#tokens.set(user, token);
+  }
+
+  #moveLeader({ dice, root }: Means): Promise<unknown> {
+    const targetID = dice.one(this.#cluster.machines).life?.offer?.member.id ?? 0n;
+    const request = api.moveLeaderRequest.encode({ targetID });
+    return root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
+  }
+
+  async #addMember({ dice, root }: Means): Promise<void> {
+    if (this.#isSpareAsked) return;
+    this.#isSpareAsked = true;
+    const { spare } = this.#cluster;
+    const isLearner = dice.chance(0.5);
+    const request = api.memberAddRequest.encode({ peerURLs: [peerUrlOf(spare.name)], isLearner });
+    const { answer } = await root.call(
+      plainCall('Cluster/MemberAdd', request, api.memberAddResponse),
+    );
+    if (answer === undefined) return;
+    this.#scene.world.reach('a member is added');
+    this.#cluster.startSpare();
+  }
+}
+
+/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
+export async function clear(root: Client): Promise<boolean> {
+  const { answer } = await root.write(
+    operations.deletion({ key: '\0', rangeEnd: '\0', prevKv: false }),
+  );
+  if (answer?.header === undefined) return false;
+  const { error } = await root.write(operations.compaction(answer.header.revision, false));
+  return error === undefined || /compacted/.test(error.message);
+}
+
+async function setUpUsers(root: Client): Promise<void> {
+  const change = (...call: Parameters<typeof operations.usersChange>): Promise<unknown> =>
+    root.write(operations.usersChange(...call));
+  await Promise.all(userNames.map((user) => change('UserAdd', { user })));
+  await Promise.all(roleNames.map((role) => change('RoleAdd', { role })));
+  await Promise.all([
+    ...userNames.map((user) => change('UserGrantRole', { user, role: user })),
+    change('RoleGrantPermission', {
+      role: 'ann',
+      permission: { permType: 2, key: 'a/', range_end: 'c' },
+    }),
+    change('RoleGrantPermission', {
+      role: 'bob',
+      permission: { permType: 2, key: 'b/', range_end: '\0' },
+    }),
+  ]);
+  await change('AuthEnable', {});
+}
+
+function drawUsersChange({ dice, requests }: Means): operations.Write {
+  const { key, rangeEnd } = dice.chance(0.5) ? requests.keys() : { key: 'a/', rangeEnd: 'c' };
+  const method = dice.one([
+    ...operations.usersMethods,
+    'AuthEnable',
+    'RoleGrantPermission',
+    'UserGrantRole',
+  ]);
+  const permission = { permType: dice.below(3), key, range_end: rangeEnd };
+  return operations.usersChange(method, {
+    user: dice.one(userNames),
+    role: dice.one(roleNames),
+    permission,
+  });
+}

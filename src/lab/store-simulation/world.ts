@@ -1,0 +1,96 @@
+/** What all parts of a run share: its time, its story, and its verdict. */
+
+import { escapeControls } from '../../common/escape-controls.ts';
+import { type Mode, modes } from '../../store/tuning/modes.ts';
+import { VirtualClock } from '../testbed/virtual-clock.ts';
+
+/** What the simulator sees happen from outside. */
+const sights = [
+  'a member installs a snapshot',
+  'a member is added',
+  'a member replaces its former self',
+  'a failing disk ends a member',
+  'a lease expires',
+  'the leader compacts by itself',
+  'a write is refused for the quota',
+  'a request is refused for memory',
+  'a request is refused for its user',
+  'a user logs in',
+  'a watch ends as compacted',
+  'events come in fragments',
+  'a damaged member is found',
+] as const;
+
+export type Reached = Mode | (typeof sights)[number];
+
+export const allModes: readonly Reached[] = [...modes, ...sights];
+
+export interface Violation {
+  readonly rule: string;
+  readonly detail: string;
+}
+
+/** Longer lines are cut, because keys and values may be very long. */
+const longestLine = 1500;
+
+export class World {
+  readonly clock: VirtualClock = new VirtualClock();
+  /** What has happened, a line each. */
+  readonly story: string[] = [];
+  /** How often each mode was reached. */
+  readonly reached: Map<Reached, number> = new Map();
+  /** The first rule that was broken. */
+  violation: Violation | null = null;
+
+  tell(line: string): void {
+    if (this.violation !== null) return;
+    this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(line)}`);
+  }
+
+  reach(mode: Reached): void {
+    this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
+  }
+
+  break(rule: string, detail: string): void {
+    this.tell(`broken: ${rule}`);
+    this.violation ??= { rule, detail: shown(detail) };
+  }
+
+  /** Lets time pass until `isOver` holds, but at most `ms`. Resolves to whether it holds, or a rule is broken. */
+  async until(isOver: () => boolean, ms: number): Promise<boolean> {
+    const endMs = this.clock.now() + ms;
+    for (;;) {
+      await reactions();
+      if (this.violation !== null || isOver()) return true;
+      try {
+        if (!this.clock.runNext(endMs)) return false;
+      } catch (error) {
+        this.noteThrown(error);
+      }
+    }
+  }
+
+  noteThrown(error: unknown): void {
+    this.break('nothing throws', error instanceof Error ? `${error.stack}` : String(error));
+  }
+}
+
+/**
+ * Resolves when all settled promises have run their reactions. It does not return to the event loop, so no real timer,
+ * file or garbage collection can have an effect on a run.
+ */
+const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
+
+const shown = (line: string): string =>
+  escapeControls(line.length > longestLine ? `${line.slice(0, longestLine)}…` : line);
+
+/** A request or an answer, without its empty fields, and with long texts cut. */
+export function show(value: unknown): string {
+  if (typeof value === 'string') {
+    return JSON.stringify(value.slice(0, 24)) + (value.length > 24 ? `…${value.length}` : '');
+  }
+  if (Array.isArray(value)) return `[${value.map(show).join(' ')}]`;
+  if (typeof value !== 'object' || value === null) return String(value);
+  const fields = Object.entries(value).filter(([, field]) => field && field.length !== 0);
+  return `{${fields.map(([name, field]) => `${name} ${show(field)}`).join(', ')}}`;
+}

@@ -1,0 +1,76 @@
+/** Whole clusters of the store on virtual time. `raftwright simulate --store --seed N` repeats a seed. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
+import { simulateStore } from '../../../src/lab/store-simulation/run.ts';
+import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
+import { allModes } from '../../../src/lab/store-simulation/world.ts';
+import { KeyCounts } from '../../../src/store/server/state/key-counts.ts';
+import { isDeep } from '../../deep.ts';
+import { repositoryFile, run } from '../../process.ts';
+
+const simulate = (...flags: string[]) =>
+  run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
+
+test('every answer is that of the model, and every mode is reached', async () => {
+  const missed = new Set(allModes);
+  // Any change of the store changes what a seed reaches. So the search goes on until the rarest mode has come.
+  for (let seed = 1; seed <= (isDeep ? 300 : 20) || (missed.size > 0 && seed <= 400); seed++) {
+    const { violation, reached } = await simulateStore(seed);
+    assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
+    for (const mode of reached.keys()) missed.delete(mode);
+  }
+  assert.deepEqual([...missed], []);
+});
+
+test('a seed repeats exactly, also in another process', async () => {
+  for (const seed of [2, 3]) {
+    const { story } = await simulateStore(seed);
+    const { status, stdout } = await simulate('--seed', String(seed));
+    assert.equal(status, 0);
+    assert.ok(story.length > 100 && stdout.startsWith(story.join('\n')), `seed ${seed}`);
+  }
+});
+
+test('members get different thresholds, except those that they must share', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const [one, other] = drawThresholds(new Dice(seed), 2);
+    assert.notDeepEqual(one, other);
+    assert.deepEqual(
+      [one?.longLeaseMs, one?.resultBytes],
+      [other?.longLeaseMs, other?.resultBytes],
+    );
+  }
+});
+
+test('a defect is found, and its run is reduced to a few steps that repeat it', async (t) => {
+  t.mock.method(KeyCounts.prototype, 'view', () => () => 1);
+  let failed = await simulateStore(1);
+  while (failed.violation === null && failed.seed < 20)
+    failed = await simulateStore(failed.seed + 1);
+  assert.equal(failed.violation?.rule, 'each answer is that of the model');
+  const { selection, result } = await reduce(failed);
+  assert.ok(selection.steps.length <= 5, `${selection.steps}`);
+  assert.ok(selection.thresholds.length <= 5, `${selection.thresholds}`);
+  assert.deepEqual(await simulateStore(failed.seed, selection), result);
+});
+
+test('the command runs seeds in threads, and tells the modes', async () => {
+  const { status, stdout } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
+  const { runs, failures, modes } = JSON.parse(stdout);
+  assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
+});
+
+test('wrong flags are named', async () => {
+  for (const [flags, message] of [
+    [['--seeds', '3', '--steps', '1'], /for one --seed/],
+    [['--seed', '1', '--steps', 'x'], /--steps/],
+    [['--seed', '1', '--thresholds', 'keybytes'], /keysBytes/],
+  ] as const) {
+    const { status, stderr } = await simulate(...flags);
+    assert.equal(status, 254);
+    assert.match(stderr, message);
+  }
+});

@@ -14,13 +14,22 @@ import {
   hashKvResponse,
 } from '../../store/api/maintenance.ts';
 import { watchCreateRequest } from '../../store/api/watch.ts';
+import { everything } from '../../store/mvcc/ordered-map.ts';
 import { EngineVersions } from '../../store/server/state/engine-versions.ts';
 import { Client, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
-import { type Answer, type Operation, put, range, revocation, transaction } from './operations.ts';
+import {
+  type Answer,
+  compaction,
+  type Operation,
+  put,
+  range,
+  revocation,
+  transaction,
+} from './operations.ts';
 import { askStatus, plainCall } from './other-calls.ts';
 import { WatchStream } from './watch-stream.ts';
 import { asRoot, clear, type Workload } from './workload.ts';
@@ -38,6 +47,8 @@ const ignoring = <Response extends Answer>(
   encode: (answer) => response.encode({ ...answer, ...fields }),
   decode: (bytes) => response.decode(bytes),
 });
+
+const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
 
 export class Audit {
   readonly #scene: Scene;
@@ -73,6 +84,7 @@ export class Audit {
     await this.#checkMembers();
     await this.#spoilCounts();
     await this.#makeRoom();
+    await this.#checkRemains();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
     if (this.#scene.plan.comparesHashes) await this.#damage();
   }
@@ -208,7 +220,7 @@ export class Audit {
         });
         const replies = [
           await root.read(range(rangeRequest.create(all))),
-          await root.call(plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse)),
+          await root.call(defragmentation),
           await root.call(plainCall('Maintenance/Alarm', disarming, alarmResponse)),
         ];
         if (replies.some(({ error }) => error)) return false;
@@ -217,6 +229,31 @@ export class Audit {
         if (/space/.test(error?.message ?? ''))
           world.break('an operator can leave NOSPACE', machine.name);
         return error === undefined;
+      });
+    }
+  }
+
+  /** After a compaction at the newest revision, the maps of each member must have nothing but its last puts. */
+  async #checkRemains(): Promise<void> {
+    const { world, ledger } = this.#scene;
+    for (const machine of this.#cluster.machines) {
+      await this.#at(machine, 'the last compaction', async (root) => {
+        const { revision } = ledger.model.state;
+        await root.write(compaction(revision, false));
+        const replies = [
+          await root.read(range(rangeRequest.create(all))),
+          await root.call(defragmentation),
+        ];
+        const { keyspace } = root.connection.offer.member.machine;
+        if (replies.some(({ error }) => error) || keyspace.compactRevision < revision) return false;
+        const { old, changes, values, leased } = keyspace.versions as EngineVersions;
+        const views = [old, changes, values, leased].map((map) => map.view());
+        const counts = await Promise.all(views.map((view) => view.count(everything)));
+        for (const view of views) view.release?.();
+        if (`${counts}` === '0,1,0,0') return true;
+        const detail = `${machine.name} has ${counts.join(', ')} entries in old, changes, values and leased`;
+        world.break('a compaction leaves nothing behind', detail);
+        return true;
       });
     }
   }

@@ -148,7 +148,7 @@ export class Client {
     const { isMeasured } = this.connection.offer.member.machine.keyspace.sizes;
     const judge = (ended: Ended<Response>): void => {
       const { reply, local } = ended;
-      const name = write.nameIn?.(reply.answer ?? null) ?? `write ${tag}`;
+      const name = write.name ?? `write ${tag}`;
       const logged = ledger.moments.slice(first + 1).filter((moment) => moment.name === name);
       const isRight = ({ state, outcome }: Moment): boolean =>
         outcome !== undefined &&
@@ -160,7 +160,7 @@ export class Client {
           this.#wrong(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
           this.#wrong(write, reply, `it is ${write.faults}`);
-      } else if ((logged.length === 0 || write.nameIn) && this.isRefusedEarly(write, ended)) {
+      } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
         ledger.noteRefused(tag);
       } else if (logged[0]?.outcome === undefined)
         this.#wrong(write, reply, 'it is not in the log');

@@ -33,14 +33,13 @@ export class LeaseCalls {
 
   async grant(client: Client, id: bigint, ttl: number): Promise<void> {
     const startMs = this.#scene.world.clock.now();
-    const operation = grant(id, ttl);
-    const { answer } = await client.write(operation);
+    const { answer } = await client.write(grant(id, ttl));
     if (answer === undefined) return;
-    const { moments } = this.#scene.ledger;
-    const name = operation.nameIn?.(answer);
-    const moment = moments.findLastIndex(
-      (each) => each.name === name && 'answer' in (each.outcome ?? {}),
-    );
+    // The moment of the last grant of this id.
+    const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
+    const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
+    // If that is a later grant, it may have a shorter time.
+    if (this.#scene.ledger.moments[moment]?.state.leases.get(answer.ID) !== answer.TTL) return;
     this.#assure({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
   }
 

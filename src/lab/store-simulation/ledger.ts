@@ -112,7 +112,7 @@ export class Ledger {
 
   /** Null for a command that no client has asked for. */
   #writeIn(command: Uint8Array, user: string | undefined): readonly [name: string, Write] | null {
-    const named = (write: Write): readonly [string, Write] => [write.nameIn?.(null) ?? '', write];
+    const named = (write: Write): readonly [string, Write] => [write.name ?? '', write];
     switch (command[0]) {
       case commandKinds.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(command, 1);

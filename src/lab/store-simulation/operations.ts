@@ -41,7 +41,7 @@ export interface Write<Response extends Answer = Answer> extends Operation<Respo
   /** Whether the quota may refuse it. */
   readonly takesSpace?: boolean;
   /** How to find it in the log, if the member encodes its request again. Other requests carry a tag. */
-  nameIn?(answer: Response | null): string;
+  readonly name?: string;
   /** @throws Refused */
   apply(model: Model): Partial<Response>;
 }
@@ -167,7 +167,7 @@ export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL
   ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
   response: leaseGrantResponse,
   takesSpace: true,
-  nameIn: (answer) => `lease ${id || answer?.ID} of ${Math.max(2, ttl)} s`,
+  name: `a lease of ${Math.max(2, ttl)} s`,
   isPermitted: () => true,
   apply(model) {
     model.grant(id, ttl);
@@ -215,7 +215,7 @@ export function usersChange(method: string, fields: Partial<UsersChange>): Write
     request: encoders[method]?.(change) ?? new Uint8Array(0),
     text: `Auth/${method} ${show(fields)}`,
     response: kv.headerResponse,
-    ...(hasPassword && { nameIn: () => `${method} ${change.user}` }),
+    ...(hasPassword && { name: `${method} ${change.user}` }),
     isPermitted: byRoot,
     apply(model) {
       const users = changeUsers(model.state.users, change);

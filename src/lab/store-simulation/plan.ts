@@ -10,11 +10,12 @@ import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.
 /** The kinds of steps, and how frequent each is in a run that has it. */
 const weights = {
   put: 16,
+  keepWriting: 2,
   fill: 10,
   delete: 7,
   transact: 12,
   compact: 4,
-  clear: 1,
+  clear: 2,
   range: 12,
   streamRange: 2,
   readInTransaction: 3,
@@ -87,7 +88,7 @@ export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
   const founders = dice.one([1, 1, 2, 3, 3, 3]);
   const quotaBytes = dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
-  const maxRequestBytes = dice.chance(0.3) ? 8000 : 1_500_000;
+  const maxRequestBytes = dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
   return {
@@ -122,11 +123,11 @@ function drawSteps(dice: Dice, hasUsers: boolean): readonly Step[] {
   const urn = Object.entries(weights)
     .filter(([kind]) => isAllowed(kind))
     .flatMap(([kind, weight]) =>
-      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 3])), () => kind as StepKind),
+      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
     );
   const longestGapMs = dice.one([20, 100, 200]);
   let atMs = 0;
-  return Array.from({ length: dice.one([100, 200, 400]) }, (_, at): Step => {
+  return Array.from({ length: dice.one([100, 150, 300]) }, (_, at): Step => {
     // Steps at the same moment share batches.
     if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
     const kind = hasUsers && at === 10 ? 'setUpUsers' : dice.one(urn);

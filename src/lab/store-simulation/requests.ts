@@ -2,6 +2,7 @@
 
 import * as kv from '../../store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../store/api/watch.ts';
+import { within } from '../store/model.ts';
 import type { Dice } from './dice.ts';
 import type { Model } from './model.ts';
 import type { Plan } from './plan.ts';
@@ -194,8 +195,9 @@ export class Requests {
 
   #comparison(): kv.Compare {
     const dice = this.#dice;
-    const keys = dice.chance(0.7) ? { key: this.key(), rangeEnd: '' } : this.keys();
-    const pair = this.#model.timeline.pairAt(keys.key, this.#model.state.revision);
+    const keys = dice.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
+    // Then it holds for some keys of a range, and not for others.
+    const pair = dice.one(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
     const target = dice.below(5);
     const wanted = [
       { version: pair?.version ?? 0 },

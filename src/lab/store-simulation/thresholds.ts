@@ -41,7 +41,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   shortKeys: [0, 30],
   shortResultBytes: [0, 5000],
   sentResultBytes: [50, 5000],
-  resultBytes: [2000, 200_000],
+  resultBytes: [300, 50_000],
   manyKeys: [1, 50],
   deferredDeletions: [0, 6],
   reservedDeletions: [0, 3],

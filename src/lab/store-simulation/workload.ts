@@ -108,7 +108,10 @@ export class Workload {
       case 'compact':
         return client.write(operations.compaction(requests.revision(), dice.chance(0.3)));
       case 'clear':
-        return clear(root);
+        await clear(root);
+        return dice.chance(0.5) && keepWriting(means);
+      case 'keepWriting':
+        return keepWriting(means);
       case 'range':
         return client.read(operations.range(requests.range()));
       case 'streamRange':
@@ -124,11 +127,7 @@ export class Workload {
       case 'stall':
         return client.connection.stall(dice.between(10, 2000));
       case 'grant':
-        return this.leases.grant(
-          client,
-          dice.chance(0.3) ? 0n : requests.leaseId(),
-          dice.one([1, 2, 3, 4, 600]),
-        );
+        return this.#grant(means);
       case 'revoke':
         return client.write(operations.revocation(requests.lease()));
       case 'renew':
@@ -149,6 +148,16 @@ export class Workload {
       default:
         return this.#addMember(means);
     }
+  }
+
+  /** Some clients renew their lease just when it ends. */
+  async #grant({ dice, requests, client }: Means): Promise<void> {
+    const id = dice.chance(0.3) ? 0n : requests.leaseId();
+    const ttl = dice.one([1, 2, 2, 3, 4, 600]);
+    await this.leases.grant(client, id, ttl);
+    if (id === 0n || ttl > 4 || dice.chance(0.4)) return;
+    const renew = (): void => void (client.connection.isOpen && this.leases.renew(client, id));
+    this.#scene.world.clock.after(1000 * ttl + dice.below(250), renew);
   }
 
   async #logIn(client: Client, user: string): Promise<void> {
@@ -175,6 +184,12 @@ export class Workload {
     this.#scene.world.reach('a member is added');
     this.#cluster.startSpare();
   }
+}
+
+/** Puts one key after the other, so that commands meet the background work that is under way. */
+async function keepWriting({ dice, requests, root }: Means): Promise<void> {
+  for (let left = dice.between(3, 30); left > 0 && root.connection.isOpen; left--)
+    await root.write(operations.put(requests.put()));
 }
 
 /** Deletes all keys, and compacts. Resolves to whether both have succeeded. */

@@ -113,7 +113,8 @@ test('a compaction subtracts the size of each version once, also on a disk', () 
   const dropped: string[] = [];
   const collector = new Collector(
     () => keyspace.versions,
-    ({ key, modRevision }) => dropped.push(`${key} at ${modRevision}`),
+    ({ key, modRevision, version }) =>
+      dropped.push(`version ${version} of ${key} at ${modRevision}`),
   );
   // A disk shows what was there before the first was dropped.
   while (atOnce(collector.collect(keyspace.historyView(), keyspace.compactRevision, 100)));

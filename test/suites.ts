@@ -12,6 +12,7 @@ const integration: readonly string[] = [
   // Restore.
   'restore',
   'directory/directory',
+  'rolling-upgrade.deep',
   // The client under failover.
   'client/chaos',
   'client/failures',

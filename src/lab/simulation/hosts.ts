@@ -208,15 +208,7 @@ class Connection {
     callee.connections.add(this);
     const greeting = near.checkpoint?.greeting() ?? null;
     this.#carry(far, () => {
-      this.#checkNames(callee);
-      far.checkpoint = callee.place.gate?.watch(this.caller.place.id, {
-        isOutgoing: false,
-        tell: (credentials) => this.#tell(near, credentials),
-        refuse: () => this.#refuse(far),
-        onOpen: () => {},
-      });
-      far.checkpoint?.hear(greeting);
-      callee.options.observer?.onWelcomed?.(this.caller.place.id, this.caller.options.about);
+      this.#welcome(far, greeting);
       this.#carry(near, () => {
         this.#isWelcome = true;
         near.host.options.observer?.onConnected?.(this.#options.to);
@@ -227,18 +219,27 @@ class Connection {
   }
 
   /** @throws Error saying why the caller is refused */
-  #checkNames({ place, options, addresses }: Host): void {
+  #welcome(far: End, greeting: string | null): void {
+    const { place, options, addresses } = far.host;
     const { id, cluster } = this.caller.place;
     const { about } = this.caller.options;
     try {
       if (place.cluster !== cluster) throw new Error('this is another cluster');
       if (place.id !== this.#options.to) throw new Error('this is another node');
       options.admit?.(id, about ?? null);
+      far.checkpoint = place.gate?.watch(id, {
+        isOutgoing: false,
+        tell: (credentials) => this.#tell(this.#near, credentials),
+        refuse: () => this.#refuse(far),
+        onOpen: () => {},
+      });
+      far.checkpoint?.hear(greeting);
       if (!addresses.has(id)) throw new Error(`${id} is no peer`);
     } catch (error) {
       options.observer?.onTurnedAway?.(null, messageOf(error), about);
       throw error;
     }
+    options.observer?.onWelcomed?.(id, about);
   }
 
   send(message: Uint8Array): void {

@@ -33,6 +33,7 @@ import {
 import { askStatus, plainCall } from './other-calls.ts';
 import { WatchStream } from './watch-stream.ts';
 import { asRoot, clear, type Workload } from './workload.ts';
+import { show } from './world.ts';
 
 /** How long the cluster has for each thing, in milliseconds. */
 const patienceMs = 60_000;
@@ -91,7 +92,13 @@ export class Audit {
 
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
     const { world } = this.#scene;
-    if (!(await world.until(isOver, patienceMs))) world.break('the cluster comes to rest', what());
+    if (await world.until(isOver, patienceMs)) return;
+    for (const { name, life } of this.#cluster.machines) {
+      const { role, leader, lastIndex, commitIndex, appliedIndex } =
+        life?.offer?.member.replica.status() ?? {};
+      world.tell(`${name} is at ${show({ role, leader, lastIndex, commitIndex, appliedIndex })}`);
+    }
+    world.break('the cluster comes to rest', what());
   }
 
   /** Repeats some calls at a member, until they resolve to true. */

@@ -97,11 +97,12 @@ export class Cluster {
 
   breakDisk(dice: Dice): void {
     const machine = dice.one(this.machines);
-    const part = dice.one(['log', 'tables', 'tables'] as const);
+    const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
+    const part = fault === 'readFailure' || dice.chance(0.7) ? 'tables' : 'log';
     const disk = machine.directory[part];
-    const fault = dice.one(['full', 'diskFailure', 'syncFailure'] as const);
     this.#world.tell(`the disk with the ${part} of ${machine.name} has a fault: ${fault}`);
     if (fault === 'full') disk.makeRoom(20_000);
+    else if (fault === 'readFailure') machine.directory.reads.chance = dice.one([0.02, 0.2]);
     else disk.faults = { ...disk.faults, [fault]: 0.2 };
     this.#afterAWhile(dice, () => machine.repairDisks());
   }

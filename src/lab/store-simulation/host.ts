@@ -9,13 +9,14 @@ import type { Hosts } from '../simulation/hosts.ts';
 import { mountDisk } from '../simulation/mounted-disk.ts';
 import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import type { Dice } from './dice.ts';
-import { mountTableDisk } from './table-disk.ts';
+import { mountTableDisk, type ReadFaults } from './table-disk.ts';
 
 /** What outlives a process. */
 export interface Directory {
   readonly path: string;
   readonly log: SimulatedDisk;
   readonly tables: SimulatedDisk;
+  readonly reads: ReadFaults;
   /** The small files, by their paths. */
   readonly texts: Map<string, string>;
 }
@@ -30,7 +31,7 @@ export interface HostOptions {
 }
 
 export function simulatedHost({ address, directory, hosts, clock, dice }: HostOptions): Host {
-  const { log, tables, texts } = directory;
+  const { log, tables, reads, texts } = directory;
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
   // Work takes no virtual time, so long work would never pause. Each look at this clock finds that some has passed.
@@ -60,7 +61,9 @@ export function simulatedHost({ address, directory, hosts, clock, dice }: HostOp
       createDirectory: async () => {},
     },
     disk: (path) =>
-      dirname(path) === directory.path ? mountTableDisk(tables, clock, dice) : mountDisk(log),
+      dirname(path) === directory.path
+        ? mountTableDisk(tables, reads, clock, dice)
+        : mountDisk(log),
     statfs: async () => ({ bsize: 4096, blocks: 2 ** 30, bavail: 2 ** 29 }),
     network: (options) => ({
       ...hosts.networkAt(address, new Map(Object.entries(options.addresses)), options),

@@ -75,11 +75,21 @@ export class Machine {
     const { world, diskMs } = this.#options;
     const faults = { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 };
     const disk = () => new SimulatedDisk({ clock: world.clock, random: this.#dice.random, faults });
-    return { path: `/nonexistent/${this.name}`, log: disk(), tables: disk(), texts: new Map() };
+    return {
+      path: `/nonexistent/${this.name}`,
+      log: disk(),
+      tables: disk(),
+      reads: { chance: 0, hasFailed: false },
+      texts: new Map(),
+    };
   }
 
   get #disks(): readonly SimulatedDisk[] {
     return [this.directory.log, this.directory.tables];
+  }
+
+  get #hasDiskFailed(): boolean {
+    return this.directory.reads.hasFailed || this.#disks.some(({ hasFailed }) => hasFailed);
   }
 
   start(): void {
@@ -102,8 +112,7 @@ export class Machine {
       isReady: false,
       isStopping: false,
       closers: new Set(),
-      isTroubled: () =>
-        this.life !== life || life.isStopping || this.#disks.some(({ hasFailed }) => hasFailed),
+      isTroubled: () => this.life !== life || life.isStopping || this.#hasDiskFailed,
       counts: { snapshots: 0, largeRevisions: 0 },
     };
     this.life = life;
@@ -178,7 +187,7 @@ export class Machine {
   #noteEnd(life: Life, failure: string | null): void {
     const { name, world } = this.#options;
     if (this.life !== life) return;
-    if (failure !== null && !this.#disks.some(({ hasFailed }) => hasFailed))
+    if (failure !== null && !this.#hasDiskFailed)
       world.break('only its disk ends a member', `${name}: ${failure}`);
     if (failure !== null) world.reach('a failing disk ends a member');
     // After a failed sync, the system's cache may have data that the disk lacks, until the machine restarts.
@@ -198,6 +207,7 @@ export class Machine {
     life.offer = null;
     for (const close of life.closers) close();
     hosts.leave(this.address, isPowerCut);
+    this.directory.reads.hasFailed = false;
     for (const disk of this.#disks) {
       if (isPowerCut) disk.crash();
       else disk.kill();
@@ -210,6 +220,7 @@ export class Machine {
   }
 
   repairDisks(): void {
+    this.directory.reads.chance = 0;
     for (const disk of this.#disks) {
       disk.faults = { ...disk.faults, diskFailure: 0, syncFailure: 0 };
       disk.capacityBytes = Number.POSITIVE_INFINITY;

@@ -34,7 +34,7 @@ const weights = {
   stop: 0.4,
   pause: 0.4,
   partition: 0.7,
-  breakDisk: 0.3,
+  breakDisk: 0.5,
   moveLeader: 0.4,
   wipe: 0.3,
   addMember: 0.5,

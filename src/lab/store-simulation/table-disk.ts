@@ -1,4 +1,4 @@
-/** A simulated disk with what the engine uses besides: hard links, and reads that take time. */
+/** A simulated disk with what the engine uses besides: hard links, and reads that take time or fail. */
 
 import type { Clock } from '../../replica/index.ts';
 import type { Disk, ReadableFile } from '../../storage/disk.ts';
@@ -6,8 +6,20 @@ import { mountDisk } from '../simulation/mounted-disk.ts';
 import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import type { Dice } from './dice.ts';
 
+export interface ReadFaults {
+  /** The chance that a read fails. */
+  chance: number;
+  /** Whether one has, in the present life of the process. */
+  hasFailed: boolean;
+}
+
 /** @param clock of the process, so that nothing ends after it */
-export function mountTableDisk(disk: SimulatedDisk, clock: Clock, dice: Dice): Disk {
+export function mountTableDisk(
+  disk: SimulatedDisk,
+  faults: ReadFaults,
+  clock: Clock,
+  dice: Dice,
+): Disk {
   const mounted = mountDisk(disk);
   /** The chance that the system's cache has what is read. */
   const cachedChance = dice.one([0, 0.7, 1]);
@@ -17,6 +29,10 @@ export function mountTableDisk(disk: SimulatedDisk, clock: Clock, dice: Dice): D
     let isClosed = false;
     const readNow = (offset: number, length: number, into?: Uint8Array): Uint8Array => {
       if (isClosed) throw new Error(`EBADF: ${name} is closed`);
+      if (faults.chance > 0 && dice.chance(faults.chance)) {
+        faults.hasFailed = true;
+        throw Object.assign(new Error('EIO: read failed'), { code: 'EIO' });
+      }
       const bytes = file.read(offset, length);
       into?.set(bytes);
       return into?.subarray(0, bytes.length) ?? bytes;
@@ -27,7 +43,8 @@ export function mountTableDisk(disk: SimulatedDisk, clock: Clock, dice: Dice): D
         await new Promise<void>((resolve) => clock.after(dice.between(0, 20) / 20, resolve));
         return bytes;
       },
-      readAtOnce: (...read) => (dice.chance(cachedChance) ? readNow(...read) : null),
+      readAtOnce: (...read) =>
+        faults.chance === 0 && dice.chance(cachedChance) ? readNow(...read) : null,
       async close() {
         isClosed = true;
       },

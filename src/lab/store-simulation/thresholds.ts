@@ -70,7 +70,7 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 );
 
 /** All members of a cluster must have the same. */
-const shared: readonly ThresholdName[] = ['resultBytes', 'longLeaseMs'];
+const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
 /** With their defaults, a run would spend its time on filling megabytes with zeros. */
 export const alwaysDrawn: readonly ThresholdName[] = ['segmentBytes', 'memtableBytes'];

@@ -82,7 +82,7 @@ export interface Thresholds {
   readonly shortKeys: number;
   /** A batch is applied without a pause until its results have this many bytes. */
   readonly shortResultBytes: number;
-  /** Larger results do not fit into a message between members, so each member uses its own. */
+  /** Larger results do not fit into a message between members, so each member uses its own. All must have the same. */
   readonly sentResultBytes: number;
   /**
    * When a batch's results have this many bytes, later ones are left out. It may differ between members only from

@@ -1,4 +1,4 @@
-/** Builds the version before this one from the repository's history, to run it beside this one. */
+/** Builds an earlier release from the repository's history, to run it beside this one. */
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,16 +9,23 @@ import { build } from 'esbuild';
 import { isDeep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 
-/** The last commit of the version before this one. Change it with each release. */
-const commit = '17dfbf5cee97d69f67fd17069ca7d0252be91ac5';
+/** The commits of the releases that tests run beside this version. Add each new one. */
+export const releases = {
+  /** Its level is lower than that of this version. */
+  lowerLevel: '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
+  /** It counts another size for the quota. */
+  last: '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
+} as const;
 
-/** Its `ownLevel`. Tests rely on that of this version being higher. */
+/** `ownLevel` of `releases.lowerLevel`. */
 export const earlierLevel = 2;
 
 const root = repositoryFile('');
-const isKnown = spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0;
+const isKnown = Object.values(releases).every(
+  (commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0,
+);
 
-const advice = `the clone has no commit ${commit}: run \`git fetch --unshallow\``;
+const advice = 'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
 
 /** The options of tests that need the earlier version. Only `make test` skips them without it. */
 export const withHistory: { readonly skip: string | false } = {
@@ -26,7 +33,7 @@ export const withHistory: { readonly skip: string | false } = {
 };
 
 /** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
-export async function earlierVersion(): Promise<string> {
+export async function earlierVersion(commit: string = releases.lowerLevel): Promise<string> {
   if (!isKnown) throw new Error(advice);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));

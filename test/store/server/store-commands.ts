@@ -86,5 +86,13 @@ export async function visible(machine: StoreMachine): Promise<unknown> {
   const history = await run(readHistory(keyspace.historyView(), from));
   const { count } = await run(readRange(keyspace.view(), rangeOf('\0', '\0', { countOnly: true })));
   const leases = [...keyspace.leases.all()].map(({ id, ttl, keys }) => [id, ttl, [...keys].sort()]);
-  return { revision, compactRevision, bytes, databaseBytes, states, count, history, leases };
+  return {
+    revision,
+    compactRevision,
+    bytes: [bytes, databaseBytes],
+    states,
+    count,
+    history,
+    leases,
+  };
 }

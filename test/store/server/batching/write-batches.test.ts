@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import {
   deleteRangeRequest,
   deleteRangeResponse,
@@ -67,8 +68,9 @@ function setUp({ isNew = true } = {}) {
       }),
   } as unknown as Member['replica'];
   const time = { ms: 0 };
-  const clock = { now: () => time.ms, defer: queueMicrotask };
-  const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock });
+  const clock = { now: () => time.ms };
+  const loop = { ...realLoop, afterRequests: queueMicrotask };
+  const member = new Member({ node: 'a', cluster: 'x', replica, machine, clock, loop });
   /** Resolves to the revision, or to the text of the error. */
   const write = (kind: CommandKind, request: Uint8Array, from: Partial<Answering> = {}) =>
     new Promise<unknown>((resolve) => {

@@ -56,7 +56,7 @@ test(
     const lists = (): number =>
       page.requests.filter((url) => /browse\/list|kv\/range/.test(url)).length;
 
-    await shows(page, '#space', /many\/\s+305 kB\s+250/);
+    await shows(page, '#space', /many\/\s+262 kB\s+250/);
     await shows(page, '#keys', /b\\x00\\xff\s+\\x00\\x01\\xff\s+3 B/);
     assert.ok((await page.evaluate<string>(text('#keys'))).includes(markup));
     await page.click('#keys a[href*=many]');

@@ -59,6 +59,7 @@ class Cluster {
       node,
       replica,
       machine: { keyspace },
+      thresholds: defaultThresholds,
       hasCaughtUp: true,
       query,
     } as unknown as Member;

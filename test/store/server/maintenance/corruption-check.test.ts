@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
@@ -9,6 +10,7 @@ import {
   differingFrom,
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
 import type { Member } from '../../../../src/store/server/member.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { deep } from '../../../deep.ts';
 import { Members, post } from '../members.ts';
 
@@ -37,6 +39,7 @@ async function findOne(
     }
     const status = () => ({ membership: { voters: names, learners: [] } });
     const member = {
+      loop: realLoop,
       node,
       replica: { leader: 'a', status },
       machine: { keyspace, roster: new Roster() },
@@ -55,8 +58,14 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
     const clock = new VirtualClock();
     let hashes = 0;
     const endless = { read: () => new Promise(() => void hashes++) };
-    const view = () => ({ revision: 1, compactRevision: 0, live: endless });
+    const view = () => ({
+      revision: 1,
+      compactRevision: 0,
+      live: endless,
+      thresholds: defaultThresholds,
+    });
     const member = {
+      loop: realLoop,
       node: 'a',
       replica: { leader: 'a', status: () => ({ membership: { voters, learners: [] } }) },
       machine: { keyspace: { revision: 1, view } },
@@ -99,7 +108,12 @@ test('members compare soon after their start, and then once in each period, whoe
   const asked: string[] = [];
   const all = new Map<string, CorruptionCheck>();
   for (const node of names) {
-    const member = { node, replica, machine: { keyspace: new Keyspace() } } as unknown as Member;
+    const member = {
+      node,
+      replica,
+      loop: realLoop,
+      machine: { keyspace: new Keyspace() },
+    } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {
       if (node !== replica.leader) return;
       asked.push(`${node} at ${Math.floor(clock.now() / 60_000)}`);

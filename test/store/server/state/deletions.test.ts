@@ -66,7 +66,6 @@ class Twins {
     const seen = async (machine: StoreMachine): Promise<object> => ({
       ...((await visible(machine)) as object),
       bytes: 0,
-      databaseBytes: 0,
     });
     assert.deepEqual(await seen(this.machine), await seen(this.reference));
   }

@@ -1,0 +1,72 @@
+/** A cluster of the last release gets this version, one member at a time, while clients write. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { earlierVersion, releases, withHistory } from './earlier-version.ts';
+import { Members, post, program } from './members.ts';
+
+const text = (value: string): string => Buffer.from(value).toString('base64');
+
+type Body = { readonly [name: string]: unknown };
+
+/** Carries out a request at a member, however long the cluster needs for it. */
+async function call(port: number | undefined, path: string, request: object): Promise<Body> {
+  for (;;) {
+    const { status, body } = await post(port, path, request);
+    if (status === 200 || /compacted/.test(String(body['message']))) return body;
+    assert.match(String(body['message']), /timed out|no leader|leader changed|deadline/, path);
+  }
+}
+
+/** Leaves what the two versions count differently: small keys, a deferred deletion, and a value that no read sees. */
+async function write(port: number | undefined, round: number): Promise<void> {
+  for (let from = 0; from < 1500; from += 100) {
+    const keys = Array.from({ length: 100 }, (_, at) => text(`${round}/${1000 + from + at}`));
+    await call(port, 'kv/txn', { success: keys.map((key) => ({ requestPut: { key } })) });
+  }
+  const range = { key: text(`${round}/1100`), rangeEnd: text(`${round}0`) };
+  const { header } = await call(port, 'kv/deleterange', range);
+  const requestPut = { key: text('z'), value: text('v'.repeat(5000)) };
+  const requestDeleteRange = { key: text('z'), rangeEnd: text('\0') };
+  await call(port, 'kv/txn', { success: [{ requestPut }, { requestDeleteRange }] });
+  if (round % 2 === 1)
+    await call(port, 'kv/compaction', { revision: (header as Body)['revision'] });
+}
+
+/** What each member has, once it has applied all writes. */
+function ofEach(members: Members, path: string, field: string): Promise<unknown[]> {
+  const ask = async (port: number): Promise<unknown> => {
+    await call(port, 'kv/range', { key: text('z') });
+    await call(port, 'maintenance/defragment', {});
+    return (await call(port, path, {}))[field];
+  };
+  return Promise.all(members.ports.map(ask));
+}
+
+test('no member diverges, and in the end all count the same size', withHistory, async () => {
+  const earlier = await earlierVersion(releases.last);
+  const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
+  const members = await Members.start(3, flags, [earlier, earlier, earlier]);
+  members.setFlags(1, '--keys-in-memory-bytes', '100000000');
+  let round = 0;
+  /** The member misses so much that it needs a snapshot. */
+  const restart = async (at: number, next: string): Promise<void> => {
+    await members.kill(at);
+    await write(members.ports[(at + 1) % 3], round++);
+    members.program = next;
+    await members.restart(at);
+    await write(members.ports[at], round++);
+    assert.equal(new Set(await ofEach(members, 'maintenance/hashkv', 'hash')).size, 1);
+  };
+  await write(members.ports[0], round++);
+  await restart(0, program);
+  await restart(1, program);
+  // It reads a snapshot of this version.
+  await restart(2, earlier);
+  await restart(2, program);
+
+  const { header } = await call(members.ports[0], 'kv/deleterange', { key: text('0/1000') });
+  await call(members.ports[0], 'kv/compaction', { revision: (header as Body)['revision'] });
+  const size = String((100 * round - 1) * (6 + 40));
+  assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
+});

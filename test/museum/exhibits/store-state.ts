@@ -305,4 +305,13 @@ export const storeState: readonly Exhibit[] = [
     replace: 'leaseNote.encode({ number, ids })',
     caughtBy: { 'simulated store': '1000' },
   },
+  {
+    number: 232,
+    title: 'nobody handles the failure of a count that watches have begun',
+    note: 'A damaged table then ends the process. The simulation found this defect of the store.',
+    file: 'store/server/watches/watch-hub.ts',
+    find: '    count.catch(() => {});\n',
+    replace: '',
+    caughtBy: { 'simulated store': '1000' },
+  },
 ];

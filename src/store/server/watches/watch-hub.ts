@@ -155,7 +155,10 @@ export class WatchHub {
   /** Whether there are too many changes to deliver in one step. */
   #isMuch({ changes }: HistoryState): boolean {
     const count = changes.count({ from: sortable(this.#seen + 1), to: null });
-    return !(count instanceof Promise) && count > this.#thresholds.liveChanges;
+    if (!(count instanceof Promise)) return count > this.#thresholds.liveChanges;
+    // The events are read next, and a failure of the disk is handled there.
+    count.catch(() => {});
+    return false;
   }
 
   #tell(state: HistoryState, maxBytes: number): void {

@@ -145,7 +145,8 @@ export class Client {
     const { ledger, plan } = this.scene;
     const tag = ledger.expect(write, this.credentials?.user ?? null);
     const first = ledger.now;
-    const { isMeasured } = this.connection.offer.member.machine.keyspace.sizes;
+    // A member takes puts while it measures its size.
+    const isMeasured = !plan.steps.some(({ kind }) => kind === 'forgetSize');
     const judge = (ended: Ended<Response>): void => {
       const { reply, local } = ended;
       const name = write.name ?? `write ${tag}`;

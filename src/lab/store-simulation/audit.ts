@@ -24,6 +24,7 @@ import type { Machine } from './machine.ts';
 import {
   type Answer,
   compaction,
+  deletion,
   type Operation,
   put,
   range,
@@ -32,13 +33,11 @@ import {
 } from './operations.ts';
 import { askStatus, plainCall } from './other-calls.ts';
 import { WatchStream } from './watch-stream.ts';
-import { asRoot, clear, type Workload } from './workload.ts';
+import { allKeys as all, asRoot, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
 /** How long the cluster has for each thing, in milliseconds. */
 const patienceMs = 60_000;
-
-const all = { key: '\0', rangeEnd: '\0' };
 
 /** The response of an operation, in which these fields are not compared. */
 const ignoring = <Response extends Answer>(
@@ -67,6 +66,7 @@ export class Audit {
   async run(): Promise<void> {
     const { world, ledger, openCalls } = this.#scene;
     world.tell('the faults end');
+    world.stopLurking();
     this.#cluster.heal();
     await this.#demand(
       () => openCalls.size === 0,
@@ -197,12 +197,12 @@ export class Audit {
       // A command that reads a given revision is applied in steps, whatever the counts say.
       const requestRange = rangeRequest.create({ key: 'a', revision });
       const operations = [{ requestRange }, { requestDeleteRange: { ...all, prevKv: false } }];
-      const deletion = transaction(
+      const write = transaction(
         txnRequest.create({ success: operations.map((each) => requestOp.create(each)) }),
       );
       const replies = [
         await root.read({ ...list, response: ignoring(list, { count: 0 }) }),
-        await root.write({ ...deletion, response: ignoring(deletion, { responses: [] }) }),
+        await root.write({ ...write, response: ignoring(write, { responses: [] }) }),
         await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
       ];
       return replies.every(({ error }) => error === undefined);
@@ -292,4 +292,12 @@ export class Audit {
     if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
     else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
   }
+}
+
+/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
+async function clear(root: Client): Promise<boolean> {
+  const { answer } = await root.write(deletion({ ...all, prevKv: false }));
+  if (answer?.header === undefined) return false;
+  const { error } = await root.write(compaction(answer.header.revision, false));
+  return error === undefined || /compacted/.test(error.message);
 }

@@ -102,7 +102,7 @@ export class Client {
         resolve(reply);
         if (error !== null && this.#isUnknown(open.text, error)) return;
         const hasWaited =
-          world.clock.now() - startMs >= sizeWaitMs || this.connection.life.isTroubled();
+          world.clock.now() - startMs > sizeWaitMs - 1 || this.connection.life.isTroubled();
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
           judge({ reply, since, local, hasWaited });

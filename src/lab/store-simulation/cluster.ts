@@ -139,6 +139,7 @@ export class Cluster {
 
   /** Ends all faults. */
   heal(): void {
+    for (const machine of [...this.machines, this.spare]) machine.isBusy = false;
     for (const end of this.#endings) end();
     for (const machine of this.machines) machine.start();
   }

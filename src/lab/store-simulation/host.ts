@@ -28,14 +28,26 @@ export interface HostOptions {
   /** Of the process. */
   readonly clock: Clock;
   readonly dice: Dice;
+  /** False once the faults have ended. */
+  readonly isBusy: () => boolean;
 }
 
-export function simulatedHost({ address, directory, hosts, clock, dice }: HostOptions): Host {
+export function simulatedHost({
+  address,
+  directory,
+  hosts,
+  clock,
+  dice,
+  isBusy,
+}: HostOptions): Host {
   const { log, tables, reads, texts } = directory;
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
   // Work takes no virtual time, so long work would never pause. Each look at this clock finds that some has passed.
-  const lookMs = dice.one([0.05, 0.5, 5]);
+  const lookMs = dice.one([0.05, 0.5, 5, 5]);
+  // A busy member has long turns, so its background work meets more commands.
+  const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
+  const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
   return {
     clock,
@@ -45,7 +57,7 @@ export function simulatedHost({ address, directory, hosts, clock, dice }: HostOp
         return clock.now() + workedMs;
       },
       after: (ms, action) => clock.after(ms, action),
-      nextTurn: (action) => void clock.after(0.1, action),
+      nextTurn: (action) => void clock.after(turnMs(), action),
       afterRequests: (action) => void clock.after(0, action),
     },
     randomBytes: (length) => dice.bytes(length),
@@ -62,7 +74,7 @@ export function simulatedHost({ address, directory, hosts, clock, dice }: HostOp
     },
     disk: (path) =>
       dirname(path) === directory.path
-        ? mountTableDisk(tables, reads, clock, dice)
+        ? mountTableDisk(tables, reads, clock, dice, turnMs)
         : mountDisk(log),
     statfs: async () => ({ bsize: 4096, blocks: 2 ** 30, bavail: 2 ** 29 }),
     network: (options) => ({

@@ -62,6 +62,7 @@ export class Machine {
   /** More flags for its next starts. */
   ownFlags: readonly string[] = [];
   life: Life | null = null;
+  isBusy = true;
 
   constructor(options: MachineOptions) {
     this.#options = options;
@@ -127,7 +128,14 @@ export class Machine {
     const { name, world, hosts, onEffects } = this.#options;
     const { address, directory } = this;
     const dice = new Dice(this.#dice.seed());
-    const host = simulatedHost({ address, directory, hosts, clock: life.clock, dice });
+    const host = simulatedHost({
+      address,
+      directory,
+      hosts,
+      clock: life.clock,
+      dice,
+      isBusy: () => this.isBusy,
+    });
     const args = [
       `--name=${name}`,
       `--data-dir=${directory.path}`,

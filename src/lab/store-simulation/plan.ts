@@ -10,7 +10,8 @@ import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.
 /** The kinds of steps, and how frequent each is in a run that has it. */
 const weights = {
   put: 16,
-  keepWriting: 2,
+  keepWriting: 1,
+  lurk: 6,
   fill: 10,
   delete: 7,
   transact: 12,
@@ -41,7 +42,7 @@ const weights = {
   forgetSize: 0.4,
 } as const;
 
-export type StepKind = keyof typeof weights | 'setUpUsers';
+export type StepKind = keyof typeof weights | 'grantLong' | 'setUpUsers';
 
 export interface Step {
   /** Its place in the whole plan, from 1. */
@@ -84,6 +85,15 @@ export interface Selection {
   readonly thresholds?: readonly ThresholdName[];
 }
 
+/** In some runs, keys move between memory and the disk all the time. By chance alone, they would seldom return. */
+const tidal: {
+  readonly thresholds: DrawnThresholds;
+  readonly factors: { readonly [kind: string]: number };
+} = {
+  thresholds: { keysBytes: 20_000, returnDivisor: 1, memtableBytes: 4000, awaitingDeletions: 0 },
+  factors: { fill: 1, clear: 4, lurk: 2, kill: 1 },
+};
+
 export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
   const founders = dice.one([1, 1, 2, 3, 3, 3]);
@@ -91,10 +101,13 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
+  const isTidal = dice.chance(0.15);
   return {
     seed: dice.seed(),
     founders,
-    thresholds: drawThresholds(dice, founders + 1),
+    thresholds: drawThresholds(dice, founders + 1).map((own) =>
+      isTidal ? { ...own, ...tidal.thresholds } : own,
+    ),
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
@@ -108,29 +121,38 @@ export function drawPlan(seed: number): Plan {
     maxRequestBytes,
     comparesHashes,
     hasUsers,
-    keyCount: dice.one([6, 30, 100, 300, 1000]),
+    keyCount: isTidal ? 100 : dice.one([6, 30, 100, 300, 1000]),
     longChance: dice.one([0, 0.005, 0.03]),
     latencyMs: dice.one([0.2, 1, 5]),
     diskMs: dice.one([0, 0.5, 3]),
     spreadMs: dice.one([10, 10, 10, 3000]),
-    steps: drawSteps(dice, hasUsers),
+    steps: drawSteps(dice, { hasUsers, isTidal, needsMember: comparesHashes && founders === 1 }),
   };
 }
 
 /** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
-function drawSteps(dice: Dice, hasUsers: boolean): readonly Step[] {
+function drawSteps(
+  dice: Dice,
+  { hasUsers, isTidal, needsMember }: Record<'hasUsers' | 'isTidal' | 'needsMember', boolean>,
+): readonly Step[] {
+  const factorOf = (kind: string): number =>
+    isTidal ? (tidal.factors[kind] ?? 0.5) : dice.one([0, 1, 1, 1, 1, 4]);
   const isAllowed = (kind: string): boolean => hasUsers || !['changeUsers', 'logIn'].includes(kind);
   const urn = Object.entries(weights)
     .filter(([kind]) => isAllowed(kind))
     .flatMap(([kind, weight]) =>
-      dice.some(Math.round(10 * weight * dice.one([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
+      dice.some(Math.round(10 * weight * factorOf(kind)), () => kind as StepKind),
     );
-  const longestGapMs = dice.one([20, 100, 200]);
+  const longestGapMs = isTidal ? 500 : dice.one([20, 100, 200]);
+  const fixed = new Map<number, StepKind>();
+  if (isTidal || dice.chance(0.5)) fixed.set(0, 'grantLong');
+  if (hasUsers) fixed.set(10, 'setUpUsers');
+  if (needsMember) fixed.set(30, 'addMember');
   let atMs = 0;
-  return Array.from({ length: dice.one([100, 150, 300]) }, (_, at): Step => {
+  return Array.from({ length: dice.one([60, 100, 200]) }, (_, at): Step => {
     // Steps at the same moment share batches.
     if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
-    const kind = hasUsers && at === 10 ? 'setUpUsers' : dice.one(urn);
+    const kind = fixed.get(at) ?? dice.one(urn);
     return { number: at + 1, atMs, kind, seed: dice.seed() };
   });
 }

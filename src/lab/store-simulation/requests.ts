@@ -125,7 +125,7 @@ export class Requests {
   put(key: string = this.key()): kv.PutRequest {
     const dice = this.#dice;
     const [ignoreValue, ignoreLease] = [dice.chance(0.04), dice.chance(0.04)];
-    const hasLease = dice.chance(this.#model.state.leases.size > 0 ? 0.4 : 0.02);
+    const hasLease = dice.chance(this.#model.state.leases.size > 0 ? 0.5 : 0.02);
     return {
       key: dice.chance(0.005) ? '' : key,
       value: ignoreValue && dice.chance(0.9) ? '' : this.value(),

@@ -13,12 +13,16 @@ export interface ReadFaults {
   hasFailed: boolean;
 }
 
-/** @param clock of the process, so that nothing ends after it */
+/**
+ * @param clock of the process, so that nothing ends after it
+ * @param turnMs a read takes some turns of the event loop
+ */
 export function mountTableDisk(
   disk: SimulatedDisk,
   faults: ReadFaults,
   clock: Clock,
   dice: Dice,
+  turnMs: () => number,
 ): Disk {
   const mounted = mountDisk(disk);
   /** The chance that the system's cache has what is read. */
@@ -40,7 +44,7 @@ export function mountTableDisk(
     return {
       async read(offset, length, into) {
         const bytes = readNow(offset, length, into);
-        await new Promise<void>((resolve) => clock.after(dice.between(0, 20) / 20, resolve));
+        await new Promise<void>((resolve) => clock.after(turnMs() * dice.below(6), resolve));
         return bytes;
       },
       readAtOnce: (...read) =>

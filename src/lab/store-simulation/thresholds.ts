@@ -13,8 +13,9 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   peerBytes: null,
   longestRequestBytes: null,
   messageOverheadBytes: [0, 1000],
-  keysBytes: [3000, 400_000],
-  memtableBytes: [4000, 200_000],
+  keysBytes: [10_000, 200_000],
+  returnDivisor: [1, 2],
+  memtableBytes: [4000, 60_000],
   cacheBytes: [1000, 200_000],
   logBytes: [30_000, 1_000_000],
   connectionsBytes: [1_000_000, 10_000_000],
@@ -87,7 +88,7 @@ export function drawThresholds(dice: Dice, memberCount: number): readonly DrawnT
   const ofCluster = draw(shared);
   return dice.some(memberCount, () => ({
     ...draw(drawnNames.filter((name) => !shared.includes(name))),
-    ...(dice.chance(0.3) && { keysBytes: 0 }),
+    ...(dice.chance(0.2) && { keysBytes: 0 }),
     ...ofCluster,
   }));
 }

@@ -14,9 +14,24 @@ import { askStatus, logIn, plainCall, streamedRange } from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
 import { WatchStream } from './watch-stream.ts';
+import type { Reached } from './world.ts';
 
 const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
+
+/** The modes with which background work begins. Keys may return to memory after a purge. */
+const changes: readonly Reached[] = [
+  'tables are purged',
+  'tables are purged',
+  'tables are purged',
+  'keys move to the disk',
+  'a part of the counts is divided',
+  'a deletion is deferred',
+  'a deletion is carried out after its compaction',
+  'a member installs a snapshot',
+];
+
+export const allKeys = { key: '\0', rangeEnd: '\0' } as const;
 
 export const asRoot: Credentials = { user: 'root' };
 
@@ -45,7 +60,7 @@ export class Workload {
     this.leases = new LeaseCalls(scene);
   }
 
-  take({ number, kind, seed }: Step): void {
+  take({ number, kind, seed }: Omit<Step, 'atMs'>): void {
     const dice = new Dice(seed);
     const cluster = this.#cluster;
     switch (kind) {
@@ -57,6 +72,8 @@ export class Workload {
       case 'wipe':
       case 'forgetSize':
         return cluster[kind](dice);
+      case 'lurk':
+        return this.#lurk(number, dice);
     }
     const connection = this.#connect(dice);
     if (connection === null) return;
@@ -68,6 +85,23 @@ export class Workload {
       root: new Client(scene, connection, this.#scene.plan.hasUsers ? asRoot : null, step),
     };
     this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
+  }
+
+  /** Takes a step just when some member is in the middle of a change, which a random moment would seldom hit. */
+  #lurk(number: number, dice: Dice): void {
+    const kind = dice.one([
+      'keepWriting',
+      'keepWriting',
+      'keepWriting',
+      'kill',
+      'compact',
+      'watch',
+      'range',
+    ] as const);
+    this.#scene.world.lurk(dice.one(changes), () => {
+      for (const seed of dice.some(kind === 'keepWriting' ? 3 : 1, () => dice.seed()))
+        this.take({ number, kind, seed });
+    });
   }
 
   /** Null if no member takes calls. */
@@ -108,8 +142,7 @@ export class Workload {
       case 'compact':
         return client.write(operations.compaction(requests.revision(), dice.chance(0.3)));
       case 'clear':
-        await clear(root);
-        return dice.chance(0.5) && keepWriting(means);
+        return clearAndWrite(means);
       case 'keepWriting':
         return keepWriting(means);
       case 'range':
@@ -128,6 +161,8 @@ export class Workload {
         return client.connection.stall(dice.between(10, 2000));
       case 'grant':
         return this.#grant(means);
+      case 'grantLong':
+        return this.leases.grant(root, 0n, 600);
       case 'revoke':
         return client.write(operations.revocation(requests.lease()));
       case 'renew':
@@ -188,18 +223,19 @@ export class Workload {
 
 /** Puts one key after the other, so that commands meet the background work that is under way. */
 async function keepWriting({ dice, requests, root }: Means): Promise<void> {
-  for (let left = dice.between(3, 30); left > 0 && root.connection.isOpen; left--)
+  for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--)
     await root.write(operations.put(requests.put()));
 }
 
-/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
-export async function clear(root: Client): Promise<boolean> {
-  const { answer } = await root.write(
-    operations.deletion({ key: '\0', rangeEnd: '\0', prevKv: false }),
+/** Frees most of the space while puts go on. Then keys on disk return to memory. */
+async function clearAndWrite(means: Means): Promise<unknown> {
+  const { dice, requests, root } = means;
+  await root.write(
+    operations.deletion({ ...(dice.chance(0.7) ? allKeys : requests.keys()), prevKv: false }),
   );
-  if (answer?.header === undefined) return false;
-  const { error } = await root.write(operations.compaction(answer.header.revision, false));
-  return error === undefined || /compacted/.test(error.message);
+  const { answer } = await root.write(operations.put(requests.put()));
+  const compaction = operations.compaction(answer?.header?.revision ?? 1, false);
+  return await Promise.all([root.write(compaction), dice.chance(0.7) && keepWriting(means)]);
 }
 
 async function setUpUsers(root: Client): Promise<void> {

@@ -42,6 +42,18 @@ export class World {
   /** The first rule that was broken. */
   violation: Violation | null = null;
 
+  /** What waits for the next time that a mode is reached. */
+  readonly #lurking = new Map<Reached, () => void>();
+
+  /** Calls `action` right after a mode is next reached. It replaces an earlier one for that mode. */
+  lurk(mode: Reached, action: () => void): void {
+    this.#lurking.set(mode, action);
+  }
+
+  stopLurking(): void {
+    this.#lurking.clear();
+  }
+
   tell(line: string): void {
     if (this.violation !== null) return;
     this.story.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(line)}`);
@@ -49,6 +61,10 @@ export class World {
 
   reach(mode: Reached): void {
     this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
+    const action = this.#lurking.get(mode);
+    if (action === undefined) return;
+    this.#lurking.delete(mode);
+    this.clock.after(0, action);
   }
 
   break(rule: string, detail: string): void {

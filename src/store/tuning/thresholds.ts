@@ -12,6 +12,8 @@ export interface Thresholds {
   readonly budgetBytes: number;
   /** Keys are in memory up to this size. A larger state is on disk, and has memtables and a cache instead. */
   readonly keysBytes: number;
+  /** They return to memory when a purge leaves less than `keysBytes` divided by this. */
+  readonly returnDivisor: number;
   readonly memtableBytes: number;
   readonly cacheBytes: number;
   /**
@@ -161,6 +163,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
   return {
     budgetBytes,
     keysBytes: part(16, 256),
+    returnDivisor: 4,
     memtableBytes: part(64, 16),
     cacheBytes: part(32, 64),
     logBytes: part(64, 32),

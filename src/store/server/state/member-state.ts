@@ -139,6 +139,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     return isQuiet || nowMs - this.#purgingSinceMs > restingPurgeMs ? withoutRests : inBackground;
   }
 
+  /** A keyspace on disk returns to memory below this size. */
+  get #returnBytes(): number {
+    return this.#thresholds.keysBytes / this.#thresholds.returnDivisor;
+  }
+
   /** The size of the engine's files. */
   get diskBytes(): number {
     return this.#versions === null ? 0 : this.#files.engine.diskBytes;
@@ -344,10 +349,9 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#purgingSinceMs = Math.min(this.#purgingSinceMs, this.#loop.now());
     try {
       if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
-      await this.#files.engine.purge();
       this.#thresholds.onMode?.('tables are purged');
-      if (keyspace.isOnDisk && keyspace.bytes < this.#thresholds.keysBytes / 4)
-        await this.#copyBack(keyspace);
+      await this.#files.engine.purge();
+      if (keyspace.isOnDisk && keyspace.bytes < this.#returnBytes) await this.#copyBack(keyspace);
     } catch (error) {
       keyspace.collectedBytes += collectedBytes;
       if (this.#has(keyspace)) throw error;
@@ -366,7 +370,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     if (this.#copy !== null || !this.#has(keyspace)) return;
     const copy = new MemoryCopy(this.#opened);
     this.#copy = copy;
-    await copy.fill(this.#thresholds.keysBytes / 2).finally(() => {
+    await copy.fill(2 * this.#returnBytes).finally(() => {
       if (copy.isFilled) return;
       copy.cancel();
       if (this.#copy === copy) this.#copy = null;

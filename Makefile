@@ -79,8 +79,9 @@ metrics: build ## write the tables of docs/metrics.md anew: every family that a 
 theatre: build ## write docs/theatre/index.html anew: the core in a page, to be played by hand
 	UPDATE=1 node --test dist/test/lab/theatre/page.test.js
 
-soak: build ## simulate many seeds on all cores: make soak SEEDS=1..100000
+soak: build ## simulate many seeds of the core and of the store, on all cores: make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
+	bin/raftwright simulate --store --seeds $(or $(SEEDS),1..1000)
 
 deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds; half an hour
 	@sh test/tools.sh --demand

@@ -45,6 +45,7 @@ export class MemoryVersions implements Versions {
 
   /** Loads all versions from the engine. Returns false if they need more than `maxBytes` of memory. */
   async fill(source: EngineVersions, maxBytes: number): Promise<boolean> {
+    for await (const entries of source.leased.parts()) this.leased.write(entries);
     let left = maxBytes;
     for (const name of ['live', 'old'] as const) {
       for await (const entries of source[name].parts()) {
@@ -59,7 +60,6 @@ export class MemoryVersions implements Versions {
       this.changes.write(entries);
     }
     for await (const entries of source.values.parts()) this.values.write(entries);
-    for await (const entries of source.leased.parts()) this.leased.write(entries);
     this.noteWritten(this.checkpoint());
     return true;
   }

@@ -121,13 +121,13 @@ export class Member {
     });
   }
 
-  /** Notes the leader and the term. `serve` calls it at each change. */
+  /** Notes the leader and the term. Call it at each change. */
   follow(leader: string | null, term: number): void {
     this.raftTerm = term;
     if (leader === null) for (const read of this.#ownReads) read();
   }
 
-  /** Notes the identity of the cluster and its members. `serve` calls it at each change. */
+  /** Notes the identity of the cluster and its members. Call it at each change. */
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.takesPart = kind === 'admitted' || kind === 'unidentified';

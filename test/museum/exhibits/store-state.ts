@@ -11,7 +11,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/key-counts.ts',
     find: 'part[1] >= countedKeys && entries.length > 0',
     replace: 'part[1] >= countedKeys',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 200,
@@ -20,7 +20,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/keyspace.ts',
     find: 'if (first.length === 0) return 0;',
     replace: 'if ((yield newest.live.count(range)) === 0) return 0;',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 201,
@@ -29,7 +29,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/ranges.ts',
     find: 'more: found > limit,',
     replace: 'more: !countOnly && count > limit,',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 202,
@@ -38,7 +38,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/watches/watch-hub.ts',
     find: '    if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 203,
@@ -47,7 +47,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/keyspace.ts',
     find: 'noteTombstone: (tombstone) => this.sizes.add(tombstone),',
     replace: 'noteTombstone: (tombstone) => this.sizes.add({ ...tombstone, version: 1 }),',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 204,
@@ -56,7 +56,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/sizes.ts',
     find: 'version === 0 ? 0 : key.length',
     replace: 'version < 0 ? 0 : key.length',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 205,
@@ -66,7 +66,7 @@ export const storeState: readonly Exhibit[] = [
     find: '    const change = { key, replaced, isDeletion };',
     replace:
       '    if (isHidden) this.sizes.remove(before);\n    const change = { key, replaced, isDeletion };',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 206,
@@ -75,7 +75,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/sizes.ts',
     find: 'const pairOverheadBytes = 40;',
     replace: 'const pairOverheadBytes = 200;',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 207,
@@ -84,7 +84,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/maintenance/corruption-check.ts',
     find: 'voters.flatMap((voter) => hashes.get(voter) ?? [])',
     replace: '[...hashes.values()]',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '500' },
   },
   {
     number: 208,
@@ -94,7 +94,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/history.ts',
     find: 'change.replaced > 0 &&',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 209,
@@ -103,7 +103,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/ranges.ts',
     find: 'sortable(revision + 1)',
     replace: 'sortable(revision)',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 210,
@@ -112,7 +112,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/collector.ts',
     find: 'version === undefined || (isDeletion && version.version !== 0)',
     replace: 'version === undefined',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 211,
@@ -121,7 +121,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/deferred-deletion.ts',
     find: ' && !missed.has(key)',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '500' },
   },
   {
     number: 212,
@@ -130,7 +130,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/keyspace.ts',
     find: '    this.deferred.noteDeleted(key);\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 213,
@@ -139,7 +139,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/keyspace.ts',
     find: '    yield* this.leases.detach(range, this.thresholds.stepEntries);\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 214,
@@ -148,7 +148,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/sorting.ts',
     find: 'compare(one, other) <= 0',
     replace: 'compare(one, other) < 0',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '500' },
   },
   {
     number: 215,
@@ -157,7 +157,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/paths.ts',
     find: 'rest = restOf(rest, found, stepEntries);',
     replace: 'rest = null;',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 216,
@@ -166,7 +166,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/mvcc/keyspace.ts',
     find: 'Math.min(compactRevision, oldest - 1)',
     replace: 'compactRevision',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 217,
@@ -175,7 +175,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/records.ts',
     find: 'return decodeVersion(plain, asBuffer(bytes), 0);',
     replace: 'return decodeVersion(key, asBuffer(bytes), 0);',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 218,
@@ -184,7 +184,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/memory-copy.ts',
     find: "'values', 'leased'] as const",
     replace: "'values'] as const",
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '500' },
   },
   {
     number: 219,
@@ -193,7 +193,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/key-counts.ts',
     find: '      this.#since?.push([key, change]);\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 220,
@@ -202,7 +202,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/member-state.ts',
     find: '    this.#versions = new EngineVersions(this.#files.engine, this.#thresholds, this.#loop);\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '500' },
   },
   {
     number: 221,
@@ -211,7 +211,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/state/engine-versions.ts',
     find: '    this.#shared = null;\n    this.#engine.write(changes);',
     replace: '    this.#engine.write(changes);',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 222,
@@ -220,7 +220,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/machine/snapshot-format.ts',
     find: 'return this.#keyspace.deferred.noteCreated(text(reader));',
     replace: 'return void text(reader);',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 223,
@@ -229,7 +229,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/machine/store-machine.ts',
     find: '      access: this.#access.save(),\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 224,
@@ -238,7 +238,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/machine/store-machine.ts',
     find: 'return rights.delete(deleteRangeRequest.decode(request));',
     replace: 'return;',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 225,
@@ -249,7 +249,7 @@ export const storeState: readonly Exhibit[] = [
     find: 'const { key, rangeEnd, prevKv, fragment, filters } = this.#request;',
     replace:
       'const { key, rangeEnd, prevKv, fragment, filters } = { ...this.#request, prevKv: false };',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 226,
@@ -258,7 +258,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/watches/watch-hub.ts',
     find: 'return !this.#behind.has(watch) && watch.next',
     replace: 'return watch.next',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 227,
@@ -267,7 +267,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/watches/watch-hub.ts',
     find: '      if (postponed.has(first)) continue;\n',
     replace: '      if (postponed.has(first)) (news as Map<Watch, KeyEvent[]>).delete(first);\n',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 228,
@@ -276,7 +276,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/watches/watch-hub.ts',
     find: 'revision < watch.next || !watch.isWanted(event)',
     replace: '!watch.isWanted(event)',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 229,
@@ -285,7 +285,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/leases/lease-ages.ts',
     find: 'Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs)',
     replace: 'Math.max(0, ttlMs - ageMs)',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 230,
@@ -294,7 +294,10 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/leases/lease-clock.ts',
     find: 'if (timing === undefined || timing.endMs === ending) return 0;',
     replace: 'if (timing === undefined) return 0;',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: {
+      'stories of the store':
+        'store/server/leases/lease-clock.test: a lease that a command is ending is not renewed any more',
+    },
   },
   {
     number: 231,
@@ -303,7 +306,7 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/leases/lease-times.ts',
     find: 'leaseNote.encode({ number, isRenewal, ids })',
     replace: 'leaseNote.encode({ number, ids })',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: { 'simulated store': '100' },
   },
   {
     number: 232,
@@ -312,6 +315,9 @@ export const storeState: readonly Exhibit[] = [
     file: 'store/server/watches/watch-hub.ts',
     find: '    count.catch(() => {});\n',
     replace: '',
-    caughtBy: { 'simulated store': '1000' },
+    caughtBy: {
+      'stories of the store':
+        'store/server/watches/watch-hub.test: a count of the changes that fails ends neither the process nor a watch',
+    },
   },
 ];

@@ -12,10 +12,10 @@ async function simulate(
   flags: readonly string[],
 ): Promise<Catch | null> {
   // An exhibit says within how many seeds; which of them it is changes with every draw of chance.
-  const range = `1..${isQuick && known !== null ? known : seeds}`;
-  const args = ['simulate', '--seeds', range, '--max-failures', '1', '--json'];
+  const count = isQuick && known !== null ? Number(known) : seeds;
+  const args = ['simulate', '--seeds', `1..${count}`, '--max-failures', '1', '--json'];
   const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
-    processorSeconds: 60 + seeds * secondsPerSeed,
+    processorSeconds: 60 + count * secondsPerSeed,
   });
   if (end !== null) return { by: end };
   const [failure] = (JSON.parse(stdout) as Summary).failures;

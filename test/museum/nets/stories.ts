@@ -1,6 +1,6 @@
 /** The unit tests: of the core, the replica, the file store and the state machines, and of the store. */
 
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runNode } from '../child.ts';
 import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
@@ -85,10 +85,11 @@ function escaped(text: string): string {
 }
 
 function filesOf({ directory }: Build, place: string): string[] {
-  if (place.includes('/')) return [`${place}.test.js`];
-  return readdirSync(join(directory, 'dist/test', place))
+  const path = join(directory, 'dist/test', place);
+  if (existsSync(`${path}.test.js`)) return [`${place}.test.js`];
+  return readdirSync(path)
     .map((name) => `${place}/${name}`)
-    .filter((path) => path.endsWith('.test.js') && path !== excluded)
+    .filter((file) => file.endsWith('.test.js') && file !== excluded)
     .sort();
 }
 

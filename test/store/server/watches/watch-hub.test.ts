@@ -296,3 +296,15 @@ test('compactions end no watch that is behind only because its member is', async
   assert.deepEqual([busy.missedUntil, busy.seen.length], [0, 22_000]);
   assert.deepEqual([late.missedUntil, late.seen.length], [machine.keyspace.compactRevision, 0]);
 });
+
+test('a count of the changes that fails ends neither the process nor a watch', async (t) => {
+  const { machine, hub } = new Member();
+  const client = new WatchingClient('a', 'b');
+  client.moveTo(hub);
+  const { changes } = machine.keyspace.history;
+  const count = t.mock.method(changes, 'count', () => Promise.reject(new Error('EIO')));
+  machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a' })));
+  await turn();
+  await turn();
+  assert.deepEqual([count.mock.callCount(), client.seen.length], [1, 1]);
+});

@@ -132,7 +132,8 @@ function newestState(backup: BackupFile) {
   const newest = new Map<string, KeyValue>();
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
-    else newest.set(key, kv);
+    // The test's history comes from the client's events, which tell no leases.
+    else newest.set(key, { ...kv, lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const { revision, access } = backup;

@@ -7,7 +7,7 @@ import { reduce } from '../../../src/lab/store-simulation/reduce.ts';
 import { simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { allModes } from '../../../src/lab/store-simulation/world.ts';
-import { KeyCounts } from '../../../src/store/server/state/key-counts.ts';
+import { Sizes } from '../../../src/store/mvcc/sizes.ts';
 import { isDeep } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
 
@@ -46,11 +46,11 @@ test('members get different thresholds, except those that they must share', () =
 });
 
 test('a defect is found, and its run is reduced to a few steps that repeat it', async (t) => {
-  t.mock.method(KeyCounts.prototype, 'view', () => () => 1);
+  t.mock.method(Sizes.prototype, 'add', () => {});
   let failed = await simulateStore(1);
   while (failed.violation === null && failed.seed < 20)
     failed = await simulateStore(failed.seed + 1);
-  assert.equal(failed.violation?.rule, 'each answer is that of the model');
+  assert.equal(failed.violation?.rule, 'the size is that of the model');
   const { selection, result } = await reduce(failed);
   assert.ok(selection.steps.length <= 5, `${selection.steps}`);
   assert.ok(selection.thresholds.length <= 5, `${selection.thresholds}`);

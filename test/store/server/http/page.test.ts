@@ -132,7 +132,7 @@ test(
 
     await shows(page, '#members', /n0 \(this one\)\s+up\s+leader/);
     await shows(page, '#keys', /app\/\s+2 keys/);
-    await shows(page, '#space', /all keys\s+438 B[\s\S]*app\/ann\//);
+    await shows(page, '#space', /all keys\s+100 B[\s\S]*app\/ann\//);
     assert.doesNotMatch(await page.evaluate(text('body')), /secret|Log in/);
     await page.evaluate(`location.hash = '#key=secret'`);
     await shows(page, '#refusal', /permission denied/);

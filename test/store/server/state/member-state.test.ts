@@ -174,14 +174,13 @@ async function run(seed: number, steps: number): Promise<void> {
       }
       await reclaiming;
     } else if (event === 3) {
-      const { bytes, ...found } = (await visible(machine)) as { readonly bytes: number };
-      const { bytes: expected, ...others } = (await visible(inMemory)) as typeof found & {
-        readonly bytes: number;
-      };
-      assert.deepEqual(found, others, `step ${step}`);
-      // A deferred deletion counts its tombstones as it writes them.
-      if (machine.keyspace.deferred.isEmpty)
-        assert.ok(bytes >= expected, `${bytes} bytes, and ${expected} in memory`);
+      const [found, expected] = [await visible(machine), await visible(inMemory)] as object[];
+      assert.deepEqual({ ...found, bytes: 0 }, { ...expected, bytes: 0 }, `step ${step}`);
+      // Only the keyspace in memory collects its garbage at once.
+      const [own, least] = [machine.keyspace, inMemory.keyspace];
+      assert.ok(own.databaseBytes >= least.databaseBytes, `step ${step}`);
+      // A deferred deletion needs memory for its tombstones as it writes them.
+      if (own.deferred.isEmpty) assert.ok(own.bytes >= least.bytes, `step ${step}`);
     }
   }
   await state.close();

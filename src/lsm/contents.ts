@@ -4,6 +4,7 @@ import type { BlockCache } from './cache.ts';
 import type { KeyRange } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
 import type { Entries, Loaded, Needs, View } from './handles.ts';
+import type { Levels } from './levels.ts';
 import { LoadedView } from './loaded.ts';
 import type { Memtable } from './memtable.ts';
 import { always, type MemtablePart, StoredView } from './view.ts';
@@ -20,6 +21,8 @@ export interface ContentsOptions {
 export class Contents {
   readonly #options: ContentsOptions;
   readonly #loaded = new Set<LoadedView>();
+  /** One for each engine. A shared one would keep an abandoned engine in memory, through the levels of its views. */
+  readonly #forgotten = new FinalizationRegistry<Levels>((levels) => levels.release());
   /** Everything, later writes included. */
   #present: StoredView;
 
@@ -34,7 +37,7 @@ export class Contents {
 
   view(): View {
     const view = this.#view();
-    view.releaseWhenForgotten();
+    view.releaseWhenForgotten(this.#forgotten);
     return view;
   }
 

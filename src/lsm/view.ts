@@ -29,14 +29,13 @@ export const stepEntries = 2000;
 /** How many keys share an array. */
 const sharedKeys = 64;
 
-const forgotten = new FinalizationRegistry<Levels>((levels) => levels.release());
-
 export class StoredView implements View {
   /** The newest first. */
   readonly #memtables: readonly MemtablePart[];
   readonly #levels: Levels;
   readonly #pause: (() => Promise<void>) | null;
   #isReleased = false;
+  #forgotten: FinalizationRegistry<Levels> | null = null;
 
   /** @param pause lets others have their turn; null if what is read is loaded, and nobody waits */
   constructor(
@@ -131,14 +130,15 @@ export class StoredView implements View {
   }
 
   /** For a view that its user may forget to release. */
-  releaseWhenForgotten(): void {
+  releaseWhenForgotten(forgotten: FinalizationRegistry<Levels>): void {
+    this.#forgotten = forgotten;
     forgotten.register(this, this.#levels, this);
   }
 
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
-    forgotten.unregister(this);
+    this.#forgotten?.unregister(this);
     this.#levels.release();
   }
 }

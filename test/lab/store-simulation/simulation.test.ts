@@ -17,7 +17,7 @@ const simulate = (...flags: string[]) =>
 test('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
   // Any change of the store changes what a seed reaches. So the search goes on until the rarest mode has come.
-  for (let seed = 1; seed <= (isDeep ? 300 : 20) || (missed.size > 0 && seed <= 400); seed++) {
+  for (let seed = 1; seed <= (isDeep ? 300 : 20) || (missed.size > 0 && seed <= 1000); seed++) {
     const { violation, reached } = await simulateStore(seed);
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
     for (const mode of reached.keys()) missed.delete(mode);

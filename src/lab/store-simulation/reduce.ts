@@ -1,5 +1,6 @@
-/** Reduces a failing run to few steps and few drawn thresholds, by delta debugging (Zeller and Hildebrandt, 2002). */
+/** Reduces a failing run to few steps and few drawn thresholds. */
 
+import { leaveOutParts } from '../../common/leave-out-parts.ts';
 import { drawPlan, type Selection } from './plan.ts';
 import { type StoreResult, simulateStore } from './run.ts';
 import { alwaysDrawn, drawnNames } from './thresholds.ts';
@@ -33,22 +34,14 @@ export async function reduce(failed: StoreResult): Promise<Reduced> {
   };
   for (let before: Reduced | null = null; before !== best; ) {
     before = best;
-    await dropParts(best.selection.steps, (kept) => stillFails({ steps: kept }));
-    await dropParts(best.selection.thresholds, (kept) => stillFails({ thresholds: kept }));
+    await leaveOutParts(
+      () => best.selection.steps,
+      (kept) => stillFails({ steps: kept }),
+    );
+    await leaveOutParts(
+      () => best.selection.thresholds,
+      (kept) => stillFails({ thresholds: kept }),
+    );
   }
   return best;
-}
-
-/** Tries to do without halves, then quarters, and in the end single items. The last ones go first. */
-async function dropParts<Item>(
-  items: readonly Item[],
-  suffice: (kept: readonly Item[]) => Promise<boolean>,
-): Promise<void> {
-  let kept = items;
-  for (let size = Math.ceil(kept.length / 2); size >= 1; size = Math.floor(size / 2)) {
-    for (let end = kept.length; end > 0; end -= size) {
-      const fewer = [...kept.slice(0, Math.max(0, end - size)), ...kept.slice(end)];
-      if (await suffice(fewer)) kept = fewer;
-    }
-  }
 }

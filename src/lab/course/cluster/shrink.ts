@@ -1,9 +1,9 @@
 /**
- * Makes a failing run smaller: leaves out steps, first many at a time, then one by one (Zeller and
- * Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). The result is always a
+ * Makes a failing run smaller: leaves out steps, first many at a time, then one by one. The result is always a
  * run that has really failed, also for a program that does not repeat itself.
  */
 
+import { leaveOutParts } from '../../../common/leave-out-parts.ts';
 import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 
@@ -33,20 +33,19 @@ export async function shrink(
     best = outcome.failure;
     return true;
   };
-  const leaveOut = async (goes: (step: Step, at: number) => boolean): Promise<boolean> => {
-    const steps = best.plan.steps.filter((step, at) => !goes(step, at));
+  const leaveOut = async (kind: Step['kind']): Promise<boolean> => {
+    const steps = best.plan.steps.filter((step) => step.kind !== kind);
     return steps.length < best.plan.steps.length && attempt({ steps });
   };
 
   for (let before = Number.POSITIVE_INFINITY; best.plan.steps.length < before; ) {
     before = best.plan.steps.length;
     if (best.plan.nodeCount > 3) await attempt({ nodeCount: 3 });
-    for (const kind of kinds) await leaveOut((step) => step.kind === kind);
-    for (let size = Math.ceil(best.plan.steps.length / 2); size >= 1; size >>= 1) {
-      for (let from = 0; from < best.plan.steps.length; ) {
-        if (!(await leaveOut((_, at) => at >= from && at < from + size))) from += size;
-      }
-    }
+    for (const kind of kinds) await leaveOut(kind);
+    await leaveOutParts(
+      () => best.plan.steps,
+      (steps) => attempt({ steps }),
+    );
   }
   return best;
 }

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import type { Selection } from '../store-simulation/plan.ts';
+import { drawPlan, type Selection } from '../store-simulation/plan.ts';
 import { reduce } from '../store-simulation/reduce.ts';
 import { type StoreResult, simulateStore } from '../store-simulation/run.ts';
 import { soakStore } from '../store-simulation/soak.ts';
@@ -61,7 +61,7 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   const { from, to } = parseSeeds(values.seed, values.seeds);
   const jobs = integerFlag('jobs', values.jobs, 1, 1024);
   const maxFailures = integerFlag('max-failures', values['max-failures'], 1, 1_000_000);
-  const selection = selectionOf(values);
+  const selection = selectionOf(values, from);
   const isWhole = Object.keys(selection).length === 0;
   if (!isWhole && from !== to) throw new UsageError('--steps and --thresholds are for one --seed');
   const tally = new Tally(values.json ? () => {} : print);
@@ -83,12 +83,15 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   return tally.runs > to - from ? exitStatus.valid : exitStatus.unknown;
 }
 
-function selectionOf(values: { readonly steps?: string; readonly thresholds?: string }): Selection {
+function selectionOf(
+  values: { readonly steps?: string; readonly thresholds?: string },
+  seed: number,
+): Selection {
   const items = (list: string): string[] => list.split(',').filter(Boolean);
   const { steps, thresholds } = values;
   return {
     ...(steps !== undefined && {
-      steps: items(steps).map((step) => integerFlag('steps', step, 1, 10_000)),
+      steps: items(steps).map((step) => integerFlag('steps', step, 1, drawPlan(seed).steps.length)),
     }),
     ...(thresholds !== undefined && {
       thresholds: items(thresholds).map((name) => choiceFlag('thresholds', name, drawnNames)),

@@ -67,6 +67,7 @@ test('wrong flags are named', async () => {
   for (const [flags, message] of [
     [['--seeds', '3', '--steps', '1'], /for one --seed/],
     [['--seed', '1', '--steps', 'x'], /--steps/],
+    [['--seed', '1', '--steps', '999'], /--steps must be a number from 1 to/],
     [['--seed', '1', '--thresholds', 'keybytes'], /keysBytes/],
   ] as const) {
     const { status, stderr } = await simulate(...flags);

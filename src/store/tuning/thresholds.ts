@@ -1,7 +1,7 @@
 /**
- * Every threshold of a member, with its default. None changes an answer or the replicated state, so members may have
- * different ones, unless the comment says otherwise. The simulator draws them all from its seed, so that a few hundred
- * keys reach what otherwise takes millions: see lab/store-simulation/thresholds.ts.
+ * The thresholds of a member, with their defaults. Members may have different ones, unless the comment says otherwise:
+ * they decide how work is done and what is refused, but not the replicated state. The simulator draws them from its seed,
+ * so that a few hundred keys reach what otherwise takes millions: see lab/store-simulation/thresholds.ts.
  */
 
 import type { Mode } from './modes.ts';

@@ -60,7 +60,7 @@ scenarios: build ## write the traces of test/scenarios anew; read the diff befor
 rules: build ## write test/scenarios/rules.md anew: which function follows each rule, which scenario shows it
 	UPDATE=1 node --test dist/test/scenarios/rules.test.js
 
-guide: build ## write the generated blocks of docs/guide anew: traces, quoted code, what commands print
+guide: build ## write the generated blocks of docs/learn/guide anew: traces, quoted code, what commands print
 	UPDATE=1 node --test dist/test/guide/guide.test.js
 
 api: docs/api/README.md ## write docs/api, which git ignores: what the package exports, from its doc comments
@@ -73,10 +73,10 @@ $(API_TOOLS): test/api-reference/package.json test/api-reference/package-lock.js
 	cd test/api-reference && npm ci --no-audit --no-fund
 	@touch $@
 
-metrics: build ## write the tables of docs/metrics.md anew: every family that a node shows
+metrics: build ## write the tables of docs/maelstrom/metrics.md anew: every family that a node shows
 	UPDATE=1 node --test dist/test/maelstrom/metrics-page.test.js
 
-theatre: build ## write docs/theatre/index.html anew: the core in a page, to be played by hand
+theatre: build ## write docs/learn/theatre/index.html anew: the core in a page, to be played by hand
 	UPDATE=1 node --test dist/test/lab/theatre/page.test.js
 
 soak: build ## simulate many seeds of the core and of the store, on all cores: make soak SEEDS=1..100000
@@ -87,10 +87,10 @@ deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of
 	@sh test/tools.sh --demand
 	node dist/test/run.js deep
 
-explore: build ## visit every state of all small worlds, some minutes; see docs/simulation.md
+explore: build ## visit every state of all small worlds, some minutes; see docs/testing/simulation.md
 	bin/raftwright explore
 
-exploration: build ## write the table of docs/simulation.md anew: how many states each world has
+exploration: build ## write the table of docs/testing/simulation.md anew: how many states each world has
 	UPDATE=1 node --test dist/test/lab/exploration/worlds.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A second solution of the course, written from the pages of docs/course alone.
+"""A second solution of the course, written from the pages of docs/learn/course alone.
 
 It has one class for each role. Node holds what outlives a change of role. The leader begins its
 term with a no-op, pipelines entries, backs up a term at a time, serves reads by read index, and

@@ -6,7 +6,7 @@
  * log to the followers. An entry is committed when no later leader can lack it. Every node applies
  * the committed entries in order, so all go through the same states, and the leader answers.
  *
- * This file solves stages 1 to 12 of docs/course. `bin/short-raft` runs it.
+ * This file solves stages 1 to 12 of docs/learn/course. `bin/short-raft` runs it.
  */
 
 import { type Message, type Node, run, type Wire } from './skeletons/typescript/wire.ts';

@@ -1,4 +1,4 @@
-# Three members on one host, without TLS. docs/containers.md says more.
+# Three members on one host, without TLS. docs/store/containers.md says more.
 #   docker compose -f deploy/compose.yaml up --wait
 name: raftwright
 

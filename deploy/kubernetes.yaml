@@ -1,4 +1,4 @@
-# Three members in any namespace, without TLS. docs/containers.md says more.
+# Three members in any namespace, without TLS. docs/store/containers.md says more.
 
 # For clients: the members that have a quorum.
 apiVersion: v1

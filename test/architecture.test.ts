@@ -1,11 +1,10 @@
 /** Checks the rules for the source: allowed imports, and the place of each kind of code. */
 
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 import { version } from '../src/common/version.ts';
-import { anchorOf, linksOf, sectionsOf } from './guide/markdown.ts';
 import { repositoryFile } from './process.ts';
 
 interface Import {
@@ -247,29 +246,4 @@ test('there is no dependency at run time, and one version', () => {
     assert.equal(manifest[kind], undefined, kind);
   }
   assert.equal(version, manifest.version);
-});
-
-const headingsOf = (page: string): readonly string[] =>
-  sectionsOf(page).map(({ title }) => anchorOf(title));
-
-test('links between the documents lead somewhere, headings included', () => {
-  const documents = [
-    ...['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md'],
-    ...['maelstrom/README.md', 'monitoring/README.md', 'examples/README.md'],
-    'examples/store/README.md',
-    ...['docs/theatre/README.md', 'test/guide/README.md', 'test/museum/README.md'],
-    ...['test/scenarios/README.md', 'test/scenarios/rules.md'],
-    ...readdirSync(repositoryFile('docs')).map((name) => `docs/${name}`),
-  ].filter((name) => name.endsWith('.md'));
-  const read = (file: string): string => readFileSync(repositoryFile(file), 'utf8');
-  const dead = documents.flatMap((document) =>
-    linksOf(read(document)).flatMap(({ file, anchor }) => {
-      const target = file === '' ? document : normalize(join(dirname(document), file));
-      const isThere =
-        existsSync(repositoryFile(target)) &&
-        (anchor === null || headingsOf(read(target)).includes(anchor));
-      return isThere ? [] : [`${document}: ${file}#${anchor ?? ''}`];
-    }),
-  );
-  assert.deepEqual(dead, []);
 });

@@ -54,7 +54,7 @@ const flagsHelp = `      --data-dir DIR        keep term, vote, log and snapshot
                             and 4500 for all other workloads, whose clients wait 5000 ms
       --trace FILE          write a trace of the inputs and effects of the node's core. The node's
                             name goes before the extension: trace.jsonl becomes trace.n1.jsonl. See
-                            docs/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
+                            docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
       --trace-level LEVEL   full, the default; or roles: only role changes. Also: the environment
                             variable RAFTWRIGHT_TRACE_LEVEL
       --seed N              seed of the random election timeouts; default: a new one. With a data

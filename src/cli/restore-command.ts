@@ -44,7 +44,7 @@ Members, revisions and history then stay as they are, and so do the files of etc
 Otherwise, or with --mark-compacted, the new cluster takes its first revision from the time of day,
 and all earlier ones count as compacted. So clients with a cache, such as Kubernetes' controllers,
 notice every restore and read everything again. With the last two flags, revisions can repeat, and
-such clients can stay out of date. docs/backup.md says more.
+such clients can stay out of date. docs/store/backup.md says more.
 `;
 
 export async function restoreCommand(args: readonly string[]): Promise<number> {
@@ -114,7 +114,7 @@ function takeoverLines({ etcd, members }: RestoreReport): string[] {
     `etcd had ${voters.length} voters. The members are now: ${escapeControls(members.join(', '))}.`,
     members.length < voters.length
       ? 'Writes that only the other voters had are missing.'
-      : 'The next line must be the same on all of them. If it is not, see docs/backup.md.',
+      : 'The next line must be the same on all of them. If it is not, see docs/store/backup.md.',
   ];
 }
 

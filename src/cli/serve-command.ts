@@ -91,7 +91,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --unsafe-no-fsync              do not wait for the disk. A power cut loses data
   --version                      print the version of etcd whose API it speaks, and its own
 
-Each flag has a variable: ETCD_DATA_DIR for --data-dir. docs/configuration.md has all flags of etcd.
+Each flag has a variable: ETCD_DATA_DIR for --data-dir. docs/store/configuration.md has all flags of etcd.
 `;
 
 export async function serveCommand(args: readonly string[]): Promise<number> {

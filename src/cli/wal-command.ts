@@ -32,7 +32,7 @@ import { fileLines, recordLine, summaryLines } from './wal-text.ts';
 
 export const walHelp = `Usage: raftwright wal inspect|verify|repair DIR [flags]
 
-Works on DIR, the data directory of one node of any kind. docs/storage.md says what to do when a
+Works on DIR, the data directory of one node of any kind. docs/internals/log-on-disk.md says what to do when a
 node refuses to start.
 
   inspect     print its node, term and vote, entries, segments and snapshots. Changes nothing

@@ -32,7 +32,7 @@
  * console.log(await node.command(5), await node.query());
  * ```
  *
- * docs/embedding.md has the details. Types from lower layers are exported as types only.
+ * docs/library/start.md has the details. Types from lower layers are exported as types only.
  */
 
 export type { RejoinRole, Standing } from '../identity/index.ts';

@@ -1,4 +1,4 @@
-/** Metrics of a node: those of every replica in docs/metrics.md, and those of its log. */
+/** Metrics of a node: those of every replica in docs/maelstrom/metrics.md, and those of its log. */
 
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';
 import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';

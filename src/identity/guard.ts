@@ -10,7 +10,7 @@
  * - Nodes exchange their records when they connect (credentials.ts). Messages pass only between directories
  *   that the same cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
  *
- * Kafka's KIP-853 also identifies a voter by its directory. docs/identity.md says what stays undetected.
+ * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md says what stays undetected.
  */
 
 import { asNodeId, hasQuorum, type RaftView } from '../raft/index.ts';

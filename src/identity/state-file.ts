@@ -1,4 +1,4 @@
-/** The file in which a node keeps what it knows about its cluster. docs/storage.md describes it. */
+/** The file in which a node keeps what it knows about its cluster. docs/internals/log-on-disk.md describes it. */
 
 import { messageOf } from '../common/message-of.ts';
 import { crc32c } from '../storage/crc32c.ts';

@@ -1,6 +1,6 @@
 /**
  * A library for Maelstrom nodes of any workload. It handles requests and replies, and calls other
- * nodes and Maelstrom's services. docs/machines.md shows how to write a workload.
+ * nodes and Maelstrom's services. docs/maelstrom/machines.md shows how to write a workload.
  *
  * ```ts
  * import { errorCodes, MaelstromNode, RpcError } from 'raftwright/maelstrom';

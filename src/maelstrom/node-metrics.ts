@@ -1,6 +1,6 @@
 /**
  * The metrics that every node has, whatever its workload. Their names are part of the interface,
- * and docs/metrics.md lists them all.
+ * and docs/maelstrom/metrics.md lists them all.
  */
 
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';

@@ -125,7 +125,7 @@ export interface AppendResponse extends Envelope {
 /**
  * Tells followers that the leader is alive, and asks whether they still follow it. It is the same
  * for every follower. (The paper's empty AppendEntries without the consistency check: see
- * docs/protocol-differences.md.)
+ * docs/internals/protocol/differences.md.)
  */
 export interface HeartbeatRequest extends Envelope {
   readonly kind: 'heartbeatRequest';

@@ -53,7 +53,7 @@ const maxGroupBytes = 64 * 1024 * 1024;
 const maxSegmentBytes = 1024 ** 3;
 
 /**
- * A store on files: a write-ahead log in segments, and snapshots. docs/storage.md describes each
+ * A store on files: a write-ahead log in segments, and snapshots. docs/internals/log-on-disk.md describes each
  * file, the order in which things become durable, and what to do when a store does not open.
  *
  * Writes that arrive during a sync go into the next one together. After the first failure, every

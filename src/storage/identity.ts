@@ -4,7 +4,7 @@ import { crc32c } from './crc32c.ts';
 import type { Disk, DiskReading } from './disk.ts';
 import { StoreRefusal } from './refusal.ts';
 
-/** The format that docs/storage.md describes. */
+/** The format that docs/internals/log-on-disk.md describes. */
 export const formatVersion = 1;
 
 export const identityFile = 'store.json';

@@ -1,6 +1,6 @@
 /**
  * The kinds of records in a log. Term and vote, truncations and entries are those of
- * `PersistEffect`; the others are the store's own. docs/storage.md describes the bodies byte by
+ * `PersistEffect`; the others are the store's own. docs/internals/log-on-disk.md describes the bodies byte by
  * byte.
  */
 

@@ -1,5 +1,5 @@
 /**
- * How a write-ahead log is divided into records: a header, a body, and an end mark. docs/storage.md
+ * How a write-ahead log is divided into records: a header, a body, and an end mark. docs/internals/log-on-disk.md
  * also describes each byte.
  *
  * ```

@@ -58,7 +58,7 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'missing':
       return (
         `Nothing was changed. \`raftwright wal verify ${directory}\` says what can be read and ` +
-        'done, docs/storage.md why; the safe way is to remove this node from the ' +
+        'done, docs/internals/log-on-disk.md why; the safe way is to remove this node from the ' +
         'membership and add it again with an empty directory.'
       );
     case 'otherNode':
@@ -77,7 +77,7 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'replaced':
       return (
         'Nothing more is written or acknowledged. Another host may use the directory, or it was ' +
-        'deleted, or a copy was put in its place: docs/storage.md says what to do.'
+        'deleted, or a copy was put in its place: docs/internals/log-on-disk.md says what to do.'
       );
     case 'unsuitable':
       return (

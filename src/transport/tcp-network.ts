@@ -3,7 +3,7 @@
  * connects to every other node. So there are two connections between two nodes, one for each
  * direction.
  *
- * docs/embedding-cluster.md describes the protocol and its protection. Without `tls` there is none.
+ * docs/library/cluster.md describes the protocol and its protection. Without `tls` there is none.
  */
 
 import { randomBytes } from 'node:crypto';

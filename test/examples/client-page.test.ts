@@ -1,4 +1,4 @@
-/** The code in docs/client.md compiles. */
+/** The code in docs/store/client.md compiles. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** The programs in docs/embedding.md and its sub-pages compile and run without changes. */
+/** The programs in docs/library compile and run without changes. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,9 +8,9 @@ import { test } from 'node:test';
 import { Child, hangMs, repositoryFile, run } from '../process.ts';
 import { freeAddresses } from '../transport/tcp-world.ts';
 
-const page = readdirSync(repositoryFile('docs'))
-  .filter((name) => name.startsWith('embedding'))
-  .map((name) => readFileSync(repositoryFile(`docs/${name}`), 'utf8'))
+const page = readdirSync(repositoryFile('docs/library'))
+  .filter((name) => name !== 'engine.md')
+  .map((name) => readFileSync(repositoryFile(`docs/library/${name}`), 'utf8'))
   .join('\n');
 
 const blocks = [...page.matchAll(/```ts(?: (\S+))?\n([\s\S]*?)```/g)].map(

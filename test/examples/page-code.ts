@@ -5,9 +5,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryFile, run } from '../process.ts';
 
-/** The blocks of TypeScript in `docs/NAME.md`. */
+/** The blocks of TypeScript in the page `name` of docs/store. */
 export function codeOf(name: string): string[] {
-  const page = readFileSync(repositoryFile(`docs/${name}.md`), 'utf8');
+  const page = readFileSync(repositoryFile(`docs/store/${name}.md`), 'utf8');
   return [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code);
 }
 

@@ -1,4 +1,4 @@
-/** The code in docs/store-in-your-program.md compiles, and its tests pass. */
+/** The code in docs/store/in-your-program.md compiles, and its tests pass. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { hangMs, run } from '../process.ts';
 import { codeOf, compile } from './page-code.ts';
 
 test('the code of the page compiles, and its two tests pass', { timeout: hangMs }, async () => {
-  const [store, cluster, member] = codeOf('store-in-your-program');
+  const [store, cluster, member] = codeOf('in-your-program');
   // The member needs three machines.
   const given = `import { once } from 'node:events';\ndeclare function bill(signal: AbortSignal): Promise<void>;\n`;
   const program = `${given}${store}${cluster}export async function member() {\n${member}}\n`;

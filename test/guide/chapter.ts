@@ -4,12 +4,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { repositoryFile } from '../process.ts';
 
 export interface Chapter {
-  /** Seen from the root of the repository: `docs/guide/03-the-log.md`. */
+  /** Seen from the root of the repository: `docs/learn/guide/03-the-log.md`. */
   readonly path: string;
   readonly text: string;
 }
 
-const folder = 'docs/guide';
+const folder = 'docs/learn/guide';
 
 /** README.md first, then the chapters in their order. */
 export function readGuide(): readonly Chapter[] {

@@ -61,7 +61,7 @@ function faultsOfExercises(sections: readonly Section[]): readonly string[] {
   const faults = exercises.flatMap(({ title, lines }) => {
     const answer = lines.join('\n').split('<details>')[1] ?? '';
     const numbers = [
-      ...answer.matchAll(/\[exhibit\s(\d+)\]\(\.\.\/\.\.\/test\/museum\/README\.md\)/gi),
+      ...answer.matchAll(/\[exhibit\s(\d+)\]\(\.\.\/\.\.\/\.\.\/test\/museum\/README\.md\)/gi),
     ].map(numberIn);
     const unknown = numbers.filter((number) => !exhibits.some((other) => other.number === number));
     return [

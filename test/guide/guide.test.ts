@@ -1,5 +1,5 @@
 /**
- * The generated blocks of docs/guide are up to date. `UPDATE=1`, or `make guide`, writes them
+ * The generated blocks of docs/learn/guide are up to date. `UPDATE=1`, or `make guide`, writes them
  * again.
  */
 

@@ -17,7 +17,7 @@ import { fold } from './wrap.ts';
 /** A chapter of one block; what it should be is what `make guide` makes of it. */
 async function made(comment: string, ...lines: readonly string[]): Promise<readonly string[]> {
   const text = [comment, '```text', ...lines, '```', ''].join('\n');
-  const renewed = await renew({ path: 'docs/guide/x.md', text });
+  const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
   return renewed.split('\n').slice(2, -2);
 }
 
@@ -35,7 +35,7 @@ test('a script that is written in a chapter gets its trace, in place of an old o
 test('a script goes on where another block has left it', async () => {
   const text =
     '<!-- play -->\n```text\ncluster n1\n```\n<!-- play: on -->\n```text\nelect n1\n```\n';
-  const renewed = await renew({ path: 'docs/guide/x.md', text });
+  const renewed = await renew({ path: 'docs/learn/guide/x.md', text });
   assert.match(renewed, /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/);
 });
 
@@ -150,7 +150,7 @@ See [the log](x.md#files).
 
 ## Files
 
-- [src/raft/log.ts](../../src/raft/log.ts): \`isUpToDate\`
+- [src/raft/log.ts](../../../src/raft/log.ts): \`isUpToDate\`
 
 ## Exercises
 
@@ -158,7 +158,7 @@ See [the log](x.md#files).
 
 <details>
 
-[Exhibit 1](../../test/museum/README.md).
+[Exhibit 1](../../../test/museum/README.md).
 
 </details>
 
@@ -166,7 +166,7 @@ See [the log](x.md#files).
 
 <details>
 
-[Exhibit 2](../../test/museum/README.md).
+[Exhibit 2](../../../test/museum/README.md).
 
 </details>
 
@@ -175,8 +175,8 @@ See [the log](x.md#files).
 [Contents](README.md)
 `;
 const pages = (text: string): readonly Chapter[] => [
-  { path: 'docs/guide/README.md', text: '1. [Title](01-x.md)' },
-  { path: 'docs/guide/01-x.md', text },
+  { path: 'docs/learn/guide/README.md', text: '1. [Title](01-x.md)' },
+  { path: 'docs/learn/guide/01-x.md', text },
 ];
 const formOf = (text: string): readonly string[] => {
   const guide = pages(text);
@@ -191,7 +191,7 @@ test('a chapter has its form, or it is said what is missing', () => {
   assert.match(without('> Why?'), /below the title/);
   assert.match(without('## Files'), /the last sections/);
   assert.match(without('### Two'), /1 exercises/);
-  assert.match(without('[Exhibit 2](../../test/museum/README.md)'), /"Two" names no exhibit/);
+  assert.match(without('[Exhibit 2](../../../test/museum/README.md)'), /"Two" names no exhibit/);
   assert.match(without('hibit 1]'), /"One" names no exhibit/);
   assert.match(formOf(sound.replace('Exhibit 1', 'Exhibit 999')).join(), /no exhibit 999/);
   assert.match(without('[Contents](README.md)'), /does not lead to README/);
@@ -201,19 +201,19 @@ test('a chapter has its form, or it is said what is missing', () => {
 
 test('what a chapter refers to is there, or it is said what is not', () => {
   const faults = (text: string): string =>
-    brokenReferences({ path: 'docs/guide/README.md', text }).join('\n');
+    brokenReferences({ path: 'docs/learn/guide/README.md', text }).join('\n');
   assert.equal(
     faults(
-      '[a](../../test/scenarios/rules.md#state-figure-2) `src/raft/log.ts` dist/test/guide/play.js',
+      '[a](../../../test/scenarios/rules.md#state-figure-2) `src/raft/log.ts` dist/test/guide/play.js',
     ),
     '',
   );
   assert.equal(faults('[a](../theatre/index.html#scenario=guided%2Felection.txt)'), '');
   assert.match(faults('[a](nothing.md)'), /nothing\.md, which is not there/);
-  assert.match(faults('[a](../../test/scenarios/rules.md#nothing)'), /no heading is so/);
+  assert.match(faults('[a](../../../test/scenarios/rules.md#nothing)'), /no heading is so/);
   assert.match(faults('[a](../theatre/index.html#scenario=nothing.txt)'), /no scenario of/);
   assert.match(faults('see `src/raft/nothing.ts`'), /src\/raft\/nothing\.ts is named/);
   assert.match(faults('dist/test/nothing.js'), /test\/nothing\.js is named/);
-  const files = '## Files\n\n- [log](../../src/raft/log.ts): `isUpToDate`,\n  `nothing`\n';
+  const files = '## Files\n\n- [log](../../../src/raft/log.ts): `isUpToDate`,\n  `nothing`\n';
   assert.match(faults(files), /does not define nothing/);
 });

@@ -9,7 +9,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../deep.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
-/** What a node may send in a second without a client's request: see docs/protocol-network.md. */
+/** What a node may send in a second without a client's request: see docs/internals/protocol/network.md. */
 const budget = 400;
 
 function start(size: number, meanMs: number, seed = 5): Promise<VirtualCluster> {

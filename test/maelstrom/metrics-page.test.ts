@@ -1,4 +1,4 @@
-/** docs/metrics.md lists every metric family. `UPDATE=1`, or `make metrics`, writes its tables. */
+/** docs/maelstrom/metrics.md lists every metric family. `UPDATE=1`, or `make metrics`, writes its tables. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -6,15 +6,19 @@ import { test } from 'node:test';
 import { repositoryFile } from '../process.ts';
 import { fullRegistry, renderTables } from './metrics-page.ts';
 
-const page = repositoryFile('docs/metrics.md');
+const page = repositoryFile('docs/maelstrom/metrics.md');
 const mark = '<!-- What follows is written by `make metrics`. -->\n\n';
 
-test('docs/metrics.md has the families that a node has', () => {
+test('docs/maelstrom/metrics.md has the families that a node has', () => {
   const [head = '', ...rest] = readFileSync(page, 'utf8').split(mark);
   assert.equal(rest.length, 1, `one mark, where the tables begin: ${mark}`);
   const text = head + mark + renderTables(fullRegistry().collect());
   if (process.env['UPDATE'] === '1') writeFileSync(page, text);
-  assert.equal(readFileSync(page, 'utf8'), text, 'docs/metrics.md is out of date: make metrics');
+  assert.equal(
+    readFileSync(page, 'utf8'),
+    text,
+    'docs/maelstrom/metrics.md is out of date: make metrics',
+  );
 });
 
 test('every help is a sentence that ends', () => {

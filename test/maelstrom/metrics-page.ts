@@ -1,4 +1,4 @@
-/** The tables of docs/metrics.md, from the registry of a node that has all families. */
+/** The tables of docs/maelstrom/metrics.md, from the registry of a node that has all families. */
 
 import { registerNodeMetrics } from '../../src/maelstrom/node-metrics.ts';
 import { linKv } from '../../src/maelstrom/workloads/lin-kv.ts';

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/deployment.md and docs/backup.md as they are written. */
+/** Runs the commands of docs/store/deploy.md and docs/store/backup.md as they are written. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -16,7 +16,7 @@ const skip = has('etcdctl') && has('openssl') ? false : 'etcdctl or openssl is n
 
 /** The blocks of shell commands under each heading of a page. */
 function blocksOf(page: string): ReadonlyMap<string, string[]> {
-  const sections = readFileSync(repositoryFile(`docs/${page}`), 'utf8').split(/^## /m);
+  const sections = readFileSync(repositoryFile(`docs/store/${page}`), 'utf8').split(/^## /m);
   return new Map(
     sections.map((section) => [
       section.slice(0, section.indexOf('\n')),
@@ -26,7 +26,7 @@ function blocksOf(page: string): ReadonlyMap<string, string[]> {
 }
 
 test('a cluster is deployed, restored, and rebuilt from its last member', { skip }, async (t) => {
-  const blocks = new Map([...blocksOf('deployment.md'), ...blocksOf('backup.md')]);
+  const blocks = new Map([...blocksOf('deploy.md'), ...blocksOf('backup.md')]);
   const next = (heading: string): string =>
     blocks.get(heading)?.shift() ?? assert.fail(`"${heading}" has no more commands`);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-manual-'));

@@ -12,11 +12,11 @@ export interface KnownFamily {
   readonly labels: readonly string[];
 }
 
-/** Rows of the tables in docs/metrics.md, which a test holds against what a node registers. */
+/** Rows of the tables in docs/maelstrom/metrics.md, which a test holds against what a node registers. */
 const row = /^\| `(\w+)` \| (counter|gauge|histogram)[^|]* \| ([^|]*) \|/gm;
 
 export const families: ReadonlyMap<string, KnownFamily> = new Map(
-  [...readFileSync(repositoryFile('docs/metrics.md'), 'utf8').matchAll(row)].map(
+  [...readFileSync(repositoryFile('docs/maelstrom/metrics.md'), 'utf8').matchAll(row)].map(
     ([, name = '', type = '', labels = '']) => [
       name,
       {

@@ -1,13 +1,12 @@
-/** docs/protocol.md and its sub-pages describe every message. */
+/** The pages in docs/internals/protocol describe every message. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { repositoryFile } from '../process.ts';
 
-const page = readdirSync(repositoryFile('docs'))
-  .filter((name) => name.startsWith('protocol'))
-  .map((name) => readFileSync(repositoryFile(`docs/${name}`), 'utf8'))
+const page = readdirSync(repositoryFile('docs/internals/protocol'))
+  .map((name) => readFileSync(repositoryFile(`docs/internals/protocol/${name}`), 'utf8'))
   .join('\n');
 const messages = readFileSync(repositoryFile('src/raft/messages.ts'), 'utf8');
 

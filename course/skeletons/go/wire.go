@@ -1,4 +1,4 @@
-// Input and output of a node, as docs/course/wire.md describes them. Nothing here is Raft.
+// Input and output of a node, as docs/learn/course/wire.md describes them. Nothing here is Raft.
 
 package main
 

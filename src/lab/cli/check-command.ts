@@ -23,7 +23,7 @@ export const checkHelp = `Usage: raftwright check FILE [flags]
 
 Checks a recorded history against the guarantees of its workload. For lin-kv: are reads, writes and
 compare-and-sets linearizable? FILE is a history.jsonl of the bench, or a history.edn or history.txt
-of Jepsen or Maelstrom. The format is detected from the content, not from the name. docs/bench.md
+of Jepsen or Maelstrom. The format is detected from the content, not from the name. docs/testing/bench.md
 describes the formats and what is checked for each workload.
 
   -w, --workload NAME             the workload of the history; default: the one in results.json in

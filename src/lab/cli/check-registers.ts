@@ -120,5 +120,5 @@ function told({ initialValue, ignoreNullReads }: RegisterRules): string {
       : [`every key held ${value} at first (--initial-value ${shellWord(value)})`]),
     ...(ignoreNullReads === true ? ['reads of nil tell nothing (--ignore-nil-reads)'] : []),
   ];
-  return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/bench.md.`;
+  return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/testing/bench.md.`;
 }

@@ -17,7 +17,7 @@ export const diagramHelp = `Usage: raftwright diagram FILE... [--output FILE] [-
 
 Draws a run as one HTML page: time runs to the right, each node has a lane, each message is an
 arrow. FILE is a trace from simulate, scenario, test or a node. Several traces of one run, such as
-those of the network and of each node, become one diagram. docs/reports.md says how to read it.
+those of the network and of each node, become one diagram. docs/testing/reports.md says how to read it.
 
       --output FILE    the page; default: diagram.html
       --title TEXT     the title of the page; default: the name of the first file

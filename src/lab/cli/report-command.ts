@@ -18,7 +18,7 @@ import { storeCallsName } from '../store/report.ts';
 export const reportHelp = `Usage: raftwright report DIR [--output DIR]
 
 Writes the pages of a run again, from the files in its directory: report.html; diagram.html, if
-there is a trace; and counterexample.html, if a lin-kv history is not linearizable. docs/reports.md
+there is a trace; and counterexample.html, if a lin-kv history is not linearizable. docs/testing/reports.md
 says how to read them.
 
 DIR is the directory of a run of raftwright test, such as store/latest, with history.jsonl,

@@ -16,7 +16,7 @@ script with the trace of the cluster. The language is described in test/scenario
 every step the invariants of the whole cluster are checked, as in a simulation, unless the script
 forges messages or logs.
 
-      --trace FILE    also write a trace of all events, for a single script: docs/reports.md
+      --trace FILE    also write a trace of all events, for a single script: docs/testing/reports.md
 
 Exit status: 0 all expectations hold, 1 an expectation does not hold or a rule is broken, 254 a file
 cannot be read, or a command in it cannot be run.

@@ -28,7 +28,7 @@ export const testHelp: string = `Usage: raftwright test --bin FILE [flags] [-- A
 
 Runs a cluster of node programs on a simulated network, as Maelstrom does, and checks the replies to
 its clients against the guarantees of the workload; for lin-kv, linearizability. Results go to
-store/<workload>/<time>/, and store/latest links to them. docs/bench.md says what is checked for
+store/<workload>/<time>/, and store/latest links to them. docs/testing/bench.md says what is checked for
 each workload.
 
   -w, --workload NAME         one of these; default lin-kv
@@ -62,7 +62,7 @@ ${workloadList()}
                               micro-operations in a transaction, default 4; writes to a key before a
                               new key replaces it, default 16
       --trace FILE            write a trace of all events, also those inside the nodes if the node
-                              program supports it: docs/reports.md. With --test-count, the trace is
+                              program supports it: docs/testing/reports.md. With --test-count, the trace is
                               of the last run
       --log-stderr            show what nodes write to stderr
       --log-net-send          show messages as they are sent

@@ -1,4 +1,4 @@
-/** `raftwright trace`: shows, merges, explains and checks traces (format: docs/reports.md). */
+/** `raftwright trace`: shows, merges, explains and checks traces (format: docs/testing/reports.md). */
 
 import { statSync } from 'node:fs';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
@@ -37,7 +37,7 @@ export const traceHelp = `Usage: raftwright trace COMMAND FILE... [flags]
 
 Reads traces that a simulation, the bench, a scenario or a node has written with --trace. Several
 files of one run are merged by time. The directory of a bench run stands for all traces in it. The
-format is in docs/reports.md.
+format is in docs/testing/reports.md.
 
   show FILE...      print the events, one per line, without ticks and finished disk writes
       --node NAME     only events that involve this node or client; may be repeated

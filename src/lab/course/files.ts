@@ -14,10 +14,10 @@ function shortest(path: string): string {
   return near.includes('/') ? near : `./${near}`;
 }
 
-/** The path of a page below docs, as it can be opened from the working directory. */
+/** The path of a page below docs/learn, as it can be opened from the working directory. */
 export function pagePath(page: string): string {
   const [file, ...section] = page.split('#');
-  return [shortest(packageFile(`docs/${file}`)), ...section].join('#');
+  return [shortest(packageFile(`docs/learn/${file}`)), ...section].join('#');
 }
 
 /** How to run this program again: by its name if PATH has it, or else by its path. */

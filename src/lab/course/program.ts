@@ -1,4 +1,4 @@
-/** The learner's program, as the grader sees it. docs/course/wire.md describes the messages. */
+/** The learner's program, as the grader sees it. docs/learn/course/wire.md describes the messages. */
 
 /** A message in Maelstrom's envelope. */
 export interface Message {

@@ -12,7 +12,7 @@ export interface Rule {
   readonly harm: string;
   /** Such as `§5.2`, or null if the paper does not have the rule. */
   readonly paper: string | null;
-  /** The page and section that explain it, below docs: `guide/02-terms-and-elections.md#votes`. */
+  /** The page and section that explain it, below docs/learn: `guide/02-terms-and-elections.md#votes`. */
   readonly guide: string;
   /** From a nudge to the place of the error. None gives the code. */
   readonly hints: readonly string[];
@@ -50,7 +50,7 @@ export interface Failure {
 export interface Stage {
   readonly number: number;
   readonly title: string;
-  /** Its page in docs/course: `02-terms-and-votes.md`. */
+  /** Its page in docs/learn/course: `02-terms-and-votes.md`. */
   readonly page: string;
   /** An extra is checked only on request. */
   readonly isExtra: boolean;

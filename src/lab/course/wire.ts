@@ -1,4 +1,4 @@
-/** Checks the form of what a node writes, as docs/course/wire.md describes it. */
+/** Checks the form of what a node writes, as docs/learn/course/wire.md describes it. */
 
 import { nearest } from '../../common/options.ts';
 import { isJsonObject, type Json } from '../../machine/json.ts';

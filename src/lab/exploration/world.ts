@@ -82,7 +82,7 @@ export interface World {
    * durable at once.
    */
   readonly slowDisks: readonly NodeId[];
-  /** Whether pre-votes are sent as messages or always granted; docs/simulation.md says why. */
+  /** Whether pre-votes are sent as messages or always granted; docs/testing/simulation.md says why. */
   readonly preVotes: 'asked' | 'granted';
   /** The nodes that may time out, crash, and get read requests. */
   readonly mayTimeOut: readonly NodeId[];

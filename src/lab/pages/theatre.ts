@@ -1,7 +1,7 @@
 /**
  * The theatre page: the core, compiled for the browser, and a cluster that the reader controls
  * step by step. Its script is src/lab/theatre/main.ts. The generated file is committed as
- * docs/theatre/.
+ * docs/learn/theatre/.
  */
 
 import { renderPage } from '../../observe/pages/page.ts';

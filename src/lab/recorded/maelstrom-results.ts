@@ -87,7 +87,7 @@ function differing(
     validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
   const why =
     validWord === undefined
-      ? 'Some rules differ on purpose: see docs/bench.md.'
+      ? 'Some rules differ on purpose: see docs/testing/bench.md.'
       : 'One of them is wrong.';
   return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
 }

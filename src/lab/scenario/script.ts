@@ -54,7 +54,7 @@ const knownSources: readonly { readonly form: RegExp; readonly usage: string }[]
   { form: /^paper \d|^paper Figure \d/, usage: 'paper 5.4.1' },
   { form: /^dissertation (\d|Figure \d)/, usage: 'dissertation 9.6' },
   { form: /^report .*https?:\/\//, usage: 'report of NAME, https://...' },
-  { form: /^docs\/\S+\.md/, usage: 'docs/protocol.md' },
+  { form: /^docs\/\S+\.md/, usage: 'docs/internals/protocol/README.md' },
 ];
 
 /** @throws ScriptFault with file and line of the error */

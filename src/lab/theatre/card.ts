@@ -141,11 +141,11 @@ function ending({ playbill, following }: CardState, actions: CardActions): Child
       'p',
       { class: 'soft' },
       'Scenario: ',
-      html('a', { href: `../../test/scenarios/${playbill.path}` }, playbill.path),
+      html('a', { href: `../../../test/scenarios/${playbill.path}` }, playbill.path),
       '. Code: ',
       ...playbill.code.flatMap(({ file, name }, at) => [
         at > 0 ? ', ' : '',
-        html('a', { href: `../../${file}`, title: file }, name),
+        html('a', { href: `../../../${file}`, title: file }, name),
       ]),
     ),
     html(
@@ -166,7 +166,7 @@ function ending({ playbill, following }: CardState, actions: CardActions): Child
 function sourceLink(source: string): Child {
   const [address] = /https?:\/\/\S+/.exec(source) ?? [];
   const [page] = /^docs\/(\S+\.md)/.exec(source) ?? [];
-  if (page !== undefined) return html('a', { href: `../../${page}` }, source);
+  if (page !== undefined) return html('a', { href: `../../../${page}` }, source);
   if (address !== undefined) return html('a', { href: address }, source);
   if (source.startsWith('paper ')) {
     return html('a', { href: 'https://raft.github.io/raft.pdf' }, `Raft ${source}`);

@@ -1,6 +1,6 @@
 /**
  * The format of traces, which record what happened in a run, as newline-delimited JSON. The first
- * line is a `TraceHeader`. Each other line is one `TraceEvent`, in order of time. docs/reports.md
+ * line is a `TraceHeader`. Each other line is one `TraceEvent`, in order of time. docs/testing/reports.md
  * describes the format for readers in other languages. All tools here that draw, replay or explain
  * a run read it.
  */

@@ -1,6 +1,6 @@
 /**
  * The fields of each kind of event, as data. This is used to check traces, and to test that
- * docs/reports.md is complete.
+ * docs/testing/reports.md is complete.
  */
 
 import type { Happening } from './format.ts';

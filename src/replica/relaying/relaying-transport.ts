@@ -52,7 +52,7 @@ export interface RelayingTransportOptions<Message extends Addressed, Payload> {
 
 /**
  * Carries messages between the nodes of a cluster, around broken links. If no path is known, it
- * tries the direct link. docs/protocol-network.md describes how.
+ * tries the direct link. docs/internals/protocol/network.md describes how.
  */
 export class RelayingTransport<Message extends Addressed, Payload> {
   readonly #options: RelayingTransportOptions<Message, Payload>;

@@ -8,7 +8,7 @@ import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/o
 import type { Codec, Credentials } from '../client/index.ts';
 import type { LogLevel } from './messages.ts';
 
-/** A line of a member's log. docs/troubleshooting.md explains the warnings. */
+/** A line of a member's log. docs/store/troubleshooting.md explains the warnings. */
 export interface LogLine {
   readonly level: LogLevel;
   /** The time, as in `Date.toISOString`. */

@@ -15,7 +15,7 @@ const rules = [
   ...Object.values(clusterRules).map((rule) => ({ ...rule, stage: 12 })),
 ];
 
-const read = (path: string): string => readFileSync(repositoryFile(`docs/${path}`), 'utf8');
+const read = (path: string): string => readFileSync(repositoryFile(`docs/learn/${path}`), 'utf8');
 
 for (const { number, page } of stages) {
   test(`${page} names the rules of its stage, and none of a later one`, () => {

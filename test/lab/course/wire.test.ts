@@ -9,7 +9,7 @@ import * as rules from '../../../src/lab/course/wire-rules.ts';
 import { anchorOf, sectionsOf } from '../../guide/markdown.ts';
 import { repositoryFile } from '../../process.ts';
 
-const page = readFileSync(repositoryFile('docs/course/wire.md'), 'utf8');
+const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 
 /** n1, after request 5 of n2 and a request of n3 without a number. */
 function checkOfN1(): WireCheck {

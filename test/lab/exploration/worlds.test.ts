@@ -7,7 +7,7 @@ import { explore, type World, worlds } from '../../../src/lab/exploration/index.
 import { deepUnless } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 
-const guide = repositoryFile('docs/simulation.md');
+const guide = repositoryFile('docs/testing/simulation.md');
 const isUpdate = process.env['UPDATE'] === '1';
 const largest = isUpdate ? Number.POSITIVE_INFINITY : 20_000;
 

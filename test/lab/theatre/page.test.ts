@@ -7,9 +7,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { makeTheatre, theatreFile } from './page.ts';
 
-test('docs/theatre/index.html is what the sources give', () => {
+test('docs/learn/theatre/index.html is what the sources give', () => {
   const page = makeTheatre();
   if (process.env['UPDATE'] === '1') writeFileSync(theatreFile, page);
   const isCurrent = readFileSync(theatreFile, 'utf8') === page;
-  assert.ok(isCurrent, 'docs/theatre/index.html is out of date: make theatre');
+  assert.ok(isCurrent, 'docs/learn/theatre/index.html is out of date: make theatre');
 });

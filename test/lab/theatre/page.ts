@@ -4,7 +4,7 @@ import { renderTheatre } from '../../../src/lab/pages/theatre.ts';
 import { repositoryFile } from '../../process.ts';
 import { readScenarios } from '../../scenarios/collection.ts';
 
-export const theatreFile: string = repositoryFile('docs/theatre/index.html');
+export const theatreFile: string = repositoryFile('docs/learn/theatre/index.html');
 
 /** The page as the sources give it. */
 export function makeTheatre(): string {

@@ -1,4 +1,4 @@
-/** docs/machines.md covers every workload. */
+/** docs/maelstrom/machines.md covers every workload. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { repositoryFile } from '../../process.ts';
 
-const page = readFileSync(repositoryFile('docs/machines.md'), 'utf8');
+const page = readFileSync(repositoryFile('docs/maelstrom/machines.md'), 'utf8');
 
-test('docs/machines.md has every workload, and what it is asked', () => {
+test('docs/maelstrom/machines.md has every workload, and what it is asked', () => {
   for (const { name, requests } of workloads) {
     const row = page.split('\n').find((line) => line.startsWith(`| ${name} |`));
     assert.ok(row !== undefined, name);

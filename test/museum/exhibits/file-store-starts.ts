@@ -1,4 +1,4 @@
-/** What a store on files does wrong when it starts: docs/storage.md, "Torn or damaged". */
+/** What a store on files does wrong when it starts: docs/internals/log-on-disk.md, "Torn or damaged". */
 
 import type { Exhibit } from '../exhibit.ts';
 

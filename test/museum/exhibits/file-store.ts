@@ -1,4 +1,4 @@
-/** What a write-ahead log does wrong while it is written: docs/storage.md, "In which order". */
+/** What a write-ahead log does wrong while it is written: docs/internals/log-on-disk.md, "Order of writes". */
 
 import type { Exhibit } from '../exhibit.ts';
 

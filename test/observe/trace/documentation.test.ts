@@ -1,5 +1,5 @@
 /**
- * docs/reports.md describes each kind of trace event with all its fields, and its examples are
+ * docs/testing/reports.md describes each kind of trace event with all its fields, and its examples are
  * valid.
  */
 
@@ -21,7 +21,7 @@ import { deep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 import { directory, fileOf, simulatedTrace } from './simulated.ts';
 
-const page = readFileSync(repositoryFile('docs/reports.md'), 'utf8');
+const page = readFileSync(repositoryFile('docs/testing/reports.md'), 'utf8');
 
 const examples = Array.from(page.matchAll(/^```json\n(.*?)^```$/gms), ([, body = '']) => body)
   .join('')

@@ -115,7 +115,7 @@ export function renderRules(groups: readonly RuleGroup[], scenarios: readonly Sc
     '<!-- Written by `make rules` from test/scenarios/rules.txt and test/scenarios. Do not edit. -->',
     '',
     'Each rule of Raft, with its source, the functions that implement it, and the scenarios that show it.',
-    '"Paper" and "dissertation": see [protocol.md](../../docs/protocol.md).',
+    '"Paper" and "dissertation": see [the protocol](../../docs/internals/protocol/README.md).',
     ...groups.flatMap((group) => renderGroup(group, scenarios)),
     ...(others.length === 0 ? [] : ['', '## Also shown', '', ...others.map(renderOther)]),
     '',
@@ -140,8 +140,8 @@ function renderGroup({ title, rules }: RuleGroup, scenarios: readonly Scenario[]
 function renderSource(source: string): string {
   const [, name, address] = /^report of (.*), (https?:\S+)$/.exec(source) ?? [];
   if (name !== undefined) return `[${name}](${address})`;
-  const [, page] = /^docs\/(\S+\.md)$/.exec(source) ?? [];
-  return page === undefined ? source : `[${page}](../../docs/${page})`;
+  const [, page] = /^docs\/internals\/(\S+\.md)$/.exec(source) ?? [];
+  return page === undefined ? source : `[${page}](../../${source})`;
 }
 
 function renderCode(code: readonly CodeReference[]): string {

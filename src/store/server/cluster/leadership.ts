@@ -24,7 +24,8 @@ const lookMs = 500;
 const manyElections = 5;
 const windowMs = 5 * 60_000;
 
-const lostMajority = 'If they are lost for good, see "When a majority is lost" in docs/backup.md';
+const lostMajority =
+  'If they are lost for good, see "When a majority is lost" in docs/store/backup.md';
 
 export class Leadership {
   readonly #options: LeadershipOptions;

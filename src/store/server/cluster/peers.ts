@@ -145,7 +145,8 @@ export class Peers {
       problems.set('peer-tls', {
         what: 'members connect without certificates at an http address',
         cause: `this member has a peer certificate, but everyone can connect at ${plain.join()}`,
-        remedy: 'when all members have certificates, move this one to https: see docs/tls.md',
+        remedy:
+          'when all members have certificates, move this one to https: see docs/store/security.md',
       });
     }
     const look = (): void => {

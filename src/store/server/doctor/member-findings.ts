@@ -23,7 +23,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
         what: 'There is no quorum',
         cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'takes', 'take')} no part${isCutOff ? doubt : ''}`,
         remedy:
-          'bring these members up, each on its own data directory. Only if they are lost for good, see "When a majority is lost" in docs/backup.md',
+          'bring these members up, each on its own data directory. Only if they are lost for good, see "When a majority is lost" in docs/store/backup.md',
       },
     ];
   }
@@ -263,7 +263,8 @@ export function versionFindings({ members }: Picture): Finding[] {
       severity: 'attention',
       what: 'The members run different versions',
       cause: `${versions.join('; ')}${earlier.length > 0 ? unchecked : ''}`,
-      remedy: 'finish the upgrade, one member after the other: see "Upgrade" in docs/deployment.md',
+      remedy:
+        'finish the upgrade, one member after the other: see "Upgrade" in docs/store/deploy.md',
     },
   ];
 }

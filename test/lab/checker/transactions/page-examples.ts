@@ -1,4 +1,4 @@
-/** The examples of docs/transactions.md: what happened, and the report that the page shows of it. */
+/** The examples of docs/testing/transactions.md: what happened, and the report that the page shows of it. */
 
 import {
   checkListAppend,

@@ -1,4 +1,4 @@
-/** docs/transactions.md shows reports as they are. */
+/** docs/testing/transactions.md shows reports as they are. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import {
 import { repositoryFile } from '../../../process.ts';
 import { everyOrderReport, exampleReports } from './page-examples.ts';
 
-const page = readFileSync(repositoryFile('docs/transactions.md'), 'utf8');
+const page = readFileSync(repositoryFile('docs/testing/transactions.md'), 'utf8');
 
 test('the page has a report of every anomaly, word for word', () => {
   const reports = exampleReports();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../../../process.ts';
 
-test('docs/troubleshooting.md has each warning of a member', () => {
+test('docs/store/troubleshooting.md has each warning of a member', () => {
   const folder = repositoryFile('src/store/server');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     // The doctor's findings are not logged.
@@ -20,7 +20,7 @@ test('docs/troubleshooting.md has each warning of a member', () => {
     ),
   );
   assert.ok(warnings.includes('a member cannot be reached'));
-  const page = readFileSync(repositoryFile('docs/troubleshooting.md'), 'utf8');
+  const page = readFileSync(repositoryFile('docs/store/troubleshooting.md'), 'utf8');
   const missing = warnings.filter((warning) => !page.includes(`| \`${warning}\``));
   assert.deepEqual(missing, []);
 });

@@ -98,7 +98,7 @@ for (const count of [1, 3]) {
     await Promise.allSettled(writers);
     await Promise.all(etcds.map(killed));
 
-    // As docs/backup.md says, all members get the most complete log.
+    // As docs/store/backup.md says, all members get the most complete log.
     const ends = [];
     for (const name of names) {
       const { etcd } = await restored(join(data, name), '--data-dir', newDirectory());

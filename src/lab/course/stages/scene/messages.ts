@@ -1,4 +1,4 @@
-/** The bodies of docs/course/wire.md. `NodeProcess` has checked the form of what a node sends. */
+/** The bodies of docs/learn/course/wire.md. `NodeProcess` has checked the form of what a node sends. */
 
 import type { Message } from '../../program.ts';
 

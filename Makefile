@@ -1,7 +1,7 @@
 # Everything here needs Node.js (20.19 or newer), git and make; npm brings the compiler and the linter.
 # `make integration` and `make deep` also need Go, which builds etcd and bbolt.
 
-SOURCES := $(shell find src test examples -name node_modules -prune -o -name '*.ts' -print 2>/dev/null)
+SOURCES := $(shell find src test bench course examples -name node_modules -prune -o -name '*.ts' -print 2>/dev/null)
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
 
@@ -100,13 +100,13 @@ course-comparison: build ## how many mistakes of the course a minute of the benc
 	node dist/test/lab/course/compare.js $(ARGS)
 
 bench: build ## measure everything, half an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
-	node dist/test/benchmarks/run.js $(ARGS)
+	node dist/bench/run.js $(ARGS)
 
-profile: build ## where a loaded cluster spends its time; ARGS='dist/test/benchmarks/core-child.js core 64' for a script
-	node dist/test/benchmarks/profile.js $(ARGS)
+profile: build ## where a loaded cluster spends its time; ARGS='dist/bench/core-child.js core 64' for a script
+	node dist/bench/profile.js $(ARGS)
 
 bench-storage: build ## what the file store makes of a disk, beside the disk alone; ARGS='--dir DIR'
-	node dist/test/benchmarks/storage.js $(ARGS)
+	node dist/bench/storage.js $(ARGS)
 
 torture: build ## minutes of kills and failing system calls on real processes: make torture SECONDS=300
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/storage/torture/*.test.js

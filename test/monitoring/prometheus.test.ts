@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { LiveCluster } from '../benchmarks/live-cluster.ts';
 import { deep } from '../deep.ts';
+import { LiveCluster } from '../maelstrom/live-cluster.ts';
 import { hangMs, patience } from '../process.ts';
 import '../lab/testbed/patient-client.ts';
 import { expressions } from './dashboard.ts';

@@ -9,9 +9,9 @@ import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { serveMetrics } from '../../../src/observe/metrics/server.ts';
 import { renderLivePage } from '../../../src/observe/pages/live.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
-import { LiveCluster } from '../../benchmarks/live-cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
 import { deep } from '../../deep.ts';
+import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import '../../lab/testbed/patient-client.ts';
 import { hangMs, patience } from '../../process.ts';
 

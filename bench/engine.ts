@@ -1,0 +1,152 @@
+/** Compares the storage engine with LevelDB, and with bare files. */
+
+import { execFileSync, fork } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { createRandom, nextInteger } from '../src/raft/index.ts';
+import { repositoryFile } from '../test/process.ts';
+import { answerOf, type Benchmark, figure, table } from './benchmark.ts';
+import type { EngineFigures } from './engine-child.ts';
+
+/** `KEYS=10000000` measures a larger engine. */
+const keys = Number(process.env['KEYS'] ?? 2_000_000);
+const entryBytes = 100;
+const cacheMebibytes = 64;
+
+function inChild<Answer>(kind: string, directory: string, count: number): Promise<Answer> {
+  const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
+  // In proportion, so that as many reads find their block there.
+  const cache = (cacheMebibytes * count) / keys;
+  const args = [kind, directory, String(count), String(cache)];
+  return answerOf<Answer>(fork(path, args), `the ${kind} engine`);
+}
+
+function installNative(): void {
+  const manifest = repositoryFile('bench/native-engine/package.json');
+  if (existsSync(join(dirname(manifest), 'node_modules'))) return;
+  // It comes with compiled programs.
+  const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund'];
+  execFileSync('npm', flags, { cwd: dirname(manifest), stdio: 'ignore' });
+}
+
+interface BareFigures {
+  readonly writesPerSecond: number;
+  readonly readMicros: number;
+}
+
+/** As many bytes in one file: written from the beginning to the end, and read in random blocks. */
+async function bareFile(path: string): Promise<BareFigures> {
+  const block = Buffer.alloc(256 * 1024, 'x');
+  const bytes = keys * entryBytes;
+  const file = await open(path, 'w+');
+  try {
+    const startMs = performance.now();
+    for (let at = 0; at < bytes; at += block.length) await file.write(block, 0, block.length, at);
+    await file.sync();
+    const writtenMs = performance.now();
+    const random = createRandom(1);
+    const reads = 20_000;
+    for (let read = 0; read < reads; read++) {
+      await file.read(block, 0, 4096, 4096 * nextInteger(random, 0, Math.floor(bytes / 4096)));
+    }
+    return {
+      writesPerSecond: (1000 * keys) / (writtenMs - startMs),
+      readMicros: (1000 * (performance.now() - writtenMs)) / reads,
+    };
+  } finally {
+    await file.close();
+  }
+}
+
+const ratio = (one: number, other: number): string => figure(one / other, 2);
+
+function comparison(own: EngineFigures, native: EngineFigures, bare: BareFigures): string {
+  return table([
+    ['', 'raftwright', 'LevelDB', 'ratio of speed', 'bare file'],
+    [
+      'random writes a second',
+      figure(own.writesPerSecond),
+      figure(native.writesPerSecond),
+      ratio(own.writesPerSecond, native.writesPerSecond),
+      `${figure(bare.writesPerSecond)}, in order`,
+    ],
+    [
+      'processor time of a write, all threads',
+      `${figure(own.microsPerWrite, 1)} µs`,
+      `${figure(native.microsPerWrite, 1)} µs`,
+      ratio(native.microsPerWrite, own.microsPerWrite),
+      '',
+    ],
+    [
+      'read from the cache',
+      `${figure(own.cachedReadMicros, 1)} µs`,
+      `${figure(native.cachedReadMicros, 1)} µs`,
+      ratio(native.cachedReadMicros, own.cachedReadMicros),
+      '',
+    ],
+    [
+      'read from a file',
+      `${figure(own.coldReadMicros)} µs`,
+      `${figure(native.coldReadMicros)} µs`,
+      ratio(native.coldReadMicros, own.coldReadMicros),
+      `${figure(bare.readMicros)} µs`,
+    ],
+    [
+      'most memory of the process',
+      `${figure(own.maxMebibytes)} MiB`,
+      `${figure(native.maxMebibytes)} MiB`,
+      '',
+      '',
+    ],
+  ]);
+}
+
+export const engine: Benchmark = {
+  name: 'engine',
+  title: 'The storage engine',
+  async measure(print) {
+    installNative();
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
+    const run = async (kind: string, count: number): Promise<EngineFigures> => {
+      const figures = await inChild<EngineFigures>(
+        kind,
+        join(directory, `${kind}-${count}`),
+        count,
+      );
+      print(`${kind}, ${figure(count)} keys: ${JSON.stringify(figures)}`);
+      return figures;
+    };
+    try {
+      const few = await run('own', keys / 10);
+      const own = await run('own', keys);
+      const readyMs = await inChild<number>('open', join(directory, `own-${keys}`), keys);
+      rmSync(join(directory, `own-${keys}`), { recursive: true });
+      const native = await run('native', keys);
+      const bare = await bareFile(join(directory, 'bare'));
+      return `${figure(keys)} keys of 16 bytes with values of 84 bytes, written in random order, 100 at a time. Both engines have a
+cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without sync. Here,
+Raft has one already. Reads from the cache are synchronous in both. Reads from a file are mostly served by the system's cache.
+The bare file is the bound: the same number of bytes, written in order and read in random blocks.
+
+${comparison(own, native, bare)}
+
+${table([
+  ['', 'raftwright'],
+  ['longest pause of the event loop, as processor time', `${figure(own.pauseMs, 1)} ms`],
+  ['from opening the engine to the first read, in a new process', `${figure(readyMs)} ms`],
+  [
+    'processor time of a read from the cache, divided by that with a tenth of the keys and cache',
+    ratio(own.cachedReadMicros, few.cachedReadMicros),
+  ],
+  ['the same for a read from a file', ratio(own.coldReadCpuMicros, few.coldReadCpuMicros)],
+  ['bytes written to the disk for each byte of data', figure(own.writeAmplification, 1)],
+  ['bytes used on the disk for each byte of data', figure(own.spaceAmplification, 2)],
+])}`;
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  },
+};

@@ -1,0 +1,72 @@
+/** Compares the store's gRPC server with one on the HTTP/2 of Node.js. */
+
+import { fork } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { GrpcClient } from '../src/rpc/grpc/client.ts';
+import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { cpuMsOf } from './cpu-time.ts';
+
+const kinds = ['src/rpc', 'node:http2'] as const;
+const rounds = 3;
+const roundMs = 1500;
+const connections = 8;
+const callsAtOnce = 16;
+
+export const rpc: Benchmark = {
+  name: 'rpc',
+  title: 'gRPC calls',
+  async measure(print) {
+    const children = kinds.map((kind) =>
+      fork(fileURLToPath(new URL('rpc-child.js', import.meta.url)), [kind]),
+    );
+    const perSecond: Record<(typeof kinds)[number], number[]> = { 'src/rpc': [], 'node:http2': [] };
+    try {
+      const ports = await Promise.all(children.map((child) => answerOf<number>(child, 'a server')));
+      for (let round = 0; round <= rounds; round++) {
+        for (const [at, kind] of kinds.entries()) {
+          const pid = children[at]?.pid;
+          const cpuMs = cpuMsOf(pid);
+          const calls = await load(ports[at] ?? 0);
+          const rate = (1000 * calls) / (cpuMsOf(pid) - cpuMs);
+          print(`${kind}: ${figure(rate)} calls per processor second`);
+          // The first round warms up.
+          if (round > 0) perSecond[kind].push(rate);
+        }
+      }
+    } finally {
+      for (const child of children) child.kill();
+    }
+    const [own, other] = kinds.map((kind) => median(perSecond[kind]));
+    const ratio = (own ?? 0) / (other ?? 1);
+    return `${connections} connections with ${callsAtOnce} calls of 256 bytes each at a time; medians of ${rounds} rounds in turns.
+The peer is a gRPC server on the HTTP/2 of Node.js.
+
+${table([
+  ['server', 'calls per processor second'],
+  ['`src/rpc`', figure(own ?? 0)],
+  ['`node:http2`', figure(other ?? 0)],
+  ['ratio', figure(ratio, 1)],
+])}`;
+  },
+};
+
+/** Returns how many calls were answered. */
+async function load(port: number): Promise<number> {
+  const endMs = performance.now() + roundMs;
+  const request = Buffer.alloc(256, 'x');
+  let calls = 0;
+  const clients = await Promise.all(
+    Array.from({ length: connections }, () => GrpcClient.connect(port)),
+  );
+  const caller = async (client: GrpcClient): Promise<void> => {
+    while (performance.now() < endMs) {
+      await client.unary('/test.Test/Echo', request);
+      calls++;
+    }
+  };
+  await Promise.all(
+    clients.flatMap((client) => Array.from({ length: callsAtOnce }, () => caller(client))),
+  );
+  for (const client of clients) client.close();
+  return calls;
+}

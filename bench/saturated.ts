@@ -1,0 +1,102 @@
+/**
+ * A cluster whose network uses most of the processor time, as Maelstrom's does on a small
+ * machine.
+ */
+
+import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
+import { linKv } from '../src/lab/workloads/lin-kv.ts';
+import { repositoryFile } from '../test/process.ts';
+import { runOnce } from './bench-run.ts';
+import { type Benchmark, figure, table } from './benchmark.ts';
+
+const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
+const rate = 2000;
+const clientsPerNode = 10;
+const timeLimitSeconds = 8;
+const messageCostMs = 0.25;
+const turns = 2;
+
+interface Program {
+  readonly name: string;
+  readonly bin: string;
+  readonly args: readonly string[];
+  readonly isLinearizable: boolean;
+}
+
+const programs: readonly Program[] = [
+  { name: '`bin/lin-kv`', bin: repositoryFile('bin/lin-kv'), args: [], isLinearizable: true },
+  {
+    name: 'answers at once',
+    bin: process.execPath,
+    args: [fileURLToPath(new URL('loop-child.js', import.meta.url)), 'bare'],
+    isLinearizable: false,
+  },
+];
+
+export const saturated: Benchmark = {
+  name: 'saturated',
+  title: 'Saturated by messages',
+  async measure(print) {
+    const head = [
+      'node program',
+      'turn',
+      'operations',
+      'server messages for each',
+      'median',
+      'p99',
+    ];
+    const rows: string[][] = [];
+    for (let turn = 1; turn <= turns; turn++) {
+      for (const program of programs) {
+        const row = rowOf(program, turn, await run(program, turn));
+        print(row.join('  '));
+        rows.push(row);
+      }
+    }
+    return `The lin-kv workload on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
+\`--message-cost ${messageCostMs}\`: the network uses as much processor time for each message as Maelstrom's. Bench and nodes share
+${availableParallelism()} processors and fill them, so each message between servers reduces the number of operations. A program
+that answers at once and sends no such messages is the bound.
+
+${table([head, ...rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''))])}
+`;
+  },
+};
+
+async function run({ bin, args, isLinearizable }: Program, seed: number): Promise<BenchResult> {
+  const result = await runOnce({
+    workload: linKv,
+    consistencyModels: [],
+    bin,
+    args: () => args,
+    nodes,
+    timeLimitSeconds,
+    rate,
+    concurrency: clientsPerNode * nodes.length,
+    messageCostMs,
+    latency: { meanMs: 0, distribution: 'constant' },
+    faults: [],
+    nemesisIntervalSeconds: 10,
+    quietSeconds: 0,
+    seed,
+  });
+  if (isLinearizable && result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
+  return result;
+}
+
+function rowOf(
+  { name }: Program,
+  turn: number,
+  { statistics: { all, messages } }: BenchResult,
+): string[] {
+  return [
+    name,
+    String(turn),
+    figure(all.invoked),
+    figure(messages.serverMessagesPerOperation, 2),
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.p99, 1)} ms`,
+  ];
+}

@@ -1,0 +1,221 @@
+/**
+ * Compares the store with etcd, where that is installed: three members each, in turns, first without
+ * and then with TLS and users.
+ */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { segmentNumbers } from '../src/storage/segment-file.ts';
+import { type Benchmark, figure, table } from './benchmark.ts';
+import { settle } from './settle.ts';
+import { ownStore, StoreCluster } from './store-cluster.ts';
+import { type MeasuredRound, type Result, resultTable, summarize } from './store-figures.ts';
+import { connectionCount, StoreSide } from './store-side.ts';
+import { largestStage, type Stage, type StoreWorkload, stages } from './store-workloads.ts';
+
+const rounds = 3;
+
+interface Settings {
+  readonly seed: number;
+  /** Multiplies the numbers of keys. */
+  readonly scale: number;
+  readonly roundMs: number;
+  /** This project's store, and then etcd if it is installed. */
+  readonly programs: readonly Program[];
+  readonly print: (line: string) => void;
+}
+
+interface Program {
+  readonly name: string;
+  readonly command: readonly string[];
+  /** Whether a path within a member's directory belongs to the Raft log. */
+  readonly isLog: (path: string) => boolean;
+}
+
+const own: Program = {
+  name: 'raftwright',
+  command: ownStore,
+  isLog: (path) => segmentNumbers([path]).length > 0,
+};
+
+interface Side {
+  readonly program: Program;
+  readonly store: StoreSide;
+}
+
+/** @throws Error when the variable of the environment is not a positive number */
+function setting(name: string, usual: number): number {
+  const value = Number(process.env[name] || usual);
+  if (value > 0 && Number.isFinite(value)) return value;
+  throw new Error(`${name} must be a positive number, not ${process.env[name]}`);
+}
+
+/** @throws Error when `ETCD` names something else than etcd */
+function findEtcd(): readonly Program[] {
+  const given = process.env['ETCD'];
+  const file = given || 'etcd';
+  const { stdout } = spawnSync(file, ['--version'], { encoding: 'utf8' });
+  const version = /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
+  if (version !== undefined)
+    return [
+      { name: `etcd ${version}`, command: [file], isLog: (path) => path.startsWith('member/wal/') },
+    ];
+  if (given) throw new Error(`ETCD must be the path of etcd, but ${given} --version shows no etcd`);
+  return [];
+}
+
+const keysOf = ({ keys }: Stage, { scale }: Settings): number => Math.ceil(keys * scale);
+
+/** Fills each store, and returns a row for each: how long it took, and the space of a member. */
+async function fill(stage: Stage, sides: readonly Side[], settings: Settings): Promise<string[][]> {
+  const rows: string[][] = [];
+  for (const { program, store } of sides) {
+    const startMs = performance.now();
+    const bytes = await store.fill(settings.seed, keysOf(stage, settings), stage.sizes);
+    const seconds = `${figure((performance.now() - startMs) / 1000, 1)} s`;
+    const [all, log] = [store.cluster.diskBytes(), store.cluster.diskBytes(program.isLog)];
+    const sizes = [bytes, all, all - log, store.cluster.memoryBytes];
+    const row = [program.name, seconds, ...sizes.map((size) => `${figure(size / 1e6)} MB`)];
+    settings.print(`filled: ${row.join('  ')}`);
+    rows.push(row);
+    await settle(store.cluster);
+  }
+  return rows;
+}
+
+const fillHead = [
+  '',
+  'written in',
+  'keys and values',
+  'directory',
+  'without the Raft log',
+  'memory',
+];
+
+async function takeTurns(
+  workload: StoreWorkload,
+  sides: readonly Side[],
+  { roundMs, print }: Settings,
+): Promise<Result> {
+  const turns = sides.map((side) => ({ side, measured: [] as MeasuredRound[] }));
+  for (let count = 0; count < rounds; count++) {
+    for (const { side, measured } of turns) {
+      const { cluster } = side.store;
+      const startCpuMs = cluster.cpuMs;
+      const round = await workload.run(side.store, roundMs);
+      const { memoryBytes } = cluster;
+      const cpuMs = (await settle(cluster)) - startCpuMs;
+      measured.push({ cpuMs, memoryBytes, ...round });
+      const done = `${round.waitsMs.length} in ${figure(round.elapsedMs)} ms, ${cpuMs} ms of processor time`;
+      print(
+        [`${workload.name}: ${side.program.name}: ${done}`, ...new Set(round.failures)].join('; '),
+      );
+    }
+  }
+  const [first, peer] = turns.map(({ measured }) => summarize(measured));
+  assert.ok(first);
+  return { name: workload.name, isPaced: workload.perSecond !== undefined, own: first, peer };
+}
+
+/** Runs all workloads on one cluster of each program. Returns the tables of speed and of space. */
+async function compare(
+  settings: Settings,
+  hasTls: boolean,
+): Promise<{ readonly speed: string; readonly space: string }> {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
+  const sides: Side[] = [];
+  try {
+    for (const [at, program] of settings.programs.entries()) {
+      const command = [...program.command, '--quota-backend-bytes', String(2 ** 36)];
+      const cluster = await StoreCluster.start(command, join(directory, `${at}`), 3, hasTls);
+      const store = new StoreSide(cluster);
+      sides.push({ program, store });
+      await store.open();
+    }
+    const results: Result[] = [];
+    let space = '';
+    for (const stage of stages) {
+      const rows = await fill(stage, sides, settings);
+      if (stage === largestStage) space = table([fillHead, ...rows]);
+      for (const workload of stage.workloads)
+        results.push(await takeTurns(workload, sides, settings));
+      for (const { store } of sides) {
+        await store.empty();
+        await settle(store.cluster);
+      }
+    }
+    return { speed: resultTable(results), space };
+  } finally {
+    for (const { store } of sides) {
+      store.close();
+      await store.cluster.stop();
+    }
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function workloadTable(settings: Settings): string {
+  const rows = stages.flatMap((stage) => {
+    const sizes = stage.sizes.map((size) => figure(size)).join(' to ');
+    const keys = stage.keys === 0 ? 'none' : `${figure(keysOf(stage, settings))} of ${sizes} bytes`;
+    return stage.workloads.map(({ name, operation, clients }) => [name, operation, clients, keys]);
+  });
+  return table([['workload', 'one operation', 'clients', 'values at the start'], ...rows]);
+}
+
+export const store: Benchmark = {
+  name: 'store',
+  title: 'The store',
+  async measure(print) {
+    const [etcd] = findEtcd();
+    const settings: Settings = {
+      seed: setting('SEED', 1),
+      scale: setting('SCALE', 1),
+      roundMs: setting('ROUND_MS', 3000),
+      programs: [own, ...(etcd ? [etcd] : [])],
+      print,
+    };
+    const plain = await compare(settings, false);
+    const secured = await compare(settings, true);
+    const peer = etcd
+      ? `The peer is ${etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.`
+      : 'The peer is etcd, which was not installed.';
+    return `Each store has three members, which sync each write to disk and serve all workloads, one after the other. Members and
+clients share the processors. Clients share ${connectionCount} connections to all members, and their reads are linearizable. Values
+are field names between random ids, and compress about as Kubernetes' objects do.
+
+${workloadTable(settings)}
+
+The stores take turns, for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s. Figures are medians of the rounds, but the longest wait and a member's
+memory are the highest. Processor time is that of all members for one operation. In steady, update and blob, it includes a
+compaction after each round. The speed of steady is its 99th percentile, and its waits count from when an operation was due.
+A turn ends when the members are idle again. So a store's background work counts as its processor time, and does not slow the other.
+
+${peer}
+
+${plain.speed}
+
+The clients' own work limits the ratio of speed, so processor time is the better guide.
+
+### With TLS and users
+
+Clients and peers use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
+
+${secured.speed}
+
+### Space
+
+One member without TLS, right after the ${figure(keysOf(largestStage, settings))} objects of list and read were written. The directory includes what the earlier
+workloads have left. The newest writes may be only in the Raft log.
+
+${plain.space}
+
+### Settings
+
+Put etcd into \`PATH\`, or its path into \`ETCD\`. This run had \`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`. The seed draws keys and
+values, and the scale multiplies the number of values at the start.`;
+  },
+};

@@ -1,0 +1,78 @@
+/** Runs every workload while nodes are killed and partitioned, and reports verdict and cost. */
+
+import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
+import type { FaultKind } from '../src/lab/testbed/nemesis.ts';
+import type { BenchWorkload } from '../src/lab/workloads/bench-workload.ts';
+import { workloads as allWorkloads } from '../src/lab/workloads/index.ts';
+import { repositoryFile } from '../test/process.ts';
+import { runOnce } from './bench-run.ts';
+import { type Benchmark, figure, table } from './benchmark.ts';
+
+const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
+const faults: readonly FaultKind[] = ['partition', 'kill'];
+const intervalSeconds = 2;
+const timeLimitSeconds = 8;
+const rate = 100;
+const seed = 18;
+/** Each workload is held to those of them that it knows. */
+const models: readonly string[] = ['linearizable', 'strict-serializable'];
+
+export const workloads: Benchmark = {
+  name: 'workloads',
+  title: 'Every workload under faults',
+  async measure(print) {
+    const head = [
+      ...['workload', 'verdict', 'operations', 'ok', 'could be answered', 'of these answered'],
+      ...['median', 'p99', 'messages for each operation'],
+    ];
+    const rows: string[][] = [];
+    for (const workload of allWorkloads) {
+      const result = await runWorkload(workload);
+      print(`${workload.name}: ${result.verdict}`);
+      if (result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
+      rows.push(rowOf(workload, result));
+    }
+    return `Five real processes of \`bin/raft-node --machine NAME --data-dir DIR\` get ${rate} requests a second from ${4 * nodes.length} clients for
+${timeLimitSeconds} s, with independent partitions and kills every ${intervalSeconds} s. Histories must be linearizable or strictly
+serializable, if the workload has such a check. The benchmark fails if a history is invalid.
+
+The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority. For
+ids and echoes, one node is enough for the bound. Here ids come from the log, so a node that is cut off has none.
+
+${table([head, ...rows])}
+`;
+  },
+};
+
+function runWorkload(workload: BenchWorkload): Promise<BenchResult> {
+  return runOnce({
+    workload,
+    consistencyModels: workload.consistencyModels.filter((model) => models.includes(model)),
+    bin: repositoryFile('bin/raft-node'),
+    args: (dataDirectory) => ['--machine', workload.name, '--data-dir', dataDirectory],
+    nodes,
+    timeLimitSeconds,
+    rate,
+    latency: { meanMs: 0, distribution: 'constant' },
+    faults,
+    nemesisIntervalSeconds: intervalSeconds,
+    quietSeconds: 3,
+    seed,
+  });
+}
+
+function rowOf({ name }: BenchWorkload, { verdict, statistics, bound }: BenchResult): string[] {
+  const { all, messages } = statistics;
+  const share = bound.attainable === 0 ? 0 : bound.attained / bound.attainable;
+  return [
+    name,
+    verdict,
+    figure(all.invoked),
+    figure(all.ok),
+    figure(bound.attainable),
+    (Math.floor(1000 * share) / 1000).toFixed(3),
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,
+    all.latencyMs === null ? '–' : `${figure(all.latencyMs.p99)} ms`,
+    figure(messages.serverMessagesPerOperation, 1),
+  ];
+}

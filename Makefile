@@ -1,7 +1,9 @@
 # Everything here needs Node.js (20.19 or newer), git and make; npm brings the compiler and the linter.
 # `make integration` and `make deep` also need Go, which builds etcd and bbolt.
 
-SOURCES := $(shell find src test bench course examples -name node_modules -prune -o -name '*.ts' -print 2>/dev/null)
+# With their folders, whose times change when a file is removed. Without a slash, test/ would be the target.
+SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
+BIN := node_modules/.bin
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
 
@@ -22,8 +24,9 @@ test: tools check unit ## install, build, check types, lint, format and import r
 tools: ## as root, install the Debian packages that some tests need: chromium, prometheus, etcdctl, openssl, gcc
 	@sh test/tools.sh
 
-check: build ## lint and format
-	npx --no-install biome ci .
+check: build ## run the linter, and check the format and the types of pages
+	$(BIN)/tsc -p tsconfig.browser.json
+	$(BIN)/biome ci .
 
 unit: build ## run the usual tests, nothing else
 	node dist/test/run.js unit
@@ -40,19 +43,19 @@ fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, 
 	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/fuzz/*.test.js
 
 build: dist/.built ## install and compile
-dist/.built: node_modules/.package-lock.json build.js node-globals.js tsconfig.json tsconfig.browser.json tsconfig.examples.json $(SOURCES)
-	rm -rf dist
-	npx --no-install tsc -p tsconfig.browser.json
+dist/.built: node_modules/.package-lock.json build.js node-globals.js tsconfig.json tsconfig.examples.json $(SOURCES)
+	@# The compiler keeps the output of a removed file, so a removal starts from nothing.
+	@test -f $@ && xargs ls < $@ > /dev/null 2>&1 || rm -rf dist
 	npm run --silent build
-	npx --no-install tsc -p tsconfig.examples.json
-	@touch $@
+	$(BIN)/tsc -p tsconfig.examples.json
+	@echo $(filter %.ts,$(SOURCES)) > $@
 
 node_modules/.package-lock.json: package.json package-lock.json
 	npm ci --no-audit --no-fund --ignore-scripts
 	@touch $@
 
 format: node_modules/.package-lock.json ## format and apply safe lint fixes
-	npx --no-install biome check --write .
+	$(BIN)/biome check --write .
 
 scenarios: build ## write the traces of test/scenarios anew; read the diff before you commit it
 	UPDATE=1 node --test dist/test/scenarios/scenarios.test.js

@@ -1,6 +1,6 @@
 /** After the compiler: bundles the scripts of pages, and the programs in bin, which so start fast. */
 
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { dirname, posix, relative, resolve } from 'node:path';
 import { build } from 'esbuild';
 
@@ -36,6 +36,9 @@ await build({
   outdir: 'dist/src',
   logLevel: 'warning',
 });
+
+// The names of shared chunks change with their content.
+await rm(programs, { recursive: true, force: true });
 
 await build({
   entryPoints: {

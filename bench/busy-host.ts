@@ -54,7 +54,10 @@ async function measure(place: string, work: string, poolSize: number, seconds: n
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-busy-'));
   const ports = await freePorts(6);
   const members = localMembers({
-    ...{ size: 3, directory, hasClientTls: false, hasPeerTls: false },
+    size: 3,
+    directory,
+    hasClientTls: false,
+    hasPeerTls: false,
     portsOf: (member) => ({ client: ports[member - 1] ?? 0, peer: ports[member + 2] ?? 0 }),
   });
   const env = { ...process.env, UV_THREADPOOL_SIZE: `${poolSize}` };

@@ -24,8 +24,10 @@ export async function runLocal(
   // From etcd's port on, those of etcd's own example of a local cluster: 2379, 22379, 32379.
   const step = first === 2379 ? 10_000 : 2;
   const members = localMembers({
-    ...{ size: Math.min(local, 5), directory: dataDir },
-    ...{ hasClientTls: isSecure(url), hasPeerTls: false },
+    size: Math.min(local, 5),
+    directory: dataDir,
+    hasClientTls: isSecure(url),
+    hasPeerTls: false,
     portsOf(member) {
       const client = first + (member === 1 ? 0 : member * step);
       return { client, peer: client + 1 };

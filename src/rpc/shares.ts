@@ -91,7 +91,10 @@ const endless = new Share(new Pool());
 
 /** The account of a connection without limits. */
 export const unlimited: Account = {
-  ...{ calls: endless, arriving: endless, requests: endless, answers: endless },
+  calls: endless,
+  arriving: endless,
+  requests: endless,
+  answers: endless,
   sent() {},
   refuse: () => new GrpcError(codes.resourceExhausted, 'too many requests'),
 };

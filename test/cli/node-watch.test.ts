@@ -7,11 +7,26 @@ import type { WorkloadObserver } from '../../src/maelstrom/serve-workload.ts';
 import type { RaftStatus, RoleChange } from '../../src/raft/index.ts';
 
 const follower = {
-  ...{ id: 'n1', role: 'follower', currentTerm: 3, votedFor: null, leader: 'n0' },
+  id: 'n1',
+  role: 'follower',
+  currentTerm: 3,
+  votedFor: null,
+  leader: 'n0',
   membership: { voters: ['n0', 'n1'], outgoing: ['n2'], learners: ['n7'] },
-  ...{ firstIndex: 1, lastIndex: 10, lastTerm: 3, durableIndex: 10, commitIndex: 10 },
-  ...{ appliedIndex: 10, leaderCommit: 10, pendingProposals: 0, pendingReads: 0 },
-  ...{ snapshotIndex: 0, electionTicks: 14, transferTarget: null, peers: [], haltReason: null },
+  firstIndex: 1,
+  lastIndex: 10,
+  lastTerm: 3,
+  durableIndex: 10,
+  commitIndex: 10,
+  appliedIndex: 10,
+  leaderCommit: 10,
+  pendingProposals: 0,
+  pendingReads: 0,
+  snapshotIndex: 0,
+  electionTicks: 14,
+  transferTarget: null,
+  peers: [],
+  haltReason: null,
 } as unknown as RaftStatus;
 
 /** A watch on a node that is in this state, and what tells it of more. */

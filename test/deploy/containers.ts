@@ -113,7 +113,9 @@ export class Containers {
     assert.ok(first > 0, child.stderr);
     const entering = [`--target=${first}`, '--net', '--mount', '--pid'];
     const container: Container = {
-      ...{ spec, address, child },
+      spec,
+      address,
+      child,
       exec: (...command) => run('nsenter', [...entering, ...confined(root, spec, command)]),
       stop: async (signal) => {
         this.#running.delete(container);

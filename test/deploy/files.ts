@@ -61,7 +61,9 @@ const services: { readonly [name: string]: Service } = parse(
 
 export const composeContainers: readonly ContainerSpec[] = Object.entries(services).map(
   ([host, { command, environment, volumes }]) => ({
-    ...{ host, command, user: plainContainer.user },
+    host,
+    command,
+    user: plainContainer.user,
     env: { ...plainContainer.env, ...environment },
     volumePath: volumes[0].split(':')[1] ?? '',
   }),

@@ -26,7 +26,10 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
     await running.get(id)?.stop();
     standings.delete(id);
     const node = await startNode({
-      ...{ id, nodes, machine: () => new Sum(), clock: turningClock },
+      id,
+      nodes,
+      machine: () => new Sum(),
+      clock: turningClock,
       storage: { directory: join(root, id) },
       network: new TcpNetwork({ addresses }),
       observer: { onStanding: (standing) => standings.set(id, standing) },

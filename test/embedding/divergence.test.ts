@@ -123,7 +123,11 @@ async function startChanged(version: Partial<SumOptions>): Promise<{
   const told: Divergence[] = [];
   const start = (error: number): Promise<SumNode> =>
     startNode({
-      ...{ id: 'a', nodes: ['a'], storage, clock, ...version },
+      id: 'a',
+      nodes: ['a'],
+      storage,
+      clock,
+      ...version,
       machine: () => new Wrong(() => error),
       observer: { onDiverged: (divergence) => told.push(divergence) },
     });

@@ -40,7 +40,12 @@ test('a result that cannot be read is told as one of a command that has taken ef
   const machine = () => new Sum();
   const formats = { result: upTo(10) };
   const node = await startNode({
-    ...{ id: 'a', nodes: ['a'], machine, storage: 'memory', clock, formats },
+    id: 'a',
+    nodes: ['a'],
+    machine,
+    storage: 'memory',
+    clock,
+    formats,
   });
   await assert.rejects(passing(clock, node.command(11)), {
     name: 'TypeError',
@@ -59,8 +64,13 @@ test('a command may have as many bytes in its format as the limit says, text or 
     restore: () => {},
   });
   const node = await startNode({
-    ...{ id: 'a', nodes: ['a'], machine, storage: 'memory', clock },
-    ...{ formats: { command: bytesFormat }, maxCommandBytes: 1000 },
+    id: 'a',
+    nodes: ['a'],
+    machine,
+    storage: 'memory',
+    clock,
+    formats: { command: bytesFormat },
+    maxCommandBytes: 1000,
   });
   assert.equal(await passing(clock, node.command(new Uint8Array(1000).fill(255))), 1000);
   await assert.rejects(node.command(new Uint8Array(1001).fill(255)), /a command of 1001 bytes/);

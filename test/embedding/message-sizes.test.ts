@@ -34,7 +34,12 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
     const network = new TcpNetwork({ addresses, ...limits, observer });
     const machine = () => new Texts();
     const node = await startNode({
-      ...{ id, nodes: names, machine, storage: 'memory', network, settings },
+      id,
+      nodes: names,
+      machine,
+      storage: 'memory',
+      network,
+      settings,
       maxCommandBytes: 1000,
       clock: turningClock,
     });

@@ -180,7 +180,10 @@ test('what may be lost is given to the leader again as soon as the network says 
   const network = scriptedNetwork();
   const clock = new VirtualClock();
   const node = await startNode({
-    ...{ id: 'a', nodes: ['a', 'b', 'c'], machine: () => new Sum(), storage: 'memory' },
+    id: 'a',
+    nodes: ['a', 'b', 'c'],
+    machine: () => new Sum(),
+    storage: 'memory',
     network,
     clock,
   });

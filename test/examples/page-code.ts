@@ -19,7 +19,10 @@ export async function compile(name: string, program: string): Promise<string> {
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'page.ts'), program);
   const options = {
-    ...{ rootDir: '.', outDir: 'out', isolatedDeclarations: false, declaration: false },
+    rootDir: '.',
+    outDir: 'out',
+    isolatedDeclarations: false,
+    declaration: false,
     noUnusedLocals: false,
   };
   writeFileSync(

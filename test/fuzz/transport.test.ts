@@ -143,8 +143,16 @@ const binding = {
 const term = { term: 2, leader: { run: 'r', firstIndex: 3 }, commitIndex: 7 };
 const record = { id: 'c', isUpgraded: false, bindings: [binding], terms: [term] };
 const credentials: Credentials = {
-  ...{ run: 'r', version: 1, directory: 'd', contents: 'empty', cluster: record },
-  ...{ proposal: null, pledge: null, loss: null, mayRejoin: false, rejoinsAs: null },
+  run: 'r',
+  version: 1,
+  directory: 'd',
+  contents: 'empty',
+  cluster: record,
+  proposal: null,
+  pledge: null,
+  loss: null,
+  mayRejoin: false,
+  rejoinsAs: null,
 };
 
 fuzz<unknown>({

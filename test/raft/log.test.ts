@@ -6,7 +6,10 @@ import { createLog, indexBefore } from '../../src/raft/log.ts';
 test('what stays of a log before a snapshot is limited by entries and by bytes', () => {
   const base = { index: asLogIndex(10), term: asTerm(1) };
   const entries = [11, 12, 13, 14, 15].map((index) => ({
-    ...{ kind: 'command' as const, index: asLogIndex(index), term: asTerm(1), command: '' },
+    kind: 'command' as const,
+    index: asLogIndex(index),
+    term: asTerm(1),
+    command: '',
     bytes: 10 * (index - 10),
   }));
   const log = createLog(entries, base);

@@ -84,7 +84,10 @@ test('files that are here may be skipped, or come anyway, but no other may be le
   const receiveFrom = async (offset: number): Promise<readonly string[]> => {
     const written: string[] = [];
     const receive = async (manifest: Uint8Array): Promise<ReceivingFiles> => ({
-      ...{ files, missing: files.slice(2, 3), keep: async () => manifest, close: async () => {} },
+      files,
+      missing: files.slice(2, 3),
+      keep: async () => manifest,
+      close: async () => {},
       write: async (name, at, { length }) => void written.push(`${name} ${at} ${length}`),
     });
     const arriving = new ArrivingFiles({ receive } as Partial<MachineFiles> as MachineFiles);

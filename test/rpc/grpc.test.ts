@@ -154,8 +154,11 @@ test('a call on a connection that was lost fails at once', async () => {
 test('the server ends a stream whose time is over, and reads what came with it', async () => {
   const session = connectHttp2(`http://127.0.0.1:${await serve()}`);
   const stream = session.request({
-    ...{ ':method': 'POST', ':path': '/test.Test/Double', 'content-type': 'application/grpc' },
-    ...{ 'grpc-timeout': '20m', 'x-greeting': 'hello' },
+    ':method': 'POST',
+    ':path': '/test.Test/Double',
+    'content-type': 'application/grpc',
+    'grpc-timeout': '20m',
+    'x-greeting': 'hello',
   });
   const parts: Buffer[] = [];
   stream.on('data', (part: Buffer) => parts.push(part));

@@ -112,7 +112,9 @@ test('a long message becomes JSON in short pieces', () => {
   const range = rangeResponse.create({ header, kvs, more: true, count: 9000 });
   const short = rangeResponse.create({ kvs: kvs.slice(0, 2), count: 2 });
   const responses = [range, short, short, range, rangeResponse.create()].map((responseRange) => ({
-    ...{ responseRange, responsePut: undefined, responseDeleteRange: undefined },
+    responseRange,
+    responsePut: undefined,
+    responseDeleteRange: undefined,
     responseTxn: undefined,
   }));
   const txn = txnResponse.create({ header, succeeded: true, responses });

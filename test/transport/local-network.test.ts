@@ -13,7 +13,11 @@ test('what a life has said is not heard once it is over, nor in the next life', 
   const received: string[] = [];
   const open = (id: string): Promise<Links> =>
     network.open({
-      ...{ id, cluster: 'test', isDurable: true, clock, random: createRandom(1) },
+      id,
+      cluster: 'test',
+      isDurable: true,
+      clock,
+      random: createRandom(1),
       receive: (from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`),
       lost() {},
       added() {},

@@ -86,8 +86,11 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
   const seconds = text('command-timeout', '5').replace(/s$/, '');
   const session = new Session({
     endpoints: text('endpoints', '127.0.0.1:2379'),
-    ...{ user: text('user'), password: text('password') },
-    ...{ cacert: text('cacert'), cert: text('cert'), key: text('key') },
+    user: text('user'),
+    password: text('password'),
+    cacert: text('cacert'),
+    cert: text('cert'),
+    key: text('key'),
     timeoutMs: 1000 * numberFlag('command-timeout', seconds, 0.001, 1e6),
   });
   const flags: CtlFlags = {

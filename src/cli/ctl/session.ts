@@ -38,7 +38,9 @@ export class Session {
     const auth = this.#auth;
     try {
       this.store = connect<Uint8Array>({
-        ...{ endpoints, timeoutMs, codec: bytes },
+        endpoints,
+        timeoutMs,
+        codec: bytes,
         ...(tls && { tls }),
         ...(auth && { auth }),
       });

@@ -104,7 +104,11 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
     timeLimitSeconds: numberFlag('time-limit', values['time-limit'], 0.1, 1_000_000),
     faults: [...new Set(faults)],
     nemesisIntervalSeconds: numberFlag('nemesis-interval', values['nemesis-interval'], 0.1, 1e6),
-    ...{ seed, store: values.store, startedAt: new Date(), clock: realClock, print },
+    seed,
+    store: values.store,
+    startedAt: new Date(),
+    clock: realClock,
+    print,
   };
   print(`store: ${count} members, ${options.clients} clients; seed ${seed}`);
   const result = await interruptible(print, (interrupt) =>

@@ -75,7 +75,12 @@ export class Process {
     const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
     this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
     this.guard = new Guard({
-      ...{ node, first, disk, clock: this.clock, createId, isRestoreNew: false },
+      node,
+      first,
+      disk,
+      clock: this.clock,
+      createId,
+      isRestoreNew: false,
       rejoinsAs: mayRejoin ? 'voter' : null,
       onChange: onStanding,
       onSaveFailed: (reason) => onHalted(`${reason}`),

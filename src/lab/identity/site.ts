@@ -62,7 +62,11 @@ export class Machine {
     const { node, first, address, addresses, disk, mayRejoin } = this;
     world.tell(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
     const process: Process = new Process({
-      ...{ ...world, node, first, disk, mayRejoin },
+      ...world,
+      node,
+      first,
+      disk,
+      mayRejoin,
       network: world.hosts.networkAt(address, addresses),
       onApply: (write, earlier) => this.process === process && world.onApply(this, write, earlier),
       onStanding: (standing) => this.process === process && world.onStanding(this, standing),

@@ -50,7 +50,12 @@ export class LeaseTest {
     this.#client = connect({ endpoints });
     const onEvent = (event: StoreEvent): void => this.times.changed(event, clock.now());
     this.#watcher = new Watcher({
-      ...{ name: 'of leases', endpoints, prefix, from: 2, compactRevision, onEvent },
+      name: 'of leases',
+      endpoints,
+      prefix,
+      from: 2,
+      compactRevision,
+      onEvent,
     });
     let at = 0;
     this.#stopLooking = clock.every(lookMs, () => {

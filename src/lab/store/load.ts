@@ -212,7 +212,9 @@ export class Load {
       watchCreateRequest.create({
         ...this.#watchedKeys(),
         // The store numbers the later ones, and must leave out the numbers that are taken.
-        ...{ watchId: at < 2 ? at + 1 : 0, startRevision, prevKv: this.#draw(2) === 0 },
+        watchId: at < 2 ? at + 1 : 0,
+        startRevision,
+        prevKv: this.#draw(2) === 0,
         filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#draw(8)] ?? [],
       }),
     );

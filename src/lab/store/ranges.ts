@@ -50,7 +50,8 @@ export function drawRange(
   const isSorted = draw(3) === 0;
   const filter = filters[draw(12)];
   return rangeRequest.create({
-    ...{ key, rangeEnd: key === last ? '' : `${last}\0` },
+    key,
+    rangeEnd: key === last ? '' : `${last}\0`,
     // The compacted revision itself can still be read.
     revision: [0, 0, 0, compacted, revision()][draw(5)] ?? 0,
     limit: draw(6),

@@ -18,7 +18,12 @@ function beginningOf(calls: readonly Call[]): ClientEvent[] {
   const time = Math.round(firstMs * 1e6) - 1;
   return [...keys].flatMap((key) =>
     (['invoke', 'ok'] as const).map((type) => ({
-      ...{ time, process: 0, type, f: 'write', key, value: null },
+      time,
+      process: 0,
+      type,
+      f: 'write',
+      key,
+      value: null,
     })),
   );
 }

@@ -92,7 +92,9 @@ function conditionsOf(name: string, { injected, startMs }: StoreReport): Conditi
   return injected
     .filter(({ members }) => members.includes(name))
     .map(({ kind, text, fromMs, toMs }) => ({
-      ...{ fromMs: fromMs - startMs, toMs: toMs - startMs, text: `${kind}: ${text}` },
+      fromMs: fromMs - startMs,
+      toMs: toMs - startMs,
+      text: `${kind}: ${text}`,
       condition: kind === 'pause' ? 'paused' : 'down',
     }));
 }

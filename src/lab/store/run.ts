@@ -128,7 +128,10 @@ class StoreTest {
     void this.#isBroken.then(() => broken.abort());
     this.#over = AbortSignal.any([options.interrupt, broken.signal]);
     this.#upkeep = new Upkeep({
-      ...{ ...options, endpoints, users: this.#users, file: directory.file('backup.db') },
+      ...options,
+      endpoints,
+      users: this.#users,
+      file: directory.file('backup.db'),
       seen: () => this.#newest?.parts.at(-1)?.seen ?? [],
     });
   }
@@ -278,7 +281,13 @@ class StoreTest {
     ];
     this.#write(storeCallsName, []);
     return {
-      ...{ faults, calls: [], revisions: 0, leases: 0, compactions: 0, backups: 0, locks: 0 },
+      faults,
+      calls: [],
+      revisions: 0,
+      leases: 0,
+      compactions: 0,
+      backups: 0,
+      locks: 0,
       directory: this.#directory.path,
       smallest: this.#report([], faults),
     };
@@ -312,8 +321,13 @@ class StoreTest {
     this.#write(storeCallsName, calls);
     this.#write('revisions.jsonl', events);
     return {
-      ...{ faults, calls, revisions: last, leases: leases.count, compactions },
-      ...{ backups: backups.length, locks: this.#locks.holds.length },
+      faults,
+      calls,
+      revisions: last,
+      leases: leases.count,
+      compactions,
+      backups: backups.length,
+      locks: this.#locks.holds.length,
       directory: this.#directory.path,
       smallest: this.#report(calls, faults),
     };
@@ -324,7 +338,11 @@ class StoreTest {
     const ending = interrupt.aborted ? ', interrupted' : '';
     return writeReport({
       directory: this.#directory,
-      ...{ names, calls, faults, injected: this.#nemesis.injected, startMs: this.#startMs },
+      names,
+      calls,
+      faults,
+      injected: this.#nemesis.injected,
+      startMs: this.#startMs,
       endMs: clock.now(),
       facts: [
         ['program', bin ?? 'the store of this package'],

@@ -59,7 +59,9 @@ export async function watchShortly(
       const { key = '', value = '', modRevision: revision = 0 } = kv ?? {};
       const isKnown = prevKv !== undefined || revision > compactRevision();
       seen[place]?.push({
-        ...{ key, value: type === eventTypes.delete ? null : value, revision },
+        key,
+        value: type === eventTypes.delete ? null : value,
+        revision,
         ...(type === eventTypes.put && kv && { pair: kv }),
         ...(request?.prevKv && isKnown && { before: prevKv?.value ?? null }),
       });

@@ -67,7 +67,9 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
     const socket = tls
       ? connectTls({
           ...(isIP(host) ? {} : { servername: host }),
-          ...{ ...tls, ...address, ALPNProtocols: ['h2'] },
+          ...tls,
+          ...address,
+          ALPNProtocols: ['h2'],
         })
       : connectTcp(address);
     addAbortSignal(closed, socket);

@@ -41,7 +41,9 @@ export async function waitForTurn(options: TurnOptions): Promise<number> {
   for (;;) {
     signal.throwIfAborted();
     const { kvs, header } = await read(options, {
-      ...{ key: prefix, rangeEnd: afterPrefix(prefix) ?? '\0', limit: 1 },
+      key: prefix,
+      rangeEnd: afterPrefix(prefix) ?? '\0',
+      limit: 1,
       ...newestFirst,
       maxCreateRevision: revision - 1,
     });
@@ -97,7 +99,9 @@ function untilDeleted(
     };
     const forget = onAbort(signal, () => end(() => reject(signal.reason)));
     const id = watching.add({
-      ...{ key, rangeEnd: '', next },
+      key,
+      rangeEnd: '',
+      next,
       ready() {},
       deliver(events) {
         if (events.some(({ type }) => type === eventTypes.delete)) end(resolve);

@@ -87,7 +87,10 @@ async function startAt<Value>(
   const directory = createTemporary();
   const hasTls = Boolean(options.tls);
   const layout = localMembers({
-    ...{ size, directory, hasClientTls: hasTls, hasPeerTls: hasTls },
+    size,
+    directory,
+    hasClientTls: hasTls,
+    hasPeerTls: hasTls,
     portsOf: (member) => ({ client: firstPort + member - 1, peer: firstPort + size + member - 1 }),
   });
   const members = new ClusterMembers(

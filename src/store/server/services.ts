@@ -155,7 +155,9 @@ export class Services {
         member.command(commandKinds.ownCompact, request, call, () => {});
       };
       compactRegularly({
-        ...{ retention, clock, compact },
+        retention,
+        clock,
+        compact,
         keyspace: () => machine.keyspace,
         isLeader: () => member.replica.leader === member.node,
         file: new SampleFile(flags.dataDir, () => guard.cluster?.id ?? null, host.files),

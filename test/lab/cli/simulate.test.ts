@@ -140,7 +140,10 @@ test('seeds that failed get pages of their own, the first ten of them, and links
       seed,
       verdict: 'invalid',
       violation: {
-        ...{ net: 'invariants', rule: 'one leader a term', node: 'n<1>', timeMs: 1234 },
+        net: 'invariants',
+        rule: 'one leader a term',
+        node: 'n<1>',
+        timeMs: 1234,
         detail: 'first line\nsecond line',
       },
       traceHash: '0',

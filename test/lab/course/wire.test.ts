@@ -25,7 +25,12 @@ const line = (body: object, dest = 'n2', src = 'n1'): string => JSON.stringify({
 const vote = { type: 'RequestVoteResult', in_reply_to: 5, term: 1, voteGranted: true };
 const append = {
   type: 'AppendEntries',
-  ...{ term: 1, leaderId: 'n1', prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 },
+  term: 1,
+  leaderId: 'n1',
+  prevLogIndex: 0,
+  prevLogTerm: 0,
+  entries: [],
+  leaderCommit: 0,
 };
 const withCommand = (command: unknown): string =>
   line({ ...append, entries: [{ term: 1, command }] });

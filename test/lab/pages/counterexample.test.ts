@@ -92,7 +92,12 @@ test('the part of a bad key: an order of what can be explained, and what cannot 
   const [first] = keys;
   assert.deepEqual(
     first?.operations.map(({ id, label, node, place, leaves, isImpossible }) => ({
-      ...{ id, label, node, place, leaves, isImpossible },
+      id,
+      label,
+      node,
+      place,
+      leaves,
+      isImpossible,
     })),
     [
       { id: 0, label: 'write 1', node: 'n0', place: 1, leaves: '1', isImpossible: false },

@@ -148,8 +148,12 @@ test('a compare-and-set that finds another value is answered, and is no failure'
 test('what did not happen is not talked about', () => {
   const none = { invoked: 0, answered: 0 };
   const bound = {
-    ...{ attainable: 8, attained: 8, attainedShare: 1, missed: [] },
-    ...{ unattainable: none, uncertain: none },
+    attainable: 8,
+    attained: 8,
+    attainedShare: 1,
+    missed: [],
+    unattainable: none,
+    uncertain: none,
   };
   const quiet = { ...figures, messages: { servers: 16, lost: 0, serverMessagesPerOperation: 2 } };
   const text = textOf(renderReport(reportOf({ figures: quiet, bound })));
@@ -475,13 +479,27 @@ test('on a telephone, the page of many simulations sticks out as little', {
   skip: withoutChromium || deep.skip,
 }, async () => {
   const failure = {
-    ...{ seed: 7, net: 'invariant', node: 'n1', timeMs: 5, detail: 'x'.repeat(99), links: [] },
+    seed: 7,
+    net: 'invariant',
+    node: 'n1',
+    timeMs: 5,
+    detail: 'x'.repeat(99),
+    links: [],
     rule: 'what is committed is durable on a quorum, and never changes',
   };
   const soak = renderSoak({
-    ...{ verdict: 'invalid', from: 1, to: 9, seeds: 9, failures: [failure], undecided: [8] },
-    ...{ counts: [['fail', 123_456]], simulatedSeconds: 60, seconds: 3, cpuSeconds: 3 },
-    ...{ traceHash: 'e8770b43f62a8dbc', command: 'raftwright simulate --seeds 1..9' },
+    verdict: 'invalid',
+    from: 1,
+    to: 9,
+    seeds: 9,
+    failures: [failure],
+    undecided: [8],
+    counts: [['fail', 123_456]],
+    simulatedSeconds: 60,
+    seconds: 3,
+    cpuSeconds: 3,
+    traceHash: 'e8770b43f62a8dbc',
+    command: 'raftwright simulate --seeds 1..9',
   });
   const file = join(directory, 'soak.html');
   writeFileSync(file, soak);
@@ -553,8 +571,12 @@ test('of a workload without keys: no column for them, its own word, and what its
       findings: [['lost', '0']],
       operations: [slow],
       bound: {
-        ...{ attainable: 1, attained: 1, attainedShare: 1, missed: [] },
-        ...{ unattainable: { invoked: 0, answered: 0 }, uncertain: { invoked: 0, answered: 0 } },
+        attainable: 1,
+        attained: 1,
+        attainedShare: 1,
+        missed: [],
+        unattainable: { invoked: 0, answered: 0 },
+        uncertain: { invoked: 0, answered: 0 },
       },
     }),
   );

@@ -44,8 +44,12 @@ test('roles are on the time axis of the history and its faults', () => {
     ...['9980-10002 pre-candidate 2', '10002-10005 follower 3', '10005-12000 follower 3'],
   ]);
   assert.deepEqual(run.roles.get('n1')?.at(-1), {
-    ...{ fromMs: 10003, toMs: 12000, role: 'leader', term: 3 },
-    ...{ leader: 'n1', reason: 'electionWon' },
+    fromMs: 10003,
+    toMs: 12000,
+    role: 'leader',
+    term: 3,
+    leader: 'n1',
+    reason: 'electionWon',
   });
 });
 

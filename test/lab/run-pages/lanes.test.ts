@@ -110,7 +110,10 @@ test('a partition marks the nodes that it cuts off from every majority, and no o
   const isolated = ['n2'];
   const { conditions } = readingOf([
     {
-      ...{ timeMs: 10, kind: 'fault', phase: 'begin', fault: 'partition' },
+      timeMs: 10,
+      kind: 'fault',
+      phase: 'begin',
+      fault: 'partition',
       nodes,
       isolated,
       text: '',
@@ -121,7 +124,12 @@ test('a partition marks the nodes that it cuts off from every majority, and no o
 
 test('messages between servers are counted by type; those of clients are not, nor are doubles lost', () => {
   const send = (id: number, from: string, type: string): TraceEvent => ({
-    ...{ timeMs: id, kind: 'send', id, from, to: 'n1', body: { type } },
+    timeMs: id,
+    kind: 'send',
+    id,
+    from,
+    to: 'n1',
+    body: { type },
   });
   const { sends, lost } = readingOf([
     send(1, 'n0', 'vote'),

@@ -49,7 +49,11 @@ function call(id: number, fields: Partial<Call>): Call {
 
 const unknown: Answer = { kind: 'unknown' };
 const ok = (revision: number, values: readonly (string | null)[] = [], deleted = 0): Answer => ({
-  ...{ kind: 'ok', revision, succeeded: true, values, deleted },
+  kind: 'ok',
+  revision,
+  succeeded: true,
+  values,
+  deleted,
 });
 const put = (key: string, value: string) => ({ key, value });
 
@@ -172,7 +176,9 @@ test('each answer within a transaction must be right, also what it reads of its 
     ].map((operation: Partial<ResponseOp>) => responseOp.create(operation));
     const response = txnResponse.create({ succeeded: true, responses });
     const answer: Answer = {
-      ...{ kind: 'ok', revision: 5, succeeded: true },
+      kind: 'ok',
+      revision: 5,
+      succeeded: true,
       values: [],
       response,
     };

@@ -22,7 +22,11 @@ function rightCalls(): Call[] {
     const value = at % 10 === 9 ? null : `${at}.0`;
     values.set(key, value);
     return {
-      ...{ id: at, startMs: 10 * at, endMs: 10 * at + 15, condition: null, reads: ['a', 'b'] },
+      id: at,
+      startMs: 10 * at,
+      endMs: 10 * at + 15,
+      condition: null,
+      reads: ['a', 'b'],
       writes: [{ key, value }],
       answer: { kind: 'ok', revision: at + 2, succeeded: true, values: found },
     };
@@ -34,8 +38,14 @@ function report(calls: readonly Call[], faults: readonly string[]) {
   try {
     const directory = new RunDirectory(store, 'store', new Date(0));
     const lines = writeReport({
-      ...{ directory, names: ['n1', 'n2', 'n3'], facts: [], calls, faults },
-      ...{ injected: [], startMs: 0, endMs: 1000 },
+      directory,
+      names: ['n1', 'n2', 'n3'],
+      facts: [],
+      calls,
+      faults,
+      injected: [],
+      startMs: 0,
+      endMs: 1000,
     });
     const read = (name: string): string => readFileSync(directory.file(name), 'utf8');
     const { verdict } = checkHistory(readHistory(read('history.jsonl')));
@@ -54,7 +64,12 @@ test('what is right has a report, and a history that other tools find right, too
 
 test('the smallest part of a history that is wrong has few operations', () => {
   const late: Call = {
-    ...{ id: 50, startMs: 600, endMs: 601, condition: null, reads: ['a'], writes: [] },
+    id: 50,
+    startMs: 600,
+    endMs: 601,
+    condition: null,
+    reads: ['a'],
+    writes: [],
     answer: { kind: 'ok', revision: 51, succeeded: true, values: ['40.0'] },
   };
   const { text, verdict, page } = report([...rightCalls(), late], ['a read is old']);

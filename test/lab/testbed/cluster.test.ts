@@ -190,7 +190,13 @@ async function failureOf(
     onEvent: () => {},
   });
   const cluster = new Cluster({
-    ...{ nodes: ['n1'], bin, args: [], env: {}, logDirectory: directory, network, clock },
+    nodes: ['n1'],
+    bin,
+    args: [],
+    env: {},
+    logDirectory: directory,
+    network,
+    clock,
     onBadLine: ({ fault }) => assert.fail(fault),
     onStderrLine: () => {},
     onRestarted: () => {},

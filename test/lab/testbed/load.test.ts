@@ -98,7 +98,10 @@ test('the time that it takes to start operations is made up for', async () => {
 
 test('what comes before a start comes before one after the other', async () => {
   const starts = await startsEachSecond({
-    ...{ rate: 4000, concurrency: 100, answerMs: 5, beforeStartMs: 1 },
+    rate: 4000,
+    concurrency: 100,
+    answerMs: 5,
+    beforeStartMs: 1,
   });
   for (const count of starts) assert.ok(count > 990 && count <= 1001, `${starts} a second`);
   const slow = { rate: 100, concurrency: 10, answerMs: 5, beforeStartMs: 1 };
@@ -133,7 +136,12 @@ test('at the end every client asks what it is given, in turn, as if nothing had 
   const told: string[] = [];
   const write = (value: number): Operation => ({ f: 'write', key: 0, value });
   const load = new Load<Operation, Completion, Body>({
-    ...{ clock, network, random: createRandom(2), nodes: ['n1', 'n2'], concurrency: 3, rate: 0 },
+    clock,
+    network,
+    random: createRandom(2),
+    nodes: ['n1', 'n2'],
+    concurrency: 3,
+    rate: 0,
     clientTimeoutMs: 1000,
     workload: {
       next: () => assert.fail('the rate is 0'),
@@ -183,7 +191,12 @@ function lateNode(replacesClients: boolean) {
   });
   const clients: string[] = [];
   const load = new Load<Operation, Completion, Body>({
-    ...{ clock, network, random: createRandom(2), nodes: ['n1'], concurrency: 1, rate: 0 },
+    clock,
+    network,
+    random: createRandom(2),
+    nodes: ['n1'],
+    concurrency: 1,
+    rate: 0,
     clientTimeoutMs: 1000,
     replacesClients,
     workload: { next: () => assert.fail('the rate is 0'), replaceProcess: () => {} },

@@ -22,7 +22,12 @@ test('what a node prints waits in its pipe until what came before is paid for, a
   let pay: (() => void) | null = null;
   let isFree = true;
   const cluster = new Cluster({
-    ...{ nodes: ['n1'], bin: nodeProgram('puppet'), args: [], env: {}, network, clock: realClock },
+    nodes: ['n1'],
+    bin: nodeProgram('puppet'),
+    args: [],
+    env: {},
+    network,
+    clock: realClock,
     logDirectory: directory,
     onBadLine: ({ fault }) => assert.fail(fault),
     onStderrLine: () => {},

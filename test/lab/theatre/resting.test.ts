@@ -22,7 +22,13 @@ for (const count of [3, 4, 5]) {
       for (const { kind, fields } of kinds) {
         if (from === to) continue;
         const message: MessagePicture = {
-          ...{ number: 1, kind, fields, from, to, term: 1, isHeld: false },
+          number: 1,
+          kind,
+          fields,
+          from,
+          to,
+          term: 1,
+          isHeld: false,
         };
         const place = restPlaces(geometry, [message]).get(1);
         assert.ok(place !== undefined);

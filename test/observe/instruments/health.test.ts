@@ -7,9 +7,14 @@ import type { HealthCheck } from '../../../src/observe/metrics/health.ts';
 import type { RaftStatus } from '../../../src/raft/index.ts';
 
 const follower = {
-  ...{ id: 'n1', role: 'follower', leader: 'n0', haltReason: null },
+  id: 'n1',
+  role: 'follower',
+  leader: 'n0',
+  haltReason: null,
   membership: { voters: ['n0', 'n1'], outgoing: ['n2'], learners: ['n7'] },
-  ...{ commitIndex: 10, appliedIndex: 10, leaderCommit: 10 },
+  commitIndex: 10,
+  appliedIndex: 10,
+  leaderCommit: 10,
 } as unknown as RaftStatus;
 
 type State = { readonly [K in keyof RaftStatus]?: unknown };

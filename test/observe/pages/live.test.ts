@@ -60,7 +60,9 @@ async function serveLive(
   const server = await serveMetrics({
     registry: new Registry(),
     page: renderLivePage,
-    ...{ basePort: 0, position: 0, log: () => {} },
+    basePort: 0,
+    position: 0,
+    log: () => {},
     ...options,
   });
   assert.ok(server !== null);
@@ -261,9 +263,20 @@ const hostile = '<img src=x onerror="document.title=1">';
 
 /** A node that says what none of ours does. */
 const odd: Omit<LiveStatus, 'checks'> = {
-  ...{ node: hostile, version: hostile, process: 1, nowMs: 1e12, startedMs: 1e12 - 5e6 },
-  ...{ uptimeSeconds: 5000, role: 'leader', term: 12_345_678, votedFor: hostile, leader: hostile },
-  ...{ transferTarget: 'n3', haltReason: null, pendingProposals: 3, pendingReads: 4 },
+  node: hostile,
+  version: hostile,
+  process: 1,
+  nowMs: 1e12,
+  startedMs: 1e12 - 5e6,
+  uptimeSeconds: 5000,
+  role: 'leader',
+  term: 12_345_678,
+  votedFor: hostile,
+  leader: hostile,
+  transferTarget: 'n3',
+  haltReason: null,
+  pendingProposals: 3,
+  pendingReads: 4,
   electionTimeoutMs: 140,
   explanation: [hostile, `  ${'x'.repeat(400)}`],
   members: [
@@ -275,19 +288,29 @@ const odd: Omit<LiveStatus, 'checks'> = {
     })),
   ],
   marks: {
-    ...{ firstIndex: 1, lastIndex: 123_456_789, lastTerm: 7, durableIndex: 123_456_000 },
-    ...{ commitIndex: 123_455_000, appliedIndex: 123_000_000, snapshotIndex: 0, leaderCommit: 0 },
+    firstIndex: 1,
+    lastIndex: 123_456_789,
+    lastTerm: 7,
+    durableIndex: 123_456_000,
+    commitIndex: 123_455_000,
+    appliedIndex: 123_000_000,
+    snapshotIndex: 0,
+    leaderCommit: 0,
   },
   peers: Array.from({ length: 14 }, (_, n) => ({
     node: `a-rather-long-name-${n}`,
     mode: (['probe', 'replicate', 'snapshot'] as const)[n % 3] ?? 'probe',
-    ...{ matchIndex: n * 5_000_000, nextIndex: n * 5_000_000 + 1000, inflightAppends: n },
+    matchIndex: n * 5_000_000,
+    nextIndex: n * 5_000_000 + 1000,
+    inflightAppends: n,
     silentMs: n % 2 === 0 ? 100_000 : 10,
   })),
   roleChanges: Array.from({ length: 256 }, (_, n) => ({
     atMs: 1e12 - 1000 * (256 - n),
     role: (['follower', 'preCandidate', 'candidate', 'leader'] as const)[n % 4] ?? 'leader',
-    ...{ term: n >> 2, leader: n % 4 === 3 ? hostile : null, reason: 'electionTimeout' as const },
+    term: n >> 2,
+    leader: n % 4 === 3 ? hostile : null,
+    reason: 'electionTimeout' as const,
   })),
   roleChangesForgotten: 1000,
 };

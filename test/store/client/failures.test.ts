@@ -126,7 +126,9 @@ test('a watch of quiet keys goes on at another server after a compaction', async
   const watching = new Watching(channel, 50);
   const seen: string[] = [];
   const subscription = {
-    ...{ key: 'quiet', rangeEnd: '', next: 0 },
+    key: 'quiet',
+    rangeEnd: '',
+    next: 0,
     ready() {},
     deliver: () => seen.push('event'),
     fail: ({ message }: StoreError) => seen.push(message),

@@ -147,7 +147,9 @@ test('a member without its peers runs, logs under its name, and is never ready',
 test('a signal ends a start that waits for its cluster', async (t) => {
   const controller = new AbortController();
   const starting = startStore({
-    ...{ name: 'a', directory: scratch(t), peers: await peersOf(['a', 'b']) },
+    name: 'a',
+    directory: scratch(t),
+    peers: await peersOf(['a', 'b']),
     flags: ['--initial-cluster-state', 'existing'],
     signal: controller.signal,
     log: ({ msg }) => /waiting to join/.test(msg) && controller.abort(new Error('enough')),

@@ -36,10 +36,16 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
     // Without an order, etcd only sorts what the limit has left. Nobody can rely on that.
     const limit = sortOrder === 0 && sortTarget > 0 ? 0 : rarely(5);
     return rangeOf(key, rangeEnd, {
-      ...{ limit, sortOrder, sortTarget, revision: draw(3) ? 0 : drawRevision(random, plain) },
-      ...{ keysOnly: rarely() > 0, countOnly: rarely() > 0 },
-      ...{ minModRevision: rarely() && revision(), maxModRevision: rarely() && revision() },
-      ...{ minCreateRevision: rarely() && revision(), maxCreateRevision: rarely() && revision() },
+      limit,
+      sortOrder,
+      sortTarget,
+      revision: draw(3) ? 0 : drawRevision(random, plain),
+      keysOnly: rarely() > 0,
+      countOnly: rarely() > 0,
+      minModRevision: rarely() && revision(),
+      maxModRevision: rarely() && revision(),
+      minCreateRevision: rarely() && revision(),
+      maxCreateRevision: rarely() && revision(),
     });
   };
   const put = (key: string): PutRequest => {

@@ -74,13 +74,20 @@ export class Peers {
     this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
     this.#links = new LinkWatch({
-      ...{ clock, problems, hasTls: peerTls !== null, peers: () => this.#addressBook.peers },
+      clock,
+      problems,
+      hasTls: peerTls !== null,
+      peers: () => this.#addressBook.peers,
       nameOf: (node) => this.nameOf(node),
       idOf: (node) => (this.#member?.takesPart ? this.#member.idOfMember(node) : null),
     });
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
-      ...{ node: bootstrap.node, first: bootstrap.first, disk, clock, isRestoreNew: true },
+      node: bootstrap.node,
+      first: bootstrap.first,
+      disk,
+      clock,
+      isRestoreNew: true,
       createId: () => host.randomBytes(16).toString('hex'),
       hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
       // Membership sync makes it a voter again.
@@ -105,14 +112,25 @@ export class Peers {
       observer: this.#observer(),
     });
     this.#addressBook = new AddressBook({
-      ...{ bootstrap, flags, clock, log, machine, network: this.network, end: options.leave },
+      bootstrap,
+      flags,
+      clock,
+      log,
+      machine,
+      network: this.network,
+      end: options.leave,
       files: host.files,
       problems: options.problems,
       status: () => this.#status,
       identity: () => this.guard.cluster?.id ?? null,
     });
     this.#discovery = new PeerDiscovery({
-      ...{ bootstrap, flags, clock, log, guard: this.guard, addressBook: this.#addressBook },
+      bootstrap,
+      flags,
+      clock,
+      log,
+      guard: this.guard,
+      addressBook: this.#addressBook,
       ask: async (others) => {
         const answers = await ask(others, flags, this.#tls, { clock, ask: host.ask });
         return this.#isStopped ? [] : answers;
@@ -193,7 +211,8 @@ export class Peers {
     const peer = this.nameOf(from);
     this.#options.problems.note(`malformed:${peer}`, {
       what: 'a malformed message was dropped',
-      ...{ peer, cause },
+      peer,
+      cause,
       remedy: `run the same version on all members. If they do, check the memory and the network of ${peer}`,
     });
   }

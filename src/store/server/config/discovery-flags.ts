@@ -73,7 +73,11 @@ function serviceOf(given: Given): ServiceDiscovery {
   const isVerified = !given.isOn('discovery-insecure-skip-tls-verify');
   const hasFiles = Object.values(files).some((file) => file !== '');
   return {
-    ...{ kind: 'service', endpoints: given.list('discovery-endpoints'), token, files, isVerified },
+    kind: 'service',
+    endpoints: given.list('discovery-endpoints'),
+    token,
+    files,
+    isVerified,
     timeoutMs: given.duration('discovery-request-timeout', 1),
     isSecure: hasFiles || !isVerified || !given.isOn('discovery-insecure-transport'),
     auth: name === '' ? null : { name, password },

@@ -28,7 +28,10 @@ export const ignoredSwitches: Reasons = {
   'enable-v2': v2,
   'socket-reuse-address': 'a port can always be used again at once after a restart',
   'socket-reuse-port': 'each port belongs to one process',
-  ...{ force: retired, snapshot: retired, v: retired, vv: retired },
+  force: retired,
+  snapshot: retired,
+  v: retired,
+  vv: retired,
 };
 
 /** Flags that have a value. */
@@ -66,10 +69,15 @@ export const ignoredValues: Reasons = {
   'proxy-read-timeout': v2,
   'proxy-refresh-interval': v2,
   'proxy-write-timeout': v2,
-  ...{ 'cluster-active-size': retired, 'cluster-remove-delay': retired, config: retired },
-  ...{ 'cluster-sync-interval': retired, 'max-result-buffer': retired },
-  ...{ 'max-retry-attempts': retired, 'retry-interval': retired },
-  ...{ 'peer-heartbeat-interval': retired, 'peer-election-timeout': retired },
+  'cluster-active-size': retired,
+  'cluster-remove-delay': retired,
+  config: retired,
+  'cluster-sync-interval': retired,
+  'max-result-buffer': retired,
+  'max-retry-attempts': retired,
+  'retry-interval': retired,
+  'peer-heartbeat-interval': retired,
+  'peer-election-timeout': retired,
 };
 
 /** etcd's feature gates: the switch that each stands for, or why it has no effect. */

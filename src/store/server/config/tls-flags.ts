@@ -94,7 +94,9 @@ function peerTlsOf(
   const skips = 'peer-skip-client-san-verification';
   const isStrict = given.has(skips) && !given.isOn(skips);
   return {
-    ...{ ...files, callerPair, trustsSystem: ca === null },
+    ...files,
+    callerPair,
+    trustsSystem: ca === null,
     isDemanded: ca !== null || given.isOn('peer-client-cert-auth'),
     // Everyone can get a certificate of a public authority, but only for their own host.
     rules: { ...rules, checksCalledHost: isStrict || ca === null, checksCallerAddress: isStrict },
@@ -127,7 +129,10 @@ function filesOf(
   const years = given.count('self-signed-cert-validity', 0, 1000) || 1;
   return {
     pair: isOwn ? { cert: fixture('cert.pem'), key: fixture('key.pem') } : pair,
-    ...{ callerPair: null, isDemanded: false, trustsSystem: false, protocol },
+    callerPair: null,
+    isDemanded: false,
+    trustsSystem: false,
+    protocol,
     ca: given.text(names.ca) || null,
     crl: given.text(names.crl) || null,
     rules: { commonNames, hosts, checksCalledHost: false, checksCallerAddress: false },

@@ -106,7 +106,10 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
     lag: index === undefined ? -1 : lagOf(main, isLogBehind ? Math.min(index, matchIndex) : index),
     syncMicros: report?.slowSyncMicros ?? 0,
     stateBytes: report?.stateBytes ?? 0,
-    ...{ known, report, isConnected, isEarlier: isEarlier(about) },
+    known,
+    report,
+    isConnected,
+    isEarlier: isEarlier(about),
     isLagging: isLogBehind || (index !== undefined && index < main.earlierCommitIndex),
     works: leading
       ? isLeader || (isFollowing && !isLogBehind)

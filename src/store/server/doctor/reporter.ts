@@ -76,7 +76,10 @@ export class Reporter {
       takesPart: member.takesPart,
       isDrained: isDrained(),
       hasUsers: access.isEnabled,
-      ...{ term, leader: status.leader ?? '', commitIndex, appliedIndex },
+      term,
+      leader: status.leader ?? '',
+      commitIndex,
+      appliedIndex,
       earlierCommitIndex: earlier?.commitIndex ?? 0,
       isStuck: earlier?.currentTerm === term && earlier.lastIndex > commitIndex,
       ...syncs.summary(),
@@ -102,8 +105,11 @@ export class Reporter {
     const listed = listedMembers(member);
     // A new member is not in its own list until it has got the log.
     const own = {
-      ...{ ID: member.id, name: flags.name, isLearner: true },
-      ...{ peerURLs: flags.advertisePeerUrls, clientURLs: flags.advertiseClientUrls },
+      ID: member.id,
+      name: flags.name,
+      isLearner: true,
+      peerURLs: flags.advertisePeerUrls,
+      clientURLs: flags.advertiseClientUrls,
     };
     return [...new Set([...nodesOf(member), member.node])].map((node, at) => {
       const about = node === member.node ? { version, level: ownLevel } : levels.toldBy(node);

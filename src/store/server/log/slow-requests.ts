@@ -118,8 +118,12 @@ function watcherOf(
         details: {
           method,
           ...keys,
-          ...{ requestBytes, answerBytes, user: call.identity?.user, address: call.address },
-          ...{ took: `${Math.round(durationMs)}ms`, expected: `${slowMs}ms` },
+          requestBytes,
+          answerBytes,
+          user: call.identity?.user,
+          address: call.address,
+          took: `${Math.round(durationMs)}ms`,
+          expected: `${slowMs}ms`,
           error: error?.message,
         },
       });

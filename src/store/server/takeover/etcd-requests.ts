@@ -24,15 +24,29 @@ import type { EtcdEntry } from './etcd-log.ts';
 
 /** The fields of etcd's `InternalRaftRequest`. */
 const fields = {
-  ...{ v2: 2, put: 4, delete: 5, txn: 6, compact: 7 },
-  ...{ leaseGrant: 8, leaseRevoke: 9, alarm: 10, header: 100 },
+  v2: 2,
+  put: 4,
+  delete: 5,
+  txn: 6,
+  compact: 7,
+  leaseGrant: 8,
+  leaseRevoke: 9,
+  alarm: 10,
+  header: 100,
 } as const;
 
 const accessMethods: { readonly [field: number]: string } = {
-  ...{ 1000: 'AuthEnable', 1011: 'AuthDisable', 1100: 'UserAdd', 1101: 'UserDelete' },
-  ...{ 1103: 'UserChangePassword', 1104: 'UserGrantRole', 1105: 'UserRevokeRole' },
-  ...{ 1200: 'RoleAdd', 1201: 'RoleDelete' },
-  ...{ 1203: 'RoleGrantPermission', 1204: 'RoleRevokePermission' },
+  1000: 'AuthEnable',
+  1011: 'AuthDisable',
+  1100: 'UserAdd',
+  1101: 'UserDelete',
+  1103: 'UserChangePassword',
+  1104: 'UserGrantRole',
+  1105: 'UserRevokeRole',
+  1200: 'RoleAdd',
+  1201: 'RoleDelete',
+  1203: 'RoleGrantPermission',
+  1204: 'RoleRevokePermission',
 };
 
 /** Reads, logins, the ages of leases, and the versions and addresses of members. */

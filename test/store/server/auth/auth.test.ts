@@ -72,8 +72,12 @@ test('whatever the method, a user needs rights for all keys that it touches', as
   const { key } = get('other');
   // Each method takes what it knows. There is no member 7, which others than root do not learn.
   const request = {
-    ...{ ...put('other'), name: key, ID: 7, keys: true },
-    ...{ leader: { name: key, key, lease: 7 }, success: [{ request_put: put('other') }] },
+    ...put('other'),
+    name: key,
+    ID: 7,
+    keys: true,
+    leader: { name: key, key, lease: 7 },
+    success: [{ request_put: put('other') }],
   };
   const free = [
     'maintenance/status',

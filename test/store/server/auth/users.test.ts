@@ -44,7 +44,9 @@ test('a certificate tells the user of a stream that has begun before users are c
   const keyspace = { leases: new Keyspace().leases };
   const machine = { access, keyspace, roster: { corrupt: new Set() } };
   const member = new Member({
-    ...{ node: 'n1', cluster: 'c', machine: machine as unknown as StoreMachine },
+    node: 'n1',
+    cluster: 'c',
+    machine: machine as unknown as StoreMachine,
     replica: { status: () => ({ currentTerm: 1 }) } as unknown as MemberOptions['replica'],
   });
   member.hasCaughtUp = true;
@@ -63,7 +65,9 @@ test('a certificate tells the user of a stream that has begun before users are c
 test('after a restart, no stream begins before the log has said whether users are checked', () => {
   const waiting: (() => void)[] = [];
   const member = {
-    ...{ takesPart: true, hasCaughtUp: false, replica: { leader: null } },
+    takesPart: true,
+    hasCaughtUp: false,
+    replica: { leader: null },
     machine: { access: new AccessControl(), roster: { corrupt: new Set() } },
     query: (read: () => void) => waiting.push(read),
   } as unknown as Member;

@@ -57,9 +57,14 @@ async function started() {
   for (let at = 0; at < 20; at++) machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000)));
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
-    ...{ id: node, membership: membershipOf([node]), seed: 1, clock: realClock },
-    ...{ machine: withSessions(machine), sizeOf: ({ length }: Uint8Array) => length },
-    ...{ store: new MemoryStore<never>(), transport: { send: () => {} } },
+    id: node,
+    membership: membershipOf([node]),
+    seed: 1,
+    clock: realClock,
+    machine: withSessions(machine),
+    sizeOf: ({ length }: Uint8Array) => length,
+    store: new MemoryStore<never>(),
+    transport: { send: () => {} },
   });
   after(() => replica.stop());
   const member = new Member({ node, cluster: 'x', replica, machine });

@@ -13,8 +13,12 @@ test('the size of a pair is that of its bytes', () => {
     for (const number of numbers) {
       for (const lease of leases) {
         const kv = keyValue.create({
-          ...{ key: 'k'.repeat(length), value: 'v'.repeat(length), lease },
-          ...{ createRevision: number, modRevision: number, version: number },
+          key: 'k'.repeat(length),
+          value: 'v'.repeat(length),
+          lease,
+          createRevision: number,
+          modRevision: number,
+          version: number,
         });
         assert.equal(sizeOf(kv).length, keyValue.encode(kv).length, `${length} ${number} ${lease}`);
       }

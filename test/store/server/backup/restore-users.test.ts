@@ -28,7 +28,8 @@ const ofEtcd = (buckets: Buckets): Buckets => ({
 });
 
 const annWith = (...granted: readonly (readonly [number, string, string])[]): AccessState => ({
-  ...{ isEnabled: true, revision: 9 },
+  isEnabled: true,
+  revision: 9,
   users: [{ name: 'ann', password: '', since: 1, roles: ['deleted', 'role'] }],
   roles: [
     {

@@ -40,7 +40,11 @@ function allEvents(keyspace: Keyspace): KeyEvent[] {
 
 async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer> {
   const contents = new BackupContents({
-    ...{ keyspace, access: new AccessControl().save(), members: [], appliedIndex: 1, term: 1 },
+    keyspace,
+    access: new AccessControl().save(),
+    members: [],
+    appliedIndex: 1,
+    term: 1,
     createSort: () => new ExternalSort(blockingScratch(directory), sortBytes),
   });
   const blobs: Buffer[] = [];

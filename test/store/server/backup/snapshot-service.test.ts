@@ -73,9 +73,14 @@ test('a member that is busy for too long sends its own copy, and only once', asy
   const machine = Object.assign(new StoreMachine(), { prepare: wait });
   const node = asNodeId('a');
   const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
-    ...{ id: node, membership: membershipOf([node]), seed: 1, clock: realClock },
-    ...{ machine: withSessions(machine), sizeOf: ({ length }: Uint8Array) => length },
-    ...{ store: new MemoryStore<never>(), transport: { send: () => {} } },
+    id: node,
+    membership: membershipOf([node]),
+    seed: 1,
+    clock: realClock,
+    machine: withSessions(machine),
+    sizeOf: ({ length }: Uint8Array) => length,
+    store: new MemoryStore<never>(),
+    transport: { send: () => {} },
   });
   const put = (): ReturnType<typeof replica.submit> => {
     const request = putRequest.encode({ key: 'a', value: 'x'.repeat(100_000) });
@@ -88,7 +93,11 @@ test('a member that is busy for too long sends its own copy, and only once', asy
   const blobs: Buffer[] = [];
   await new Promise<void>((resolve, reject) => {
     const call = {
-      ...{ timeoutMs: 50, isOver: false, waitingBytes: 2 ** 30, end: resolve, fail: reject },
+      timeoutMs: 50,
+      isOver: false,
+      waitingBytes: 2 ** 30,
+      end: resolve,
+      fail: reject,
       send(part: Buffer): void {
         blobs.push(Buffer.from(snapshotResponse.decode(part).blob, 'latin1'));
         if (blobs.length > 1) return;

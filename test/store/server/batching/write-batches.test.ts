@@ -61,7 +61,9 @@ function setUp({ isNew = true } = {}) {
       new Promise((resolve) => {
         checkCommand(command);
         log.push({
-          ...{ writes: commandsIn(command).length, timeoutMs, bytes },
+          writes: commandsIn(command).length,
+          timeoutMs,
+          bytes,
           commit: () => resolve({ kind: 'done', index: 1, result: machine.apply(command) }),
           lose: () => resolve({ kind: 'unknown', reason: 'timedOut' }),
         });

@@ -243,8 +243,13 @@ test('a removed member ends when the others can do without it, even if it was aw
   };
   const addressBook = (node: string, known: Roster, end = () => {}): AddressBook =>
     new AddressBook({
-      ...{ bootstrap: { cluster: 'c', node, first: ['a', 'b'], addresses: {} }, clock, end },
-      ...{ log: () => {}, machine: { roster: known }, network: {}, status: () => status },
+      bootstrap: { cluster: 'c', node, first: ['a', 'b'], addresses: {} },
+      clock,
+      end,
+      log: () => {},
+      machine: { roster: known },
+      network: {},
+      status: () => status,
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
       identity: () => 'x',
       problems: { set() {} },

@@ -30,7 +30,9 @@ function leader() {
     leader: 'a',
     status: () => status,
     submit: async ({ command }: { command: Uint8Array }) => ({
-      ...{ kind: 'done', index: 1, result: machine.apply(command) },
+      kind: 'done',
+      index: 1,
+      result: machine.apply(command),
     }),
   } as unknown as Member['replica'];
   // As if puts were new.

@@ -15,8 +15,13 @@ import { headerAt } from '../operator.ts';
 function world(preferredLeader = 'a') {
   const clock = new VirtualClock();
   const status = {
-    ...{ role: 'follower', leader: 'b', membership: { voters: ['a', 'b'], learners: [] } },
-    ...{ lastIndex: 5, leaderCommit: 5, durableIndex: 5, appliedIndex: 5 },
+    role: 'follower',
+    leader: 'b',
+    membership: { voters: ['a', 'b'], learners: [] },
+    lastIndex: 5,
+    leaderCommit: 5,
+    durableIndex: 5,
+    appliedIndex: 5,
   };
   const asks: number[] = [];
   const transfers: (string | undefined)[] = [];
@@ -30,7 +35,9 @@ function world(preferredLeader = 'a') {
     member: { node: 'a', hasCaughtUp: true, takesPart: true, replica, machine: { roster } },
     flags: { name: 'a', preferredLeader },
     ask: () => asks.push(clock.now()),
-    ...{ clock, problems, log: () => {} },
+    clock,
+    problems,
+    log: () => {},
   });
   return { clock, status, asks, transfers, roster, problems, preference };
 }

@@ -85,7 +85,9 @@ test('a guessed address replaces an earlier guess, but not what `member update` 
   const isPublishedOver = (listed: string): boolean => {
     let isPublished = false;
     const member = {
-      ...{ node: 'default', hasCaughtUp: true, supports: () => true },
+      node: 'default',
+      hasCaughtUp: true,
+      supports: () => true,
       machine: { roster: new Map([['default', { peerURLs: [listed] }]]) },
       command() {
         isPublished = true;
@@ -93,7 +95,9 @@ test('a guessed address replaces an earlier guess, but not what `member update` 
     };
     const published = { name: 'default', peerURLs: ['http://0.0.0.0:2'], generation: 0 };
     keepPublished({
-      ...{ member, flags: parse('--listen-peer-urls=http://0.0.0.0:2'), guard: { cluster: null } },
+      member,
+      flags: parse('--listen-peer-urls=http://0.0.0.0:2'),
+      guard: { cluster: null },
       clock: { every: (_: number, look: () => void) => look() },
       addressBook: { published, notePublished: () => {} },
     } as unknown as KeepPublishedOptions);

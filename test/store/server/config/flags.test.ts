@@ -77,8 +77,10 @@ test('variables that are empty, or of a service in Kubernetes, have no effect', 
       ETCD_SERVICE_PORT: '2379',
       ETCD_SERVICE_PORT_CLIENT: '2379',
     },
-    ...{ ETCD_PORT: 'tcp://10.0.0.1:2379', ETCD_PORT_2379_TCP: 'tcp://10.0.0.1:2379' },
-    ...{ ETCD_PORT_2379_TCP_ADDR: '10.0.0.1', ETCD_CLIENT_PORT: 'tcp://10.0.0.1:2379' },
+    ETCD_PORT: 'tcp://10.0.0.1:2379',
+    ETCD_PORT_2379_TCP: 'tcp://10.0.0.1:2379',
+    ETCD_PORT_2379_TCP_ADDR: '10.0.0.1',
+    ETCD_CLIENT_PORT: 'tcp://10.0.0.1:2379',
   };
   const env = { ...service, ETCD_NAME: '', ETCD_CLIENT_CERT_AUTH: '' };
   assert.deepEqual(parseMemberFlags([], env), parseMemberFlags([], {}));

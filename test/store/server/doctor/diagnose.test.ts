@@ -13,7 +13,11 @@ function outline(reports: readonly Report[]): unknown[] {
 }
 
 const problem = (kind: string, more: Partial<ReportedProblem> = {}): ReportedProblem => ({
-  ...{ kind, peer: '', what: `a ${kind} fault`, cause: 'why', remedy: 'repair this member' },
+  kind,
+  peer: '',
+  what: `a ${kind} fault`,
+  cause: 'why',
+  remedy: 'repair this member',
   ...more,
 });
 

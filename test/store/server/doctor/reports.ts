@@ -34,16 +34,29 @@ export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, 
     const other = `n${at + 1}`;
     const isPeer = other !== node;
     return knownMember.create({
-      ...{ node: other, listed: listing(at + 1), isVoter: true, version: '0.2.0', level: 4 },
+      node: other,
+      listed: listing(at + 1),
+      isVoter: true,
+      version: '0.2.0',
+      level: 4,
       isConnected: isPeer,
       ...(isPeer && node === leader && { isFollowing: true, matchIndex: 100 }),
       ...sees[other],
     });
   });
   return report.create({
-    ...{ node, cluster: 'c', takesPart: true, term: 2, leader, members },
-    ...{ commitIndex: 100, appliedIndex: 100, earlierCommitIndex: 90 },
-    ...{ stateBytes: 1000, quotaBytes: 1_000_000, revision: 50 },
+    node,
+    cluster: 'c',
+    takesPart: true,
+    term: 2,
+    leader,
+    members,
+    commitIndex: 100,
+    appliedIndex: 100,
+    earlierCommitIndex: 90,
+    stateBytes: 1000,
+    quotaBytes: 1_000_000,
+    revision: 50,
     ...changes,
   });
 }

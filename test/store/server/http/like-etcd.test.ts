@@ -274,7 +274,9 @@ test('each method, with and without users', needsEtcd, async () => {
     ['Cookie', 'other=1; token='],
   ] as const) {
     await pair.compare((at) => ({
-      ...{ target: '/v3/watch', messages: [create()], until: /created/ },
+      target: '/v3/watch',
+      messages: [create()],
+      until: /created/,
       headers: { [header]: before + tokenOf(at) },
     }));
   }

@@ -61,7 +61,10 @@ async function start(t: TestContext, flags: readonly string[] = [], budgetBytes 
   const problems = { note: (key: string) => void seen.problems.add(key) };
   const http = { ...common, problems, flags: parseMemberFlags(flags, {}).http };
   const listener = await listen({
-    ...{ ...common, host: '127.0.0.1', port: 0, ready: Promise.resolve() },
+    ...common,
+    host: '127.0.0.1',
+    port: 0,
+    ready: Promise.resolve(),
     clients: clientsOf({ budgetBytes }),
     onRequest(exchange, openStreams, account) {
       accounts.push(account);

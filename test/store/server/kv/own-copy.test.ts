@@ -127,7 +127,9 @@ test('nobody needs a user from the answer to `auth disable` on', async () => {
   await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
   let answered = 0;
   const method = withUsers([['/Range', { kind: 'unary', handle: () => answered++ }]], {
-    ...{ member: late.member, tokens: new Tokens(realClock, 1000), signedTokens: null },
+    member: late.member,
+    tokens: new Tokens(realClock, 1000),
+    signedTokens: null,
   }).get('/Range');
   assert.equal(method?.kind, 'unary');
   method.handle(Buffer.of(), { ...call, metadata: () => undefined } as unknown as UnaryCall);

@@ -50,7 +50,8 @@ class Service {
       leader: 'a',
       status: () => ({ currentTerm: 1 }),
       submit: async ({ command, query }: { command?: Uint8Array; query: never }) => ({
-        ...{ kind: 'done', index: 1 },
+        kind: 'done',
+        index: 1,
         result: command ? await this.apply(command) : machine.query(query),
       }),
     } as unknown as Member['replica'];
@@ -96,11 +97,16 @@ class Service {
       const fail = ({ message }: { readonly message: string }): void => resolve(message);
       const streamed: Uint8Array[] = [];
       const call = {
-        ...{ timeoutMs: 1e9, metadata: () => undefined, isOver: false, waitingBytes: 0 },
+        timeoutMs: 1e9,
+        metadata: () => undefined,
+        isOver: false,
+        waitingBytes: 0,
         account: unlimited,
         // Only root may compact.
         identity: { user: name === 'Compact' ? 'root' : 'ann', since: null },
-        ...{ reply, fail, end: () => reply(...streamed) },
+        reply,
+        fail,
+        end: () => reply(...streamed),
         send(part: Buffer): void {
           const { rangeResponse = {} } = api.rangeStreamResponse.decode(part);
           streamed.push(api.rangeResponse.encode(rangeResponse));

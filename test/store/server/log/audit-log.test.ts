@@ -45,7 +45,10 @@ function follow(file: string): (count?: number) => Promise<Line[]> {
 }
 
 const done = (operation: string, revision: number, fields: Line = {}): Line => ({
-  ...{ user: null, operation, outcome: 'done', revision },
+  user: null,
+  operation,
+  outcome: 'done',
+  revision,
   ...fields,
 });
 

@@ -45,10 +45,18 @@ test('a slow request is logged once with its range, sizes, user and cause', asyn
   }
   assert.deepEqual(lines, [
     {
-      ...{ msg: 'a request took too long', method: 'Range', key: 'pods/', rangeEnd: 'pods0' },
-      ...{ requestBytes: 14, answerBytes: 9_000_000, user: 'anna', address: '10.0.0.1:5' },
+      msg: 'a request took too long',
+      method: 'Range',
+      key: 'pods/',
+      rangeEnd: 'pods0',
+      requestBytes: 14,
+      answerBytes: 9_000_000,
+      user: 'anna',
+      address: '10.0.0.1:5',
       'etcd-msg': 'request stats',
-      ...{ took: '812ms', expected: '300ms', cause: 'its answer is large' },
+      took: '812ms',
+      expected: '300ms',
+      cause: 'its answer is large',
       remedy: 'let the client read in pages with a limit, or ask only for keys or their count',
     },
   ]);

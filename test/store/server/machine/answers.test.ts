@@ -18,7 +18,12 @@ import {
 
 test('the answer to a transaction is the same in parts, if it has many pairs', () => {
   const pairs = Array.from({ length: 2500 }, (_, at) => ({
-    ...{ key: `k${at}`, value: 'v', createRevision: 2, modRevision: 3, version: 2, lease: 0n },
+    key: `k${at}`,
+    value: 'v',
+    createRevision: 2,
+    modRevision: 3,
+    version: 2,
+    lease: 0n,
   }));
   /** The answers to one operation of each kind. */
   const decoded = (kvs: typeof pairs) => {

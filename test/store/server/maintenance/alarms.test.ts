@@ -57,10 +57,13 @@ test('after room is made, the member is healthy, and NOSPACE ends with the next 
 test('a disarmed CORRUPT ends, and the members compare their keys again', async () => {
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {
-    ...{ node: 'a', idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
+    node: 'a',
+    idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
     machine: { roster, keyspace: { databaseBytes: 0 } },
     replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },
-    ...{ header() {}, rightsOf: () => null, query: (read: () => void) => read() },
+    header() {},
+    rightsOf: () => null,
+    query: (read: () => void) => read(),
     command(_: number, request: Uint8Array, __: unknown, done: () => void) {
       roster.renew(parseRenewal(request));
       done();

@@ -10,7 +10,9 @@ import { Members, post } from '../members.ts';
 test('a member that refuses its clients is not healthy: its keys are wrong, or it is a learner', async () => {
   const corrupt = new Set<string>();
   const member = {
-    ...{ node: 'a', id: 1n, idOfMember: (node: string) => (node === 'a' ? 1n : 2n) },
+    node: 'a',
+    id: 1n,
+    idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
     machine: { roster: { corrupt } },
     query: (read: () => void) => read(),
     isLearner: false,
@@ -18,8 +20,13 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
   const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
     let answer: readonly [number, string] = [0, ''];
     await answerHttp({ member, quota: { isExceeded: false } } as unknown as HttpOptions, {
-      ...{ verb: 'GET', target, body: (async function* () {})(), waitingBytes: 0, onClose: null },
-      ...{ isEncrypted: false, lineEnd: '\n' },
+      verb: 'GET',
+      target,
+      body: (async function* () {})(),
+      waitingBytes: 0,
+      onClose: null,
+      isEncrypted: false,
+      lineEnd: '\n',
       header: () => undefined,
       begin: (status) => {
         answer = [status, ''];

@@ -36,7 +36,10 @@ const echo: Method = { kind: 'unary', handle: (bytes, call) => call.reply(bytes)
 /** Its answer to HTTP is the address of the client. */
 async function start(options: Partial<ListenerOptions>): Promise<Listener> {
   const listener = await listen({
-    ...{ host: '127.0.0.1', port: 0, clients: clientsOf(), maxMessageBytes: 1000 },
+    host: '127.0.0.1',
+    port: 0,
+    clients: clientsOf(),
+    maxMessageBytes: 1000,
     methods: new Map([['/test.Test/Echo', echo]]),
     ready: Promise.resolve(),
     onRequest(exchange) {

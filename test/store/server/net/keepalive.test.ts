@@ -31,8 +31,12 @@ function watched(...args: string[]): { clients: Clients; pass: (ms: number) => v
 
 async function session(options: Partial<ListenerOptions>): Promise<ClientHttp2Session> {
   const listener = await listen({
-    ...{ host: '127.0.0.1', port: 0, clients: clientsOf(), maxMessageBytes: 1000 },
-    ...{ methods: new Map(), ready: Promise.resolve() },
+    host: '127.0.0.1',
+    port: 0,
+    clients: clientsOf(),
+    maxMessageBytes: 1000,
+    methods: new Map(),
+    ready: Promise.resolve(),
     onRequest(exchange) {
       exchange.begin(200, {});
       exchange.write('data');

@@ -14,7 +14,10 @@ test('a request that never becomes whole is given up', { timeout: 60_000 }, asyn
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const listener = await listen({
     clients: clientsOf(),
-    ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
+    host: '127.0.0.1',
+    port: 0,
+    methods: new Map(),
+    maxMessageBytes: 1000,
     ready: Promise.resolve(),
     // The answer to a whole one may take any time.
     onRequest(exchange) {
@@ -70,7 +73,10 @@ test('gRPC waits until the member is ready, and HTTP does not', async () => {
 test('a connection without a request does not delay the end', { timeout: 60_000 }, async () => {
   const listener = await listen({
     clients: clientsOf(),
-    ...{ host: '127.0.0.1', port: 0, methods: new Map(), maxMessageBytes: 1000 },
+    host: '127.0.0.1',
+    port: 0,
+    methods: new Map(),
+    maxMessageBytes: 1000,
     ready: Promise.resolve(),
     onRequest(exchange) {
       exchange.begin(200, {});

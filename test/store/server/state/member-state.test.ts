@@ -34,7 +34,9 @@ import { drawCommand, visible } from '../store-commands.ts';
 import { levelFiveLog } from './level-5-log.ts';
 
 const options = {
-  ...{ memtableBytes: 20_000, tableBytes: 20_000, cacheBytes: 50_000 },
+  memtableBytes: 20_000,
+  tableBytes: 20_000,
+  cacheBytes: 50_000,
   // Most deletions of a range are carried out in steps.
   shortKeys: 2,
 };

@@ -41,8 +41,11 @@ function watched(t: TestContext, first: Pair, authorities = own.cert) {
   const clientTls = filesOf('client', flagsOf('client', shown, ca));
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
   watchCertificates({
-    ...{ ...world, peerTls: readCertificates(peerTls), clientTls: readCertificates(clientTls) },
-    ...{ renewPeerTls: () => {}, renewClientTls: () => {} },
+    ...world,
+    peerTls: readCertificates(peerTls),
+    clientTls: readCertificates(clientTls),
+    renewPeerTls: () => {},
+    renewClientTls: () => {},
     flags: {
       peerTls,
       clientTls,

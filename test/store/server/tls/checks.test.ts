@@ -137,8 +137,11 @@ test('a list that is cut off, or is no list, revokes everything and is reported'
     `--peer-crl-file=${file}`,
   ]);
   watchCertificates({
-    ...{ ...world, peerTls: readCertificates(files), clientTls: null },
-    ...{ renewPeerTls: () => {}, renewClientTls: () => {} },
+    ...world,
+    peerTls: readCertificates(files),
+    clientTls: null,
+    renewPeerTls: () => {},
+    renewClientTls: () => {},
     flags: {
       peerTls: files,
       clientTls: null,

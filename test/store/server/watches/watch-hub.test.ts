@@ -168,7 +168,12 @@ test('a watch that has missed nothing waits without work, whatever happens to it
     const member = new Member();
     const revisions: number[] = [];
     const watch: Watch = {
-      ...{ from: 'a', to: 'b', next, isWanted: () => true, isFull: () => false, compacted() {} },
+      from: 'a',
+      to: 'b',
+      next,
+      isWanted: () => true,
+      isFull: () => false,
+      compacted() {},
       deliver: (_, events) => void revisions.push(...events.map(({ kv }) => kv.modRevision)),
     };
     member.hub.add(watch);
@@ -206,7 +211,12 @@ test('a watch that ends with its first event is gone, also if it had to read the
   member.apply(puts, 2);
   let events = 0;
   const watch: Watch = {
-    ...{ from: 'a', to: 'b', next: 2, isWanted: () => true, isFull: () => false, compacted() {} },
+    from: 'a',
+    to: 'b',
+    next: 2,
+    isWanted: () => true,
+    isFull: () => false,
+    compacted() {},
     deliver() {
       events++;
       member.hub.delete(watch);

@@ -42,9 +42,24 @@ export function readPlain(cursor: Cursor, indent: number | null): string {
 }
 
 const escapes: { readonly [letter: string]: string } = {
-  ...{ 0: '\0', a: '\x07', b: '\b', t: '\t', n: '\n', v: '\v', f: '\f', r: '\r', e: '\x1b' },
-  ...{ N: '\x85', _: '\xa0', L: '\u2028', P: '\u2029' },
-  ...{ '\t': '\t', ' ': ' ', '"': '"', '/': '/', '\\': '\\' },
+  0: '\0',
+  a: '\x07',
+  b: '\b',
+  t: '\t',
+  n: '\n',
+  v: '\v',
+  f: '\f',
+  r: '\r',
+  e: '\x1b',
+  N: '\x85',
+  _: '\xa0',
+  L: '\u2028',
+  P: '\u2029',
+  '\t': '\t',
+  ' ': ' ',
+  '"': '"',
+  '/': '/',
+  '\\': '\\',
 };
 
 const escapeOrGap =

@@ -168,7 +168,7 @@ const lasting: Remedies = [
   [
     /belongs to the cluster|different histories|another directory/,
     () =>
-      'check that the address is right, and that each member runs on its own, newest data directory: see docs/internals/identity.md',
+      'check that the address is right, and that each member runs on its own, newest data directory: see docs/store/members.md',
   ],
 ];
 

@@ -10,7 +10,7 @@
  * | 32 | the SHA-256 of everything before it |
  */
 
-import { count, object } from '../raft/fields.ts';
+import { count, object } from '../raft/parsing/fields.ts';
 
 export interface BackupHeader {
   /** The version of the machine that wrote the snapshot; 0 for none. */

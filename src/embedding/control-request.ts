@@ -3,7 +3,7 @@
  * Messages may be lost, so a request is repeated until it is answered.
  */
 
-import { check, count, type Fields, object } from '../raft/fields.ts';
+import { check, count, type Fields, object } from '../raft/parsing/fields.ts';
 import { type Failure, parseFailure } from './errors.ts';
 
 export type ControlRequest =

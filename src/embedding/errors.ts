@@ -1,7 +1,7 @@
 /** The errors of operations. */
 
-import { check, flag, object } from '../raft/fields.ts';
 import type { RaftStatus, Refusal } from '../raft/index.ts';
+import { check, flag, object } from '../raft/parsing/fields.ts';
 import type { RefusedReason, UnknownReason } from '../replica/index.ts';
 
 /** Why the leader refused a membership change or a transfer of leadership. */

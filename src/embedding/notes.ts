@@ -3,7 +3,7 @@
  * nodes see them in the same order, and a node that was down sees them later.
  */
 
-import { check, count, object } from '../raft/fields.ts';
+import { check, count, object } from '../raft/parsing/fields.ts';
 import type { Text } from './text.ts';
 
 export type Note =

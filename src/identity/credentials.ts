@@ -1,6 +1,6 @@
 /** What a node tells about itself when it connects, and again after each change. */
 
-import { check, count, type Fields, flag, object } from '../raft/fields.ts';
+import { check, count, type Fields, flag, object } from '../raft/parsing/fields.ts';
 import type { TermRecord } from './history.ts';
 import type { Binding, ClusterRecord, Position } from './record.ts';
 

@@ -3,7 +3,7 @@
  * message.
  */
 
-import type { Fields } from '../raft/fields.ts';
+import type { Fields } from '../raft/parsing/fields.ts';
 import type { Clock } from '../replica/index.ts';
 import type { Body } from './message.ts';
 import { bundleBody } from './peer-packets.ts';

@@ -12,7 +12,7 @@
  */
 
 import { type Json, parseJson, stringifyJson } from '../machine/json.ts';
-import { FieldFault } from '../raft/fields.ts';
+import { FieldFault } from '../raft/parsing/fields.ts';
 import type { Packet } from '../replica/index.ts';
 import { parsePacket, typedFields } from '../replica/relaying/packet-fields.ts';
 import { malformed } from './errors.ts';

@@ -5,7 +5,6 @@
  * It does not compile if a cell is missing.
  */
 
-import { noteFalseAlarm } from './adaptive-timeout.ts';
 import type { RoleKind } from './contract.ts';
 import { sendWhenDurable } from './durability.ts';
 import { acceptPreVote, acceptVote, answerPreVote, answerVote, takeOver } from './elections.ts';
@@ -21,6 +20,7 @@ import {
 import { adoptTerm, isBoundByLease, protectsLeaderFrom } from './roles.ts';
 import { acceptSnapshot } from './snapshots.ts';
 import type { RaftState, Role } from './state.ts';
+import { noteFalseAlarm } from './timing/adaptive-timeout.ts';
 
 type RoleOf<R extends RoleKind> = Extract<Role, { kind: R }>;
 type MessageOf<Command, M extends MessageKind> = Extract<Message<Command>, { kind: M }>;

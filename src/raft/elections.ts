@@ -8,11 +8,8 @@
  * on disk.
  */
 
-import { notePreVoteAnswered, questionInterval } from './adaptive-timeout.ts';
 import { assert } from './assert.ts';
-import { crowdingOf, slowdown } from './backoff.ts';
 import { isHardStateDurable, sendWhenDurable } from './durability.ts';
-import { resetElectionTimer, tickElectionTimer } from './election-timer.ts';
 import { startLeading } from './leadership.ts';
 import { isUpToDate, lastIndex, lastTerm, lastWithTermAtMost } from './log.ts';
 import { mayCampaign, membershipInEffect } from './membership.ts';
@@ -34,8 +31,11 @@ import {
   isBoundByLease,
   protectsLeaderFrom,
 } from './roles.ts';
-import { startPreVoteRound } from './round-trips.ts';
 import type { Candidate, Follower, PreCandidate, RaftState } from './state.ts';
+import { notePreVoteAnswered, questionInterval } from './timing/adaptive-timeout.ts';
+import { crowdingOf, slowdown } from './timing/backoff.ts';
+import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
+import { startPreVoteRound } from './timing/round-trips.ts';
 import { asTerm, type NodeId } from './types.ts';
 
 /** Advances time by one tick for a node that is not leader. */

@@ -3,7 +3,6 @@
  * Figure 2, "AppendEntries RPC, receiver implementation")
  */
 
-import { followElectionTicks } from './adaptive-timeout.ts';
 import { commitTo } from './commitment.ts';
 import { sendWhenDurable, truncate } from './durability.ts';
 import { append, countKnown, type Log, lastIndex, lastWithTermAtMost, termAt } from './log.ts';
@@ -12,6 +11,7 @@ import type { AppendRequest, AppendResult, CommitHint, HeartbeatRequest } from '
 import { drop } from './outbox.ts';
 import { hearLeader } from './roles.ts';
 import type { RaftState } from './state.ts';
+import { followElectionTicks } from './timing/adaptive-timeout.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, later, type NodeId } from './types.ts';
 
 /** Handles entries from the current term's leader, in the five steps of Figure 2. */

@@ -20,10 +20,11 @@
 
 export { InvariantViolation } from './assert.ts';
 export type * from './contract.ts';
-export type { Fields } from './fields.ts';
+export type { PeerStatus, RaftStatus } from './explaining/status.ts';
 export type { Log } from './log.ts';
 export type * from './messages.ts';
-export { type MessageFormat, type ParsedMessage, parseMessage } from './parse-message.ts';
+export type { Fields } from './parsing/fields.ts';
+export { type MessageFormat, type ParsedMessage, parseMessage } from './parsing/parse-message.ts';
 export type {
   InflightAppend,
   ProbeMode,
@@ -57,7 +58,6 @@ export type {
   Transfer,
   Write,
 } from './state.ts';
-export type { PeerStatus, RaftStatus } from './status.ts';
 export {
   asLogIndex,
   asNodeId,

@@ -3,10 +3,8 @@
  * heartbeats, and steps down when it has lost contact with a quorum.
  */
 
-import { adaptToNetwork, startWithStalls } from './adaptive-timeout.ts';
 import { assert, violated } from './assert.ts';
 import { isDiskBehind } from './durability.ts';
-import { heartbeatInterval, quietTime, silenceLimit } from './heartbeats.ts';
 import { bytesBetween, lastIndex } from './log.ts';
 import { latestMembership, membershipInEffect } from './membership.ts';
 import { advanceChange, tickChange } from './membership-change.ts';
@@ -17,6 +15,8 @@ import { hasQuorum, isVoter, membersOf } from './quorum.ts';
 import { replicate, tickProgress } from './replication.ts';
 import { becomeFollower, changeRole } from './roles.ts';
 import type { Candidate, Leader, RaftState } from './state.ts';
+import { adaptToNetwork, startWithStalls } from './timing/adaptive-timeout.ts';
+import { heartbeatInterval, quietTime, silenceLimit } from './timing/heartbeats.ts';
 import { advanceTransfer, readySuccessor, tickTransfer } from './transfer.ts';
 import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.ts';
 

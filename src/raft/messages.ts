@@ -93,7 +93,7 @@ export interface AppendRequest<Command> extends Envelope {
   readonly commitIndex: LogIndex;
   /** The leader's current round of confirmation. The response repeats it. */
   readonly round: number;
-  /** The leader's shortest election timeout, in ticks; see adaptive-timeout.ts. */
+  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
@@ -134,7 +134,7 @@ export interface HeartbeatRequest extends Envelope {
   readonly commitIndex: LogIndex;
   /** The leader's round of confirmation. The response repeats it. */
   readonly round: number;
-  /** The leader's shortest election timeout, in ticks; see adaptive-timeout.ts. */
+  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 
@@ -159,7 +159,7 @@ export interface CommitHint extends Envelope {
   readonly term: Term;
   /** The leader's commit index. */
   readonly commitIndex: LogIndex;
-  /** The leader's shortest election timeout, in ticks; see adaptive-timeout.ts. */
+  /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
 }
 

@@ -79,7 +79,7 @@ export interface Progress {
   /** The latest round that the follower has answered. */
   ackedRound: number;
 
-  // Timing; see heartbeats.ts and round-trips.ts.
+  // Timing; see timing/heartbeats.ts and timing/round-trips.ts.
   /** Since the last message that shows that the follower accepts this leader. */
   ticksSinceContact: number;
   /** Since the last response. */
@@ -94,7 +94,7 @@ export interface Progress {
   toldElectionTicks: number;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
-  /** The mean of the latest round trips in ticks, or null before the first; see round-trips.ts. */
+  /** The mean of the latest round trips in ticks, or null before the first; see timing/round-trips.ts. */
   roundTrip: number | null;
 
   // Changes of membership and of leadership.

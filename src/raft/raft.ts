@@ -22,15 +22,14 @@
  * and Practice".
  */
 
-import { noteStall } from './adaptive-timeout.ts';
 import { assert, violated } from './assert.ts';
 import { commitByQuorum, noteApplied, takeApply } from './commitment.ts';
 import type { Effect, Input } from './contract.ts';
 import { receive } from './dispatch.ts';
 import { createDurability, initialHardState, notePersisted, takePersist } from './durability.ts';
-import { resetElectionTimer } from './election-timer.ts';
 import { countOwnVote, idleTicksOf, tickElection } from './elections.ts';
-import { explain } from './explain.ts';
+import { explain } from './explaining/explain.ts';
+import { type RaftStatus, statusOf } from './explaining/status.ts';
 import { checkStep, createMarks, type Marks } from './invariants.ts';
 import { advanceLeader, lead, propose, tickLeader } from './leadership.ts';
 import { drawLife, numbersPerLife } from './life.ts';
@@ -56,7 +55,8 @@ import {
   wantSnapshot,
 } from './snapshots.ts';
 import type { RaftState, RaftView } from './state.ts';
-import { type RaftStatus, statusOf } from './status.ts';
+import { noteStall } from './timing/adaptive-timeout.ts';
+import { resetElectionTimer } from './timing/election-timer.ts';
 import { transferLeadership } from './transfer.ts';
 import {
   asLogIndex,
@@ -190,7 +190,7 @@ export class Raft<Command> {
   }
 
   /**
-   * Explains in plain text what this node is waiting for, and why; see explain.ts. With an index,
+   * Explains in plain text what this node is waiting for, and why; see explaining/explain.ts. With an index,
    * it explains why that index is not committed.
    */
   explain(index?: LogIndex): string {

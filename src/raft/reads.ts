@@ -28,8 +28,6 @@
  * differ. It is void once the leader has told another node to campaign. (6.4.1)
  */
 
-import { questionInterval } from './adaptive-timeout.ts';
-import { ticksToRepeat } from './backoff.ts';
 import { knowsCommitted } from './commitment.ts';
 import type { ReadConsistency } from './contract.ts';
 import { isSecondLeader, verifyTo } from './following.ts';
@@ -39,8 +37,10 @@ import { drop, refuse, send } from './outbox.ts';
 import { progressOf } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import { hearLeader } from './roles.ts';
-import { roundStart } from './round-trips.ts';
 import type { Follower, Leader, PendingRead, RaftState, ReadOrigin } from './state.ts';
+import { questionInterval } from './timing/adaptive-timeout.ts';
+import { ticksToRepeat } from './timing/backoff.ts';
+import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
 /** The share of a voter's promised time that a lease uses. It is below 1 because clocks differ. */

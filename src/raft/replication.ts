@@ -7,8 +7,6 @@
 
 import { assert } from './assert.ts';
 import { commitByQuorum } from './commitment.ts';
-import { unboxed } from './fields.ts';
-import { isAnswerDue, isKeepaliveDue, silenceLimit } from './heartbeats.ts';
 import { bytesOf, entriesFrom, lastIndex, lastWithTermAtMost, termAt } from './log.ts';
 import { latestMembership } from './membership.ts';
 import type {
@@ -18,6 +16,7 @@ import type {
   SnapshotResponse,
 } from './messages.ts';
 import { drop, send } from './outbox.ts';
+import { unboxed } from './parsing/fields.ts';
 import {
   becomeProbe,
   becomeReplicate,
@@ -32,9 +31,10 @@ import {
   rewindToMatch,
 } from './progress.ts';
 import { confirmReads } from './reads.ts';
-import { noteAppendAnswered, noteRoundStart, noteRoundTrip } from './round-trips.ts';
 import { notePartAnswered, requestPart, tickSnapshot } from './snapshots.ts';
 import type { Leader, RaftState } from './state.ts';
+import { isAnswerDue, isKeepaliveDue, silenceLimit } from './timing/heartbeats.ts';
+import { noteAppendAnswered, noteRoundStart, noteRoundTrip } from './timing/round-trips.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, type NodeId } from './types.ts';
 
 /**

@@ -92,14 +92,14 @@ export interface Leader {
   /** Another node was told to campaign in this term, so leases are no longer safe. */
   isLeaseVoid: boolean;
 
-  // Timing; see heartbeats.ts and adaptive-timeout.ts.
+  // Timing; see timing/heartbeats.ts and timing/adaptive-timeout.ts.
   /** Since the last round that asked every follower. */
   ticksSinceBroadcast: number;
   /** The longest time without a message to a follower, in ticks. */
   intervalTicks: number;
   /** Whether there was anything to send to the followers since the last tick. */
   hasTraffic: boolean;
-  /** The share of the latest ticks with traffic, smoothed; see adaptive-timeout.ts. */
+  /** The share of the latest ticks with traffic, smoothed; see timing/adaptive-timeout.ts. */
   traffic: number;
   /** Since the election timeout and `intervalTicks` were last chosen. */
   ticksSinceAdapted: number;
@@ -282,13 +282,13 @@ export interface RaftState<Command> {
   electionElapsedTicks: number;
   /** A new random value for each wait, so that nodes rarely campaign together. (Paper 5.2) */
   electionTimeoutTicks: number;
-  /** The campaigns that this node has begun or yielded since it last knew a leader; see backoff.ts. */
+  /** The campaigns that this node has begun or yielded since it last knew a leader; see timing/backoff.ts. */
   campaigns: number;
-  /** T, the shortest election timeout, adapted to the network; see adaptive-timeout.ts. */
+  /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
-  /** The longest recent stall of this process. It fades; see adaptive-timeout.ts. */
+  /** The longest recent stall of this process. It fades; see timing/adaptive-timeout.ts. */
   stallTicks: number;
-  /** The least T that seems to prevent false alarms. It fades; see adaptive-timeout.ts. */
+  /** The least T that seems to prevent false alarms. It fades; see timing/adaptive-timeout.ts. */
   alarmTicks: number;
   /** When the latest pre-votes began, oldest first, to measure round trips. */
   readonly preVoteStarts: RoundStart[];

@@ -7,13 +7,13 @@
  */
 
 import { isDiskBehind } from './durability.ts';
-import { silenceLimit } from './heartbeats.ts';
 import { lastIndex } from './log.ts';
 import { membershipInEffect } from './membership.ts';
 import { refuse, send } from './outbox.ts';
 import { type Progress, progressOf } from './progress.ts';
 import { admit } from './proposals.ts';
 import type { Leader, RaftState, Transfer } from './state.ts';
+import { silenceLimit } from './timing/heartbeats.ts';
 import type { NodeId, RequestId } from './types.ts';
 
 /** After an election or a transfer, a leader waits this many T before it hands over by itself. */

@@ -1,6 +1,6 @@
 /** Turns messages between replicas into the fields that JSON and CBOR carry. */
 
-import type { Fields } from '../raft/fields.ts';
+import type { Fields } from '../raft/parsing/fields.ts';
 import type { PeerMessage } from './transport.ts';
 
 /** The fields of a message that is about to be sent. Its sender may still change them. */

@@ -1,8 +1,8 @@
 /** Parses messages between replicas, so that no malformed message reaches a replica. */
 
-import { check, count, FieldFault, type Fields, object, shown } from '../raft/fields.ts';
 import { asLogIndex, asNodeId, type NodeId } from '../raft/index.ts';
-import { parseOrThrow } from '../raft/parse-message.ts';
+import { check, count, FieldFault, type Fields, object, shown } from '../raft/parsing/fields.ts';
+import { parseOrThrow } from '../raft/parsing/parse-message.ts';
 import type { Outcome } from './operation.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse, PeerMessage } from './transport.ts';
 

@@ -1,4 +1,5 @@
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+import { statusAfter } from '../raft/explaining/status.ts';
 import {
   type AppendRequest,
   type CommitHint,
@@ -18,7 +19,6 @@ import {
   type SnapshotMeta,
 } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
-import { statusAfter } from '../raft/status.ts';
 import { Applier, reasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
 import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';

@@ -1,8 +1,8 @@
 /** The messages between nodes as CBOR. Commands and results travel in the form that logs have. */
 
 import { Slabs } from '../common/slabs.ts';
-import { check, FieldFault } from '../raft/fields.ts';
 import type { Entry } from '../raft/index.ts';
+import { check, FieldFault } from '../raft/parsing/fields.ts';
 import {
   type Packet,
   type PeerMessage,

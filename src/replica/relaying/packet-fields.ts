@@ -9,8 +9,8 @@
  * ```
  */
 
-import { count, FieldFault, type Fields } from '../../raft/fields.ts';
 import { asNodeId, type NodeId } from '../../raft/index.ts';
+import { count, FieldFault, type Fields } from '../../raft/parsing/fields.ts';
 import type { Packet } from './packet.ts';
 import type { SurveyWord } from './survey.ts';
 

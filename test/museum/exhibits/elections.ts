@@ -170,7 +170,7 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
     note:
       'An isolated node answered old messages later, and the next campaign came seconds too ' +
       'late.',
-    file: 'raft/adaptive-timeout.ts',
+    file: 'raft/timing/adaptive-timeout.ts',
     find: 'const wanted = Math.min(roundTripsPerTimeout * (state.ticks - start), most);',
     replace: 'const wanted = roundTripsPerTimeout * (state.ticks - start);',
     caughtBy: { rules: 'timers/late-pre-vote-answers-lengthen-the-wait' },
@@ -179,7 +179,7 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
     number: 126,
     title: 'the slowest voter determines the election timeout',
     note: 'A voter answered late after a pause, and the next failover took seconds.',
-    file: 'raft/round-trips.ts',
+    file: 'raft/timing/round-trips.ts',
     find: 'return Number.isFinite(shortest) ? shortest : null;',
     replace: `return leader.progress.reduce<number | null>(
     (slowest, { roundTrip }) => (roundTrip === null ? slowest : Math.max(slowest ?? 0, roundTrip)),

@@ -104,7 +104,7 @@ export const foundHere: readonly Exhibit[] = [
     number: 60,
     title: 'a lease ends because the start times of rounds are forgotten',
     note: 'More rounds began within one round trip than the leader remembered.',
-    file: 'raft/round-trips.ts',
+    file: 'raft/timing/round-trips.ts',
     find: '  if (starts.at(-1)?.ticks === start.ticks) return;\n',
     replace: '',
     caughtBy: {

@@ -7,9 +7,9 @@
  * (backoff.ts).
  */
 
+import { nextInteger } from '../random.ts';
+import type { RaftState } from '../state.ts';
 import { slowdown } from './backoff.ts';
-import { nextInteger } from './random.ts';
-import type { RaftState } from './state.ts';
 
 /** Election timeouts are drawn from [T, (1 + spread) T). */
 const waitSpread = 1 / 3;

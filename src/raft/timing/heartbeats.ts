@@ -8,8 +8,8 @@
  * The times grow with T, the shortest election timeout (adaptive-timeout.ts).
  */
 
-import { hasUnanswered, type Progress } from './progress.ts';
-import type { Leader, RaftState } from './state.ts';
+import { hasUnanswered, type Progress } from '../progress.ts';
+import type { Leader, RaftState } from '../state.ts';
 
 /** A follower that sends requests but no responses gets a heartbeat after this many quiet times. */
 const quietTimesUnanswered = 4;

@@ -3,12 +3,12 @@
  * (adaptive-timeout.ts). A lease also counts from the start of a round (reads.ts).
  */
 
+import { membershipInEffect } from '../membership.ts';
+import { type Progress, progressOf } from '../progress.ts';
+import { hasQuorum, membersThatDecide } from '../quorum.ts';
+import type { Leader, RaftState, RoundStart } from '../state.ts';
+import type { LogIndex, NodeId } from '../types.ts';
 import { silenceLimit } from './heartbeats.ts';
-import { membershipInEffect } from './membership.ts';
-import { type Progress, progressOf } from './progress.ts';
-import { hasQuorum, membersThatDecide } from './quorum.ts';
-import type { Leader, RaftState, RoundStart } from './state.ts';
-import type { LogIndex, NodeId } from './types.ts';
 
 /** The number of round starts to remember: at most one for each tick. */
 const maxRoundStarts = 512;

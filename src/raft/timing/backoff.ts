@@ -3,9 +3,9 @@
  * it has too many messages would get more of them, and never recover.
  */
 
-import { membershipInEffect } from './membership.ts';
-import { crowding } from './settings.ts';
-import type { RaftState } from './state.ts';
+import { membershipInEffect } from '../membership.ts';
+import { crowding } from '../settings.ts';
+import type { RaftState } from '../state.ts';
 
 /** The interval between repetitions of a request grows to this many times the first one. */
 const maxRepeatBackoff = 4;

@@ -3,9 +3,8 @@
  * The core itself checks what depends on the node's state.
  */
 
-import { check, count, FieldFault, type Fields, flag, object, shown } from './fields.ts';
-import type { AppendResult, Message, MessageKind, SnapshotResult } from './messages.ts';
-import { membershipFault } from './quorum.ts';
+import type { AppendResult, Message, MessageKind, SnapshotResult } from '../messages.ts';
+import { membershipFault } from '../quorum.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -16,7 +15,8 @@ import {
   type NodeId,
   type SnapshotMeta,
   type Term,
-} from './types.ts';
+} from '../types.ts';
+import { check, count, FieldFault, type Fields, flag, object, shown } from './fields.ts';
 
 /** A message, or a description of what is wrong with it. */
 export type ParsedMessage<Command> =

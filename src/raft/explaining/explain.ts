@@ -6,14 +6,14 @@
  * It reports only what this node knows, which may be out of date.
  */
 
-import { knowsCommitted, matchIndexOf } from './commitment.ts';
-import { silenceLimit } from './heartbeats.ts';
-import { lastIndex, lastTerm, termAt } from './log.ts';
-import { latestMembership, mayCampaign, membershipInEffect } from './membership.ts';
-import { hasRoom, type Progress } from './progress.ts';
-import { isJoint, isVoter, majority } from './quorum.ts';
-import type { Follower, Leader, RaftState, Role } from './state.ts';
-import { asLogIndex, type LogIndex, later, type Membership, type NodeId } from './types.ts';
+import { knowsCommitted, matchIndexOf } from '../commitment.ts';
+import { lastIndex, lastTerm, termAt } from '../log.ts';
+import { latestMembership, mayCampaign, membershipInEffect } from '../membership.ts';
+import { hasRoom, type Progress } from '../progress.ts';
+import { isJoint, isVoter, majority } from '../quorum.ts';
+import type { Follower, Leader, RaftState, Role } from '../state.ts';
+import { silenceLimit } from '../timing/heartbeats.ts';
+import { asLogIndex, type LogIndex, later, type Membership, type NodeId } from '../types.ts';
 
 /** Returns lines of text. With an index, they explain why that index is not committed. */
 export function explain(state: RaftState<unknown>, index?: LogIndex): string {

@@ -19,12 +19,12 @@
  * because on a slow network its campaigns would otherwise fail for ever.
  */
 
+import type { PreVoteRequest } from '../messages.ts';
+import { progressOf } from '../progress.ts';
+import type { Leader, RaftState } from '../state.ts';
 import { crowdingOf } from './backoff.ts';
 import { allowance, heartbeatInterval, silenceLimit } from './heartbeats.ts';
-import type { PreVoteRequest } from './messages.ts';
-import { progressOf } from './progress.ts';
 import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
-import type { Leader, RaftState } from './state.ts';
 
 /** T is at least this many round trips. */
 const roundTripsPerTimeout = 2.75;

@@ -1,11 +1,11 @@
 /** A node's state as a plain readonly value, for people and metrics. */
 
-import type { RoleKind } from './contract.ts';
-import { firstIndex, lastIndex, lastTerm } from './log.ts';
-import { committedMembership, mayCampaign, membershipInEffect } from './membership.ts';
-import { hearsLeader } from './roles.ts';
-import { knownLeader, type RaftState } from './state.ts';
-import { asLogIndex, type LogIndex, type Membership, type NodeId, type Term } from './types.ts';
+import type { RoleKind } from '../contract.ts';
+import { firstIndex, lastIndex, lastTerm } from '../log.ts';
+import { committedMembership, mayCampaign, membershipInEffect } from '../membership.ts';
+import { hearsLeader } from '../roles.ts';
+import { knownLeader, type RaftState } from '../state.ts';
+import { asLogIndex, type LogIndex, type Membership, type NodeId, type Term } from '../types.ts';
 
 /** One follower, as the leader sees it. */
 export interface PeerStatus {

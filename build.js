@@ -23,6 +23,17 @@ const urls = {
   },
 };
 
+/** Writes the version into the programs, so that they do not need package.json. */
+const version = {
+  name: 'version',
+  setup({ onLoad }) {
+    onLoad({ filter: /dist\/src\/common\/version\.js$/ }, async () => {
+      const manifest = JSON.parse(await readFile('package.json', 'utf8'));
+      return { contents: `export const version = '${manifest.version}';` };
+    });
+  },
+};
+
 await build({
   entryPoints: [
     'src/observe/pages/browser/*.ts',
@@ -60,6 +71,6 @@ await build({
   platform: 'node',
   target: 'node20.19',
   outdir: programs,
-  plugins: [urls],
+  plugins: [version, urls],
   logLevel: 'warning',
 });

@@ -78,8 +78,8 @@ spec:
                     app.kubernetes.io/name: raftwright
       containers:
         - name: member
-          # Build deploy/Dockerfile, push it to your registry, and name it here.
-          image: registry.example/raftwright:0.1.0
+          # Build deploy/Dockerfile, push it to your registry with its version as the tag, and name it here.
+          image: registry.example/raftwright:VERSION
           env:
             - name: NAMESPACE
               valueFrom:

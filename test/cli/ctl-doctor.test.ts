@@ -57,7 +57,7 @@ test('an endpoint of another cluster is named, and not mixed in', deep, async ()
   assert.equal(await untilShown(sign, `${other.endpoints},${ours.endpoints}`), 1);
 });
 
-test('members of the earlier version are asked for their status', deep, async () => {
+test('members of 0.2.0 are asked for their status', deep, async () => {
   const earlier = await earlierVersion();
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   const first = `127.0.0.1:${members.ports[0]}`;
@@ -65,7 +65,10 @@ test('members of the earlier version are asked for their status', deep, async ()
   await members.kill(2, 'SIGTERM');
   members.program = program;
   await members.restart(2);
-  assert.equal(await untilShown(/^The cluster works.*different versions/s, first), 1);
+  assert.equal(
+    await untilShown(/^The cluster works.*different versions.*n1 and n2 run 0\.2\.0/s, first),
+    1,
+  );
 });
 
 test('an endpoint that fails is a finding, unless its member has one already', () => {

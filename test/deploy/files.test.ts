@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { version } from '../../src/common/version.ts';
 import { parseMemberFlags } from '../../src/store/server/config/flags.ts';
 import { repositoryFile } from '../process.ts';
 import { composeContainers, deployFile, plainContainer, pods, probeOf } from './files.ts';
@@ -31,8 +30,8 @@ test('the probes that kill a pod need no quorum', () => {
   assert.deepEqual([probeOf('startup'), probeOf('liveness')], ['2381/livez', '2381/livez']);
 });
 
-test('the StatefulSet names this version', () => {
-  assert.ok(deployFile('kubernetes.yaml').includes(`/raftwright:${version}\n`));
+test('the StatefulSet leaves the version of the image to its user', () => {
+  assert.ok(deployFile('kubernetes.yaml').includes('/raftwright:VERSION\n'));
 });
 
 test('the unit is also where scripts for version 0.1.0 look for it', () => {

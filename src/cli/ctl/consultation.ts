@@ -38,7 +38,7 @@ export interface Consultation {
   readonly strangers: readonly string[];
 }
 
-/** The answer of a member that does not know the doctor: an earlier version, or etcd. */
+/** The answer of a member that does not know the doctor: raftwright 0.2.0, or etcd. */
 interface Brief {
   readonly status: StatusResponse;
   readonly members: readonly Member[];

@@ -11,13 +11,11 @@ import { repositoryFile } from '../../process.ts';
 
 /** The commits of the releases that tests run beside this version. Add each new one. */
 export const releases = {
-  /** Its level is lower than that of this version. */
-  lowerLevel: '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
-  /** It counts another size for the quota. */
-  last: '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
+  '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
+  '0.3.0': '421ad34d9bab901d00cbfadd6de141ab6c6132fa',
 } as const;
 
-/** `ownLevel` of `releases.lowerLevel`. */
+/** `ownLevel` of 0.2.0, which is lower than that of this version. */
 export const earlierLevel = 2;
 
 const root = repositoryFile('');
@@ -33,7 +31,7 @@ export const withHistory: { readonly skip: string | false } = {
 };
 
 /** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
-export async function earlierVersion(commit: string = releases.lowerLevel): Promise<string> {
+export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {
   if (!isKnown) throw new Error(advice);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));

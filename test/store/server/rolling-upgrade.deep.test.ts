@@ -1,4 +1,4 @@
-/** A cluster of the last release gets this version, one member at a time, while clients write. */
+/** A cluster of 0.3.0 gets this version, one member at a time, while clients write. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -44,7 +44,7 @@ function ofEach(members: Members, path: string, field: string): Promise<unknown[
 }
 
 test('no member diverges, and in the end all count the same size', withHistory, async () => {
-  const earlier = await earlierVersion(releases.last);
+  const earlier = await earlierVersion(releases['0.3.0']);
   const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
   const members = await Members.start(3, flags, [earlier, earlier, earlier]);
   members.setFlags(1, '--keys-in-memory-bytes', '100000000');

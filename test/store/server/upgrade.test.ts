@@ -1,4 +1,4 @@
-/** Members of this version and of the one before it in one cluster, as processes. */
+/** Members of this version and of 0.2.0 in one cluster, as processes. */
 
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
@@ -81,7 +81,9 @@ test('a new member of an earlier version gets no vote, and is told what it needs
   const members = await Members.start(1);
   while (!(await haveLevel(members, ownLevel)));
   members.program = await earlierVersion();
-  await members.add(/too old for the cluster/);
+  await members.add(
+    /version \(0\.2\.0\) is too old for the cluster: start it with 0\.3\.0 or newer/,
+  );
   // With a vote, it would stop the store.
   const writers = new Writers(members.ports.slice(0, 1));
   await writers.grow();

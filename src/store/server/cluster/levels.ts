@@ -1,8 +1,8 @@
 /**
  * Lets members of two versions form one cluster during a rolling upgrade.
  *
- * Each version understands commands up to a level. Members send their level when they connect; the first versions send
- * nothing, and have level 0. The cluster has the lowest level of all members:
+ * Each version understands commands up to a level. Members send their level when they connect; one that sends
+ * nothing has level 0. The cluster has the lowest level of all members:
  *
  * - The leader raises it by a command in the log, when all members have a higher one. It never falls.
  * - `Member.command` refuses commands that need a higher level. So such commands always follow the command that raised
@@ -13,7 +13,7 @@
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import { ownLevel } from '../config/version.ts';
+import { firstVersionWith, ownLevel, trueVersion } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { LevelRise } from '../machine/roster.ts';
 import type { Member } from '../member.ts';
@@ -23,15 +23,18 @@ export interface About {
   readonly level: number;
   /** The package version, for error messages. */
   readonly version: string;
-  /** The member's peer URL: see peer-discovery.ts. Earlier versions do not send it. */
+  /** The member's peer URL: see peer-discovery.ts. 0.2.0 does not send it. */
   readonly url?: string | undefined;
 }
 
 /** How often the leader checks whether all members have a higher level, in milliseconds. */
 const lookMs = 100;
 
-const parseAbout = (about: string | null): About =>
-  about === null ? { level: 0, version: 'unknown' } : JSON.parse(about);
+function parseAbout(about: string | null): About {
+  if (about === null) return { level: 0, version: firstVersionWith(0) };
+  const sent: About = JSON.parse(about);
+  return { ...sent, version: trueVersion(sent) };
+}
 
 export class Levels {
   readonly #own: About;
@@ -63,7 +66,7 @@ export class Levels {
     if (level >= this.#clusterLevel()) return;
     throw new Error(
       `this member's version (${version}) is too old for the cluster: ` +
-        `start it with ${this.#own.version} or newer`,
+        `start it with ${firstVersionWith(this.#clusterLevel())} or newer`,
     );
   }
 

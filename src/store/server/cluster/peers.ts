@@ -278,7 +278,7 @@ export class Peers {
       case 'admitted':
         return log('info', 'this member belongs to its cluster', { identity: cluster?.id });
       case 'unidentified':
-        return log('info', 'the cluster gets an identity when all members run this version');
+        return log('info', 'the cluster gets an identity when all members run 0.3.0 or newer');
       case 'lost':
         if (!flags.isRejoining || this.guard.leadsAlone) {
           return fail(`${standing.reason}. ${afterLoss(flags)}`);

@@ -251,8 +251,8 @@ export function versionFindings({ members }: Picture): Finding[] {
         severity: 'note',
         what: `${subject(brief, 'is', 'are')} only checked in part`,
         cause:
-          'etcd and earlier versions tell nothing of links, disks, certificates and the history',
-        remedy: 'run this version on all members',
+          'etcd and raftwright 0.2.0 do not report on links, disks, certificates and the history',
+        remedy: 'run raftwright 0.3.0 or newer on all members',
       },
     ];
   }

@@ -2,6 +2,7 @@
 
 import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
+import { trueVersion } from '../config/version.ts';
 
 /** The level of the first version that makes reports. */
 const reportingLevel = 4;
@@ -102,7 +103,7 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
     clientURLs: listed?.clientURLs ?? [],
     state: isUp ? 'up' : listed?.name === '' ? 'not started' : 'unreachable',
     role: isLeader ? 'leader' : !isVoter ? 'learner' : follows ? 'follower' : 'voter',
-    version: about.version,
+    version: trueVersion(about),
     lag: index === undefined ? -1 : lagOf(main, isLogBehind ? Math.min(index, matchIndex) : index),
     syncMicros: report?.slowSyncMicros ?? 0,
     stateBytes: report?.stateBytes ?? 0,

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { version } from '../../../../src/common/version.ts';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
@@ -60,10 +61,30 @@ test('a command that an older member does not understand is refused until that i
   await clock.advance(1000);
   assert.equal(await put(), 'OK');
   assert.equal(machine.roster.level, ownLevel);
-  assert.throws(
-    () => levels.check(null),
-    /too old for the cluster: start it with 2\.0\.0 or newer/,
+  assert.throws(() => levels.check(null), /too old for the cluster/);
+});
+
+test('a refused member is told its true version, and the oldest one that the cluster accepts', () => {
+  const levels = new Levels('2.0.0', () => 5);
+  const message =
+    "this member's version (0.2.0) is too old for the cluster: start it with 0.3.0 or newer";
+  // 0.2.0 and 0.3.0 both call themselves 0.1.0.
+  assert.throws(() => levels.check('{"level":2,"version":"0.1.0"}'), { message });
+  assert.throws(() => levels.check(null), { message });
+  levels.check('{"level":5,"version":"0.1.0"}');
+});
+
+test('members are known by their true versions', () => {
+  const levels = new Levels('2.0.0', () => 0);
+  const versionOf = (level: number, sent: string): string | undefined => {
+    levels.admit('b', JSON.stringify({ level, version: sent }));
+    return levels.toldBy('b')?.version;
+  };
+  assert.deepEqual(
+    [0, 1, 2, 3, 4, 5].map((level) => versionOf(level, '0.1.0')),
+    ['0.2.0', '0.2.0', '0.2.0', '0.3.0', '0.3.0', '0.3.0'],
   );
+  assert.equal(versionOf(5, '0.4.0'), '0.4.0');
 });
 
 test('a command that is too long for an older member is refused', async () => {
@@ -84,7 +105,10 @@ test('a member that is added while the level rises prevents that, because it may
   assert.equal(roster.level, 1, 'it never sinks');
 });
 
-const remedy = /too old for the cluster: start this member with the version of the others/;
+const remedy = RegExp(
+  `this version \\(${version}, level ${ownLevel}\\) is too old for the cluster \\(level ${ownLevel + 1}\\): ` +
+    'start this member with the version of the others',
+);
 
 test('a member applies nothing that stands behind a level that it does not know', () => {
   const level = ownLevel + 1;

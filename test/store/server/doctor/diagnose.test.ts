@@ -178,11 +178,24 @@ test('a corrupt member is named once', () => {
 test('members of the earlier version are up without a report, also as the leader', () => {
   const reports = [reportOf('n3', { sees: { n1: earlier, n2: earlier } })];
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
-  const sameNumber = { ...earlier, version: '0.2.0' };
+});
+
+test('members that call themselves 0.1.0 are shown with their true versions', () => {
+  const sees = { n2: { version: '0.1.0', level: 5 }, n3: earlier };
+  const { members, findings } = diagnose([reportOf('n1', { sees }), reportOf('n2', { sees })]);
+  assert.deepEqual(
+    members.map(({ version }) => version),
+    ['0.4.0', '0.3.0', '0.2.0'],
+  );
+  assert.match(findings[0]?.cause ?? '', /^n1 runs 0\.4\.0; n2 runs 0\.3\.0; n3 runs 0\.2\.0\./);
+});
+
+test('two builds of one version are shown with their levels, if those differ', () => {
+  const sameNumber = { version: '0.4.0', level: 6 };
   const { members } = diagnose([reportOf('n1', { sees: { n2: sameNumber, n3: sameNumber } })]);
   assert.deepEqual(
     members.map(({ version }) => version),
-    ['0.2.0 (level 4)', '0.2.0 (level 2)', '0.2.0 (level 2)'],
+    ['0.4.0 (level 5)', '0.4.0 (level 6)', '0.4.0 (level 6)'],
   );
 });
 

@@ -15,7 +15,7 @@ export interface Changes extends Partial<Report> {
 /** A member that nobody hears. */
 export const gone: Partial<KnownMember> = { isConnected: false, isFollowing: false };
 
-/** A member of the released version. */
+/** A member of 0.2.0, which calls itself 0.1.0. */
 export const earlier: Partial<KnownMember> = { version: '0.1.0', level: 2 };
 
 export const listing = (number: number, more = {}): KnownMember['listed'] => ({
@@ -37,8 +37,8 @@ export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, 
       node: other,
       listed: listing(at + 1),
       isVoter: true,
-      version: '0.2.0',
-      level: 4,
+      version: '0.4.0',
+      level: 5,
       isConnected: isPeer,
       ...(isPeer && node === leader && { isFollowing: true, matchIndex: 100 }),
       ...sees[other],

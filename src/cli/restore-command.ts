@@ -7,15 +7,15 @@ import { timeOfDayMs } from '../common/time-of-day.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { ProtobufFault } from '../rpc/protobuf/reader.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restore,
-} from '../store/server/backup/restore.ts';
 import { RestoreFault } from '../store/server/backup/restoring.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { fallbackBump, revisionAt } from '../store/server/machine/restored-revision.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restore,
+} from '../store/server/restore/restore.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
 import { withProgress } from './progress.ts';

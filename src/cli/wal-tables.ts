@@ -7,7 +7,7 @@ import type { Disk } from '../storage/disk.ts';
 import type { Examination } from '../storage/examine.ts';
 import type { Damage } from '../storage/log-reading.ts';
 import { SnapshotReader } from '../storage/snapshot-file.ts';
-import { stateDirectory } from '../store/server/state/state-directory.ts';
+import { stateDirectory } from '../store/server/directory/state-directory.ts';
 
 export interface WithTables extends Examination {
   readonly tables: readonly CheckedTable[];

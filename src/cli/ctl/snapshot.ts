@@ -10,7 +10,7 @@ import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
 import type { OnProgress } from '../../store/server/backup/restoring.ts';
-import { pauses } from '../../store/server/state/pauses.ts';
+import { pauses } from '../../store/server/pauses.ts';
 import { withProgress } from '../progress.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson, printTable } from './output.ts';

@@ -8,7 +8,7 @@
 
 import { codes } from '../../rpc/grpc/status.ts';
 import { type ApiErrorName, apiError } from '../../store/api/errors.ts';
-import { sizeWaitMs } from '../../store/server/maintenance/quota.ts';
+import { sizeWaitMs } from '../../store/server/kv/quota.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
 import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';

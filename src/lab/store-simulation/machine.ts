@@ -7,7 +7,7 @@ import { findBootstrap } from '../../store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../store/server/config/flags.ts';
 import { dialled } from '../../store/server/config/urls.ts';
 import type { Log } from '../../store/server/log/logger.ts';
-import { type Offer, Running } from '../../store/server/running.ts';
+import { type Offer, Running } from '../../store/server/start/running.ts';
 import { defaultThresholds, type Thresholds } from '../../store/tuning/thresholds.ts';
 import type { Hosts } from '../simulation/hosts.ts';
 import { NodeClock } from '../simulation/node-clock.ts';

@@ -11,8 +11,8 @@ import { type Clock, realClock } from '../../replica/index.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../storage/index.ts';
 import { type Network, TcpNetwork, type TcpNetworkOptions } from '../../transport/index.ts';
 import { askNode } from '../../transport/tcp/ask.ts';
-import { hashPassword, isPassword } from './auth/passwords.ts';
 import { realFiles, type TextFiles } from './directory/text-files.ts';
+import { hashPassword, isPassword } from './passwords/passwords.ts';
 
 export type PeerNetwork = Network &
   Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode' | 'renewTls'>;

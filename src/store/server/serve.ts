@@ -7,17 +7,17 @@ import { findBootstrap } from './cluster/bootstrap.ts';
 import { discardStore } from './cluster/discard.ts';
 import { withDiscovered } from './cluster/discovery.ts';
 import { awaitOwnNames } from './cluster/own-names.ts';
-import { readCredentials } from './config/credentials.ts';
 import type { MemberFlags } from './config/flags.ts';
-import { prepareDirectory } from './directory/prepare.ts';
 import { realHost as host } from './host.ts';
-import { Listeners } from './listeners.ts';
 import { withAdvice } from './log/advice.ts';
-import { openAuditFile } from './log/audit-file.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
-import { Running } from './running.ts';
+import { openAuditFile } from './request-log/audit-file.ts';
+import { readCredentials } from './start/key-material.ts';
+import { Listeners } from './start/listeners.ts';
+import { prepareDirectory } from './start/prepare-directory.ts';
+import { Running } from './start/running.ts';
 
 export interface RunningMember {
   /** Resolves when the member has joined a cluster that has a quorum, and serves clients. */

@@ -18,7 +18,7 @@ import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
 import { accessChanges, toMessage } from '../machine/access-changes.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
-import { isBcrypt } from './bcrypt.ts';
+import { isBcrypt } from '../passwords/bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';
 import { newSecret } from './tokens.ts';
 

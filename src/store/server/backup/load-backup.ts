@@ -26,9 +26,9 @@ import {
 } from '../../mvcc/versions.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
+import { pauses } from '../pauses.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
-import { pauses } from '../state/pauses.ts';
 import { newestFormat } from '../state/records.ts';
 import { ExternalSort } from './external-sort.ts';
 import { copiedBytes } from './limits.ts';

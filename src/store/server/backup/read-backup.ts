@@ -17,7 +17,7 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { BackupEvent } from '../../mvcc/backup.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { pauses } from '../state/pauses.ts';
+import { pauses } from '../pauses.ts';
 import { type OnProgress, RestoreFault } from './restoring.ts';
 import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
 import { openUnpacked } from './unpack.ts';

@@ -18,12 +18,12 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
+import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
+import { pauses } from '../pauses.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { MemberState, type StateOptions } from '../state/member-state.ts';
-import { pauses } from '../state/pauses.ts';
-import { stateDirectory } from '../state/state-directory.ts';
-import { checkNotInterrupted } from './interrupted.ts';
 import { engineOptions, type OnProgress, type RestoredState, RestoreFault } from './restoring.ts';
 
 /** Of a state to which a restore applies commands. It is in memory only up to 1 MiB. */

@@ -5,8 +5,8 @@ import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { type PermissionMessage, permissionMessage } from '../../api/auth.ts';
 import type { BoltReader, Entry } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
-import { isBcrypt } from '../auth/bcrypt.ts';
 import { toMessage, toPermission } from '../machine/access-changes.ts';
+import { isBcrypt } from '../passwords/bcrypt.ts';
 import { number64, parse64 } from './schema.ts';
 
 interface UserOptions {

@@ -16,7 +16,7 @@ import { apiError } from '../../api/errors.ts';
 import { checkKey } from '../../mvcc/checks.ts';
 import { everything, type Held, type KeyRange, releasing } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { listKeys, listVersions } from './listing.ts';
 import { SpaceSurvey } from './space-survey.ts';

@@ -14,7 +14,7 @@ import type { RangeState } from '../../mvcc/ranges.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { findPair } from '../../mvcc/values.ts';
 import { lengthOf, oldRange } from '../../mvcc/versions.ts';
-import { sharedPauses } from '../state/pauses.ts';
+import { sharedPauses } from '../pauses.ts';
 import { copyOf, PairCursor } from './pair-cursor.ts';
 
 /** A page ends at this number of rows, or when their names or the values that were read have this many bytes. */

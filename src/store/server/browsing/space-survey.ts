@@ -14,7 +14,7 @@ import type { RangeState } from '../../mvcc/ranges.ts';
 import { databaseBytesOf } from '../../mvcc/sizes.ts';
 import { oldRange } from '../../mvcc/versions.ts';
 import { grpcErrorOf } from '../net/unary.ts';
-import { type Pace, pauses } from '../state/pauses.ts';
+import { type Pace, pauses } from '../pauses.ts';
 import { PairCursor } from './pair-cursor.ts';
 import { SpaceTally } from './space-tally.ts';
 

@@ -14,7 +14,7 @@ import { realFiles, type TextFiles } from '../directory/text-files.ts';
 import type { Host } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
-import { wait } from '../state/pauses.ts';
+import { wait } from '../pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
 import {

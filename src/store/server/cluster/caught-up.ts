@@ -1,7 +1,7 @@
 /** Finds out when a member that has just started can answer its clients. */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 
 /** How long clients wait for a member that finds no leader, in milliseconds. */
 const leaderlessMs = 3000;

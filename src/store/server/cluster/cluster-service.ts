@@ -17,7 +17,7 @@ import { isPeerUrl, tidy } from '../config/urls.ts';
 import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
-import type { Answering, Member } from '../member.ts';
+import type { Answering, Member } from '../member/member.ts';
 import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 

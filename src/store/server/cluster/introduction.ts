@@ -1,12 +1,12 @@
 /** A member's description of its cluster, and the function that requests it. */
 
 import { parseAddress, type Reply } from '../../../transport/index.ts';
-import { hasToken } from '../backup/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf } from '../config/urls.ts';
 import type { Host } from '../host.ts';
 import type { Certificates } from '../tls/certificates.ts';
+import { hasToken } from './cluster-name.ts';
 
 export interface Introduction {
   readonly cluster: string;

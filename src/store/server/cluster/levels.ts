@@ -16,7 +16,7 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import { firstVersionWith, ownLevel, trueVersion } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { LevelRise } from '../machine/roster.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 
 /** The details that members exchange when they connect. */
 export interface About {

@@ -4,7 +4,7 @@ import { bindingOf, type ClusterRecord, type Guard } from '../../../identity/ind
 import { asNodeId, type Membership, type RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Roster } from '../machine/roster.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 
 /** How often the leader compares the two, in milliseconds. */
 const lookMs = 200;

@@ -8,7 +8,7 @@ import type { MemberFlags } from '../config/flags.ts';
 import { socketAddressOf } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
-import { wait } from '../state/pauses.ts';
+import { wait } from '../pauses.ts';
 
 /** The time between two attempts, in milliseconds. */
 const pauseMs = 1000;

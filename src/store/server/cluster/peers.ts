@@ -12,7 +12,7 @@ import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';

@@ -9,7 +9,7 @@ import { asNodeId } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 
 export interface PreferredLeaderOptions {
   readonly member: Pick<Member, 'node' | 'hasCaughtUp' | 'takesPart'> & {

@@ -2,13 +2,13 @@
 
 import { bindingOf, type Guard } from '../../../identity/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import { queryAfterRestore } from '../backup/first-start.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
-import type { Member } from '../member.ts';
+import { queryAfterRestore } from '../member/after-restore.ts';
+import type { Member } from '../member/member.ts';
 import type { AddressBook } from './address-book.ts';
 
 export interface PublishOptions {

@@ -12,7 +12,7 @@ import { connect, type Entry, type StoreClient, StoreError } from '../../client/
 import { type AddressFlags, clusterOf } from '../config/address-flags.ts';
 import type { ServiceDiscovery } from '../config/discovery-flags.ts';
 import type { Problems } from '../log/problems.ts';
-import { wait } from '../state/pauses.ts';
+import { wait } from '../pauses.ts';
 
 type Self = Pick<AddressFlags, 'name' | 'advertisePeerUrls'>;
 

@@ -1,7 +1,7 @@
 /** The flags for passwords and tokens. */
 
-import { mostCost } from '../auth/bcrypt.ts';
 import type { SigningFlags } from '../auth/signed-tokens.ts';
+import { mostCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
 import { duration, FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';

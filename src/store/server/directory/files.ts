@@ -17,7 +17,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { nodeDisk } from '../../../storage/node-disk.ts';
 import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
 import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
-import { stateDirectory } from '../state/state-directory.ts';
+import { stateDirectory } from './state-directory.ts';
 
 /** See cluster/bootstrap.ts. */
 export const membersFile = 'members.json';

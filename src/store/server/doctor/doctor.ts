@@ -9,7 +9,7 @@ import { int, message } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { diagnosis, doctorMethod, type Report, report } from '../../api/doctor.ts';
 import { apiError } from '../../api/errors.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { attempt, unary } from '../net/unary.ts';
 import { diagnose } from './diagnose.ts';
 import { isEarlier } from './picture.ts';

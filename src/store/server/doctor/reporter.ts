@@ -11,7 +11,7 @@ import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import type { SyncTimes } from './sync-times.ts';
 
 export interface ReporterOptions {

@@ -2,7 +2,7 @@
 
 import { type HttpFlags, hostNameOf } from '../config/http-flags.ts';
 import type { Problems } from '../log/problems.ts';
-import { type Answer, type Fields, type HttpExchange, textAnswer } from './http-exchange.ts';
+import { type Answer, type Fields, type HttpExchange, textAnswer } from '../net/http-exchange.ts';
 
 const allowing = (origin: string): Fields => ({
   'Access-Control-Allow-Origin': origin,

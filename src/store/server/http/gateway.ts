@@ -14,8 +14,8 @@ import { codes, GrpcError, parseTimeout } from '../../../rpc/grpc/status.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { type Account, unlimited } from '../../../rpc/shares.ts';
+import { type Fields, type HttpExchange, send } from '../net/http-exchange.ts';
 import { type Route, routes } from './gateway-routes.ts';
-import { type Fields, type HttpExchange, send } from './http-exchange.ts';
 import { errorAnswer, JsonCall } from './json-call.ts';
 import { JsonValues } from './json-values.ts';
 

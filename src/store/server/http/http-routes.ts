@@ -5,16 +5,16 @@
 
 import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
 import { renderStorePage } from '../../../observe/pages/store.ts';
-import { queryAfterRestore } from '../backup/first-start.ts';
 import type { HttpFlags } from '../config/http-flags.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
+import type { Quota } from '../kv/quota.ts';
 import type { Problems } from '../log/problems.ts';
 import { alarmsOf } from '../maintenance/alarms.ts';
-import type { Quota } from '../maintenance/quota.ts';
-import type { Member } from '../member.ts';
+import { queryAfterRestore } from '../member/after-restore.ts';
+import type { Member } from '../member/member.ts';
+import { type Answer, type HttpExchange, send, textAnswer as text } from '../net/http-exchange.ts';
 import { corsFields, refusalOfHost, refusalOfOrigin } from './access.ts';
 import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
-import { type Answer, type HttpExchange, send, textAnswer as text } from './http-exchange.ts';
 import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {

@@ -12,7 +12,7 @@ import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import { after } from '../../../rpc/timers.ts';
-import { type Answer, type Fields, type HttpExchange, send } from './http-exchange.ts';
+import { type Answer, type Fields, type HttpExchange, send } from '../net/http-exchange.ts';
 import { isShort, MessageWriter } from './message-writer.ts';
 
 type Fault = Pick<GrpcError, 'message'> & { readonly code: number };

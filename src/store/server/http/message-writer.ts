@@ -7,8 +7,8 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import { realClock } from '../../../replica/index.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import { nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
-import type { HttpExchange } from './http-exchange.ts';
+import type { HttpExchange } from '../net/http-exchange.ts';
+import { nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 
 /** Whether a message of this many bytes of protobuf becomes text in one step. */
 export const isShort = (bytes: number): boolean => bytes <= 64 * 1024;

@@ -14,11 +14,11 @@ import {
 } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
-import type { Quota } from '../maintenance/quota.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
+import type { Quota } from './quota.ts';
 import { answerRange, answerTransaction } from './read-answers.ts';
 import { ReadBatches } from './read-batches.ts';
 import type { Reads } from './reads.ts';

@@ -9,7 +9,7 @@ import { type RangeRequest, type RequestOp, rangeRequest } from '../../api/kv.ts
 import { readRange } from '../../mvcc/ranges.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { maxHeldBytes, viewFor } from './read-answers.ts';
 import type { Reads } from './reads.ts';
 

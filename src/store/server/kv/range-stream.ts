@@ -14,7 +14,7 @@ import {
 import { checkRange } from '../../mvcc/checks.ts';
 import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 import type { Reads, Turn } from './reads.ts';
 

@@ -12,7 +12,7 @@ import { hasFilter, isInOrder, type RangeState, takeAnswer } from '../../mvcc/ra
 import { rangeOf, sortOrders } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import type { Reads, Turn } from './reads.ts';
 
 /** The longest message that etcd sends, in bytes. */

@@ -5,7 +5,7 @@
 
 import { defaultTickMs } from '../../../replica/index.ts';
 import { callBytes, unlimited } from '../../../rpc/shares.ts';
-import { type Answering, type Member, requestTimeoutMs } from '../member.ts';
+import { type Answering, type Member, requestTimeoutMs } from '../member/member.ts';
 import { attempt } from '../net/unary.ts';
 
 interface Read {

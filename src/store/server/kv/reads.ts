@@ -16,8 +16,8 @@ import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
 import { stalledMs } from '../net/clients.ts';
-import { isUnread, nextCheckMs, sharedPauses, wait } from '../state/pauses.ts';
-import { ReadTurns } from './read-turns.ts';
+import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
+import { ReadTurns } from './read-slots.ts';
 
 /** About how much memory a read takes in its turn, besides its answer. */
 const oneKeyBytes = 2 * 1024 * 1024;

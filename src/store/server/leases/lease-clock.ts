@@ -12,7 +12,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Lease, Leases } from '../../mvcc/leases.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { LeaseExpiry } from '../machine/lease-expiry.ts';
-import { wait } from '../state/pauses.ts';
+import { wait } from '../pauses.ts';
 import { LeaseAges } from './lease-ages.ts';
 
 export interface LeaseClockOptions {

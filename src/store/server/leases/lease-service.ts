@@ -12,7 +12,7 @@ import {
 } from '../../api/lease.ts';
 import type { KvLimits } from '../kv/kv-service.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { attempt, unary } from '../net/unary.ts';
 import type { LeaseTimes } from './lease-times.ts';
 

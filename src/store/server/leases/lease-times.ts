@@ -10,7 +10,7 @@ import type { Clock } from '../../../replica/index.ts';
 import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { apiError } from '../../api/errors.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { allowanceMs, type LeaseClock } from './lease-clock.ts';
 
 /** A question to the leader, or its answer, which repeats the number. */

@@ -14,7 +14,7 @@ import {
   unlockRequest,
 } from '../../api/concurrency.ts';
 import type { KeyValue } from '../../api/kv.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
 import { type Candidacy, fault, type Locks } from './locks.ts';
 

@@ -30,8 +30,8 @@ import { compareTargets, rangeOf, sortOrders, sortTargets } from '../../mvcc/req
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
-import type { Member } from '../member.ts';
-import { pauses } from '../state/pauses.ts';
+import type { Member } from '../member/member.ts';
+import { pauses } from '../pauses.ts';
 import type { Watch, WatchHub } from '../watches/watch-hub.ts';
 
 export interface LocksOptions {

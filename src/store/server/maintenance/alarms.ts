@@ -6,11 +6,11 @@
 import type { Method } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { alarmRequest, alarmResponse } from '../../api/maintenance.ts';
+import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { unary } from '../net/unary.ts';
-import type { Quota } from './quota.ts';
 
 export interface Alarm {
   readonly node: string;

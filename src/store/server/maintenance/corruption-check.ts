@@ -12,8 +12,8 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { Member } from '../member.ts';
-import { type Pace, pauses, wait } from '../state/pauses.ts';
+import type { Member } from '../member/member.ts';
+import { type Pace, pauses, wait } from '../pauses.ts';
 import { hashOf } from './hash.ts';
 
 interface HashNote {

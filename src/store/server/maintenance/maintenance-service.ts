@@ -15,10 +15,10 @@ import {
 } from '../../api/maintenance.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
+import { pauses } from '../pauses.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
-import { pauses } from '../state/pauses.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 

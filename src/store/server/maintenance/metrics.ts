@@ -21,7 +21,7 @@ import {
 } from '../../../transport/network.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { apiVersion } from '../config/version.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import type { Services } from '../services.ts';
 
 /** etcd's threshold for a slow apply, in milliseconds. */

@@ -4,9 +4,9 @@ import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Host } from '../host.ts';
+import type { Quota } from '../kv/quota.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import type { Member } from '../member.ts';
-import type { Quota } from './quota.ts';
+import type { Member } from '../member/member.ts';
 
 export interface SpaceWatchOptions {
   readonly member: Member;

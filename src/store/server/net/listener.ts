@@ -18,14 +18,14 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { Connection, type ConnectionOptions } from '../../../rpc/http2/connection.ts';
 import { preface } from '../../../rpc/http2/protocol.ts';
 import type { Account } from '../../../rpc/shares.ts';
-import { type HttpExchange, http2Exchange } from '../http/http-exchange.ts';
-import { Http1Server } from '../http/http1-server.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { SecureServer } from '../tls/secure-server.ts';
 import { addressOf, carrierOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
+import { type HttpExchange, http2Exchange } from './http-exchange.ts';
+import { Http1Server } from './http1-server.ts';
+import { SecureServer } from './secure-server.ts';
 
 export interface ListenerOptions
   extends SocketAddress,

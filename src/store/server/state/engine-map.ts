@@ -20,8 +20,8 @@ import {
 } from '../../mvcc/ordered-map.ts';
 import type { Version } from '../../mvcc/versions.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
+import { pauses } from '../pauses.ts';
 import { KeyCounts } from './key-counts.ts';
-import { pauses } from './pauses.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 
 /** The engine, as its maps use it. */

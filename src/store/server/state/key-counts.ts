@@ -10,7 +10,7 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import { MemoryMap } from '../../mvcc/memory-map.ts';
 import { type Entries, isIn, type KeyRange, restOf, type View } from '../../mvcc/ordered-map.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import { pauses } from './pauses.ts';
+import { pauses } from '../pauses.ts';
 
 /** A key that was added (1) or deleted (-1). */
 type CountChange = readonly [key: string, change: number];

@@ -17,11 +17,11 @@ import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { commandsIn } from '../machine/batch.ts';
 import type { KeyStorage } from '../machine/key-storage.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
+import { type Pace, pauses } from '../pauses.ts';
 import { EngineVersions } from './engine-versions.ts';
 import { MemoryCopy } from './memory-copy.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
 import { outlineOf } from './outline.ts';
-import { type Pace, pauses } from './pauses.ts';
 import { Prefetch } from './prefetch.ts';
 import { storedChanges } from './stored-changes.ts';
 

@@ -10,9 +10,9 @@ import { needsOf } from '../../mvcc/needs.ts';
 import type { LoadedVersions } from '../../mvcc/versions.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandsIn } from '../machine/batch.ts';
+import { pauses } from '../pauses.ts';
 import { countKeys } from './long-commands.ts';
 import { type Outline, outlineOf } from './outline.ts';
-import { pauses } from './pauses.ts';
 
 export class Prefetch {
   readonly #thresholds: Thresholds;

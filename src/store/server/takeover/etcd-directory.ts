@@ -15,8 +15,8 @@ import { type OnProgress, type RestoredState, RestoreFault } from '../backup/res
 import { metaKeys, parse64 } from '../backup/schema.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
+import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
-import { pauses } from '../state/pauses.ts';
 import { etcdSegments } from './etcd-data.ts';
 import { EtcdLog, otherSource, type Position } from './etcd-log.ts';
 import { type EtcdMember, membersOf } from './etcd-members.ts';

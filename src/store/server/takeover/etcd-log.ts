@@ -12,7 +12,7 @@ import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
 import { type OnProgress, RestoreFault } from '../backup/restoring.ts';
-import { pauses } from '../state/pauses.ts';
+import { pauses } from '../pauses.ts';
 
 export interface Position {
   readonly term: number;

@@ -13,13 +13,13 @@ import { type AlarmMember, alarmMember, alarmRequest } from '../../api/maintenan
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
-import { hashPassword } from '../auth/passwords.ts';
 import type { Backup } from '../backup/read-backup.ts';
 import { RestoreFault } from '../backup/restoring.ts';
 import { unknownPassword } from '../backup/users.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
 import { type CommandKind, commandKinds, commandOf } from '../machine/commands.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
+import { hashPassword } from '../passwords/passwords.ts';
 import type { EtcdEntry } from './etcd-log.ts';
 
 /** The fields of etcd's `InternalRaftRequest`. */

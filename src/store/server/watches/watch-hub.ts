@@ -26,7 +26,7 @@ import { atOnce, ifAtOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { sortable } from '../../mvcc/versions.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
-import { pauses, wait } from '../state/pauses.ts';
+import { pauses, wait } from '../pauses.ts';
 import { KeptHistory } from './kept-history.ts';
 import { WatchIndex } from './watch-index.ts';
 

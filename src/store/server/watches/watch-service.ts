@@ -19,7 +19,7 @@ import type { KeyEvent, Wanted } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { atOnce, type Steps } from '../../mvcc/steps.ts';
 import { mostBytes } from '../machine/answers.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../member/member.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { Watch, WatchHub } from './watch-hub.ts';
 

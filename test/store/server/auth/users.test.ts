@@ -7,7 +7,7 @@ import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
 import { withUsers } from '../../../../src/store/server/auth/users.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { Member, type MemberOptions } from '../../../../src/store/server/member.ts';
+import { Member, type MemberOptions } from '../../../../src/store/server/member/member.ts';
 
 test('a call does not begin when its client has gone before its user is known', () => {
   const waiting: (() => void)[] = [];

@@ -19,7 +19,7 @@ import {
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
-import { Member } from '../../../../src/store/server/member.ts';
+import { Member } from '../../../../src/store/server/member/member.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 class Client {

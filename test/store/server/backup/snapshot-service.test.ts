@@ -20,7 +20,7 @@ import {
   StoreMachine,
   type StoreQuery,
 } from '../../../../src/store/server/machine/store-machine.ts';
-import { Member } from '../../../../src/store/server/member.ts';
+import { Member } from '../../../../src/store/server/member/member.ts';
 import { changesIn, takeBackup } from '../backups.ts';
 import { Members } from '../members.ts';
 

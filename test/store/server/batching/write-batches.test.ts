@@ -28,7 +28,11 @@ import {
 } from '../../../../src/store/server/machine/commands.ts';
 import { decodeResult } from '../../../../src/store/server/machine/results.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { type Answering, Member, requestTimeoutMs } from '../../../../src/store/server/member.ts';
+import {
+  type Answering,
+  Member,
+  requestTimeoutMs,
+} from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { repositoryFile } from '../../../process.ts';

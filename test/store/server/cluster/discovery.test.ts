@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
-import { restore } from '../../../../src/store/server/backup/restore.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
 import { membersInDns, type Names } from '../../../../src/store/server/cluster/dns-discovery.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
+import { restore } from '../../../../src/store/server/restore/restore.ts';
 import { hangMs } from '../../../process.ts';
 import { Members } from '../members.ts';
 

@@ -15,7 +15,7 @@ import { realHost } from '../../../../src/store/server/host.ts';
 import { commandKinds, neededLevels } from '../../../../src/store/server/machine/commands.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { Member } from '../../../../src/store/server/member.ts';
+import { Member } from '../../../../src/store/server/member/member.ts';
 import { freeAddresses, openStation, turningClock } from '../../../transport/tcp-world.ts';
 import { Members } from '../members.ts';
 

@@ -17,7 +17,7 @@ import { readDirectory } from '../../../../src/store/server/backup/read-director
 import { discardStore } from '../../../../src/store/server/cluster/discard.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
-import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
+import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
 import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
 import { StoreClient, writtenTo } from '../backups.ts';

@@ -11,8 +11,8 @@ import { keyValue, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { event, watchResponse } from '../../../../src/store/api/watch.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
-import { FrameReader } from '../../../../src/store/server/http/websocket-frames.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
+import { FrameReader } from '../../../../src/store/server/net/websocket-frames.ts';
 import { clientsOf } from '../net/accounts.ts';
 import { frame, handshake, type Request, Wire } from './wire.ts';
 

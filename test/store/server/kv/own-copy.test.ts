@@ -18,7 +18,7 @@ import { withUsers } from '../../../../src/store/server/auth/users.ts';
 import { accessChanges } from '../../../../src/store/server/machine/access-changes.ts';
 import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
-import { Member } from '../../../../src/store/server/member.ts';
+import { Member } from '../../../../src/store/server/member/member.ts';
 import { watchService } from '../../../../src/store/server/watches/watch-service.ts';
 import { createHub, turn } from '../watching-client.ts';
 

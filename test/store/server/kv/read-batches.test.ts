@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
-import type { Answering } from '../../../../src/store/server/member.ts';
+import type { Answering } from '../../../../src/store/server/member/member.ts';
 import { accountOf } from '../net/accounts.ts';
 
 function setUp() {

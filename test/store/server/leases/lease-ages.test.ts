@@ -11,7 +11,7 @@ import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
-import type { Member } from '../../../../src/store/server/member.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
 interface Running {

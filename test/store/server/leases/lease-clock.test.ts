@@ -9,7 +9,7 @@ import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
-import type { Member } from '../../../../src/store/server/member.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../retained.ts';
 import { putOf } from '../../mvcc/requests.ts';

@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
+import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { parseRenewal, Roster } from '../../../../src/store/server/machine/roster.ts';
 import { alarmMethod } from '../../../../src/store/server/maintenance/alarms.ts';
-import { Quota } from '../../../../src/store/server/maintenance/quota.ts';
-import type { Member } from '../../../../src/store/server/member.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
 import { Members, post } from '../members.ts';
 
 const { ports } = await Members.start(2, [

@@ -9,7 +9,7 @@ import {
   type CorruptionCheckOptions,
   differingFrom,
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
-import type { Member } from '../../../../src/store/server/member.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { deep } from '../../../deep.ts';
 import { Members, post } from '../members.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
-import { Quota } from '../../../../src/store/server/maintenance/quota.ts';
 import { watchSpace } from '../../../../src/store/server/maintenance/space-watch.ts';
-import type { Member } from '../../../../src/store/server/member.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
 import { told } from '../log/told.ts';
 
 test('the quota, alarms and a full file system are reported while they last', async () => {

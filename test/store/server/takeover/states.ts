@@ -9,9 +9,9 @@ import { type Entries, everything } from '../../../../src/store/mvcc/ordered-map
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
 import { findPair } from '../../../../src/store/mvcc/values.ts';
 import { readDirectory } from '../../../../src/store/server/backup/read-directory.ts';
-import { type RestoreReport, restore } from '../../../../src/store/server/backup/restore.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
+import { type RestoreReport, restore } from '../../../../src/store/server/restore/restore.ts';
 import { repositoryFile } from '../../../process.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-takeover-'));

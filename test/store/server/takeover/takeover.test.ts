@@ -8,12 +8,15 @@ import { Writer } from '../../../../src/rpc/protobuf/writer.ts';
 import { crc32c } from '../../../../src/storage/crc32c.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import type { AccessState } from '../../../../src/store/mvcc/access.ts';
-import { hasToken } from '../../../../src/store/server/backup/cluster-name.ts';
-import { barrier, checkNotInterrupted } from '../../../../src/store/server/backup/interrupted.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { hasToken } from '../../../../src/store/server/cluster/cluster-name.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { prepareDirectory } from '../../../../src/store/server/directory/prepare.ts';
+import {
+  barrier,
+  checkNotInterrupted,
+} from '../../../../src/store/server/directory/interrupted.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
+import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
 import { EtcdLog } from '../../../../src/store/server/takeover/etcd-log.ts';
 import {
   directoryWith,

@@ -7,6 +7,7 @@ import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { linkProblem } from '../../../../src/store/server/cluster/link-problems.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { SecureServer } from '../../../../src/store/server/net/secure-server.ts';
 import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
 import {
   type Certificates,
@@ -14,7 +15,6 @@ import {
 } from '../../../../src/store/server/tls/certificates.ts';
 import { isFor, mayCallFrom } from '../../../../src/store/server/tls/names.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
-import { SecureServer } from '../../../../src/store/server/tls/secure-server.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { askNode, parseAddress } from '../../../../src/transport/index.ts';
 import {

@@ -1,0 +1,62 @@
+/** Notices that a member has had no leader for longer than an election takes. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
+import { apiError } from '../../api/errors.ts';
+import type { Member } from './member.ts';
+
+/** After this time without a leader, a member is isolated. In milliseconds. */
+const leaderlessMs = 1000;
+
+export class Isolation {
+  readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
+
+  constructor({ replica }: Member, clock: Clock) {
+    let hadLeaderMs = clock.now();
+    clock.every(leaderlessMs / 4, () => {
+      const nowMs = clock.now();
+      if (replica.leader !== null) hadLeaderMs = nowMs;
+      const isIsolated = nowMs - hadLeaderMs >= leaderlessMs;
+      for (const [call, action] of this.#waiting) {
+        if (isIsolated || call.isOver) this.#waiting.delete(call);
+        if (isIsolated && !call.isOver) action();
+      }
+    });
+  }
+
+  /** Calls `action` once, if the member is isolated while the call is open. */
+  during(call: Pick<UnaryCall, 'isOver'>, action: () => void): void {
+    this.#waiting.set(call, action);
+  }
+}
+
+/**
+ * Refuses calls that require a leader while there is none, before they have any effect, and ends such streams when the
+ * member is isolated. Their clients then use another member.
+ */
+export function withRequiredLeader(
+  methods: ReadonlyMap<string, Method>,
+  { replica }: Member,
+  isolation: Isolation,
+): ReadonlyMap<string, Method> {
+  const guarded = (method: Method): Method => {
+    if (method.kind === 'unary') {
+      const handle: typeof method.handle = (request, call) => {
+        if (replica.leader === null && requiresLeader(call)) call.fail(apiError('noLeader'));
+        else method.handle(request, call);
+      };
+      return { kind: 'unary', handle };
+    }
+    const handle: typeof method.handle = (call) => {
+      if (requiresLeader(call)) {
+        if (replica.leader === null) throw apiError('noLeader');
+        isolation.during(call, () => call.abort(apiError('noLeader')));
+      }
+      return method.handle(call);
+    };
+    return { kind: 'stream', handle };
+  };
+  return new Map([...methods].map(([path, method]) => [path, guarded(method)]));
+}
+
+const requiresLeader = (call: UnaryCall): boolean => call.metadata('hasleader') === 'true';

@@ -1,0 +1,314 @@
+/** This node, as its services see it. */
+
+import { createHash } from 'node:crypto';
+import { bindingOf, type ClusterRecord, type Standing } from '../../../identity/index.ts';
+import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
+import { type Clock, type Outcome, type Replica, realClock } from '../../../replica/index.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import type { GrpcError } from '../../../rpc/grpc/status.ts';
+import { type Account, callBytes, unlimited } from '../../../rpc/shares.ts';
+import { apiError } from '../../api/errors.ts';
+import { responseHeader } from '../../api/kv.ts';
+import type { Identity } from '../../mvcc/access.ts';
+import { Rights } from '../../mvcc/rights.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
+import { WriteBatches } from '../batching/write-batches.ts';
+import { encodeHeader } from '../machine/answers.ts';
+import {
+  type CommandKind,
+  commandKinds,
+  commandOf,
+  longCommand,
+  neededLevels,
+} from '../machine/commands.ts';
+import { decodeResult } from '../machine/results.ts';
+import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
+import { encodeUserCommand } from '../machine/user-command.ts';
+import { attempt, grpcErrorOf } from '../net/unary.ts';
+
+/** The deadline of a request, in milliseconds, unless its client's is sooner. A batch has the latest of its writes. */
+export const requestTimeoutMs = 7000;
+
+/** A name as a number, as etcd identifies members and clusters. Never 0. */
+export function idOf(...names: readonly string[]): bigint {
+  return createHash('sha256').update(names.join('\0')).digest().readBigUInt64BE() | 1n;
+}
+
+export interface MemberOptions {
+  /** Its name among Raft's nodes. */
+  readonly node: string;
+  readonly cluster: string;
+  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly machine: StoreMachine;
+  /** The addresses of the first members, until they publish their own. */
+  readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
+  /** Default: real time. */
+  readonly clock?: Pick<Clock, 'now'>;
+  readonly loop?: EventLoop;
+  /** Only tests set it. */
+  readonly neededLevels?: ReadonlyMap<CommandKind, number>;
+}
+
+/** Takes the result of an operation, or why there is none. */
+export interface Answering {
+  readonly timeoutMs: number;
+  /** The client's user, if it is known. */
+  readonly identity?: Identity | undefined;
+  /** Pays for the request while it is open. The member's own requests have none, and are never refused for room. */
+  readonly account?: Account;
+  /** The call for which the operation is done, unless this is that call itself. */
+  readonly client?: object | undefined;
+  metadata?(name: string): string | undefined;
+  fail(error: { readonly code: number; readonly message: string }): void;
+}
+
+/** How a command has ended. `body` is its answer without the header. */
+export type CommandEnd =
+  | { readonly outcome: 'done'; readonly revision: number; readonly body: Uint8Array }
+  | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
+
+/** Sees a command before it is sent, and returns what is told of its end. The request's bytes stay valid. */
+export type OnCommand = (
+  kind: CommandKind,
+  request: Uint8Array,
+  call: Answering,
+) => ((end: CommandEnd) => void) | null;
+
+export class Member {
+  readonly #name: string;
+  #cluster: ClusterRecord | null = null;
+  readonly node: string;
+  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly machine: StoreMachine;
+  readonly loop: EventLoop;
+  readonly thresholds: Thresholds;
+  readonly firstPeerURLs: ReadonlyMap<string, readonly string[]>;
+  /** The current term. */
+  raftTerm: number;
+  /** Whether this member has applied all that was acknowledged before its start. */
+  hasCaughtUp = false;
+  /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
+  takesPart = true;
+  onCommand: OnCommand | null = null;
+  /** The highest index of a command that this member has acknowledged. */
+  #acknowledgedIndex = 0;
+  /** The highest revision that this member has acknowledged. */
+  #acknowledgedRevision = 0;
+  readonly #neededLevels: ReadonlyMap<CommandKind, number>;
+  /** Reads that wait until this member's copy has what it has acknowledged. */
+  readonly #ownReads = new Set<() => void>();
+  /** The encoded ids of the cluster and this member, which begin each header. */
+  #ids: Uint8Array = new Uint8Array(0);
+  readonly #writes: WriteBatches;
+
+  constructor(options: MemberOptions) {
+    const { node, cluster, replica, machine, clock = realClock, loop = realLoop } = options;
+    this.#neededLevels = options.neededLevels ?? neededLevels;
+    this.#name = cluster;
+    this.node = node;
+    this.identify(null, { kind: 'unidentified' });
+    this.replica = replica;
+    this.raftTerm = replica.status().currentTerm;
+    this.machine = machine;
+    this.loop = loop;
+    this.thresholds = machine.keyspace.thresholds;
+    this.firstPeerURLs = options.firstPeerURLs ?? new Map();
+    this.#writes = new WriteBatches({
+      submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
+      isSupported: () => this.supports(commandKinds.batch),
+      clock: { now: () => clock.now(), defer: loop.afterRequests },
+      thresholds: this.thresholds,
+    });
+  }
+
+  /** Notes the leader and the term. Call it at each change. */
+  follow(leader: string | null, term: number): void {
+    this.raftTerm = term;
+    if (leader === null) for (const read of this.#ownReads) read();
+  }
+
+  /** Notes the identity of the cluster and its members. Call it at each change. */
+  identify(cluster: ClusterRecord | null, { kind }: Standing): void {
+    this.#cluster = cluster;
+    this.takesPart = kind === 'admitted' || kind === 'unidentified';
+    // Clients take another id for another store, so a member without a cluster tells none.
+    const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
+    this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
+  }
+
+  /** The text that ids are made from. A cluster that has run without an identity keeps those that clients know. */
+  get #origin(): string {
+    return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
+  }
+
+  get id(): bigint {
+    return this.idOfMember(this.node);
+  }
+
+  /** A member that has replaced its former self has another id. */
+  idOfMember(node: string): bigint {
+    const generation = bindingOf(this.#cluster, node)?.generation ?? 0;
+    return idOf(this.#origin, node, ...(generation === 0 ? [] : [String(generation)]));
+  }
+
+  /** Whether this member's copy has everything that this member has acknowledged. */
+  get hasAcknowledged(): boolean {
+    return this.replica.status().appliedIndex >= this.#acknowledgedIndex;
+  }
+
+  /** The newest revision that this member's clients know. Its copy may not have it yet. */
+  get revision(): number {
+    return Math.max(this.machine.keyspace.revision, this.#acknowledgedRevision);
+  }
+
+  /** The first field of an answer. The other fields follow it. */
+  header(revision: number = this.machine.keyspace.revision): Uint8Array {
+    return encodeHeader(this.#ids, revision, this.raftTerm);
+  }
+
+  /** Whether all members understand such commands: see cluster/levels.ts. */
+  supports(kind: CommandKind): boolean {
+    return (this.#neededLevels.get(kind) ?? 0) <= this.machine.roster.level;
+  }
+
+  /**
+   * Applies a command on all members, and hands over its answer without the header, and the log index
+   * of its batch. Refuses it while an older member would not understand it.
+   */
+  command(
+    kind: CommandKind,
+    request: Uint8Array,
+    call: Answering,
+    done: (body: Uint8Array, revision: number, index: number) => void,
+  ): void {
+    const isTooLong =
+      request.length > longCommand.bytes && this.machine.roster.level < longCommand.level;
+    if (isTooLong || !this.supports(kind)) return call.fail(apiError('notCapable'));
+    const { account = unlimited } = call;
+    const bytes = callBytes + request.length;
+    if (!account.requests.take(bytes)) return call.fail(account.refuse());
+    const sent = commandOf(kind, request);
+    const { isEnabled } = this.machine.access;
+    const command =
+      isEnabled && call.identity !== undefined
+        ? commandOf(
+            commandKinds.asUser,
+            encodeUserCommand({ identity: call.identity, command: sent }),
+          )
+        : sent;
+    const onEnd = this.onCommand?.(kind, command.subarray(command.length - request.length), call);
+    this.#writes.add(command, Math.min(call.timeoutMs, requestTimeoutMs), (outcome) => {
+      account.requests.giveBack(bytes);
+      if (outcome.kind === 'done')
+        this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
+      attempt(call, () => {
+        onEnd?.(endOf(outcome));
+        if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
+        const { refusal, revision, body } = decodeResult(outcome.result);
+        this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);
+        if (refusal !== null) throw apiError(refusal);
+        done(body, revision, outcome.index);
+      });
+    });
+  }
+
+  /** Applies a client's command, and replies with its answer. */
+  answer(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
+    this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
+  }
+
+  /** Replaces the last snapshot, which keeps its tables on the disk. */
+  renewSnapshot(): void {
+    this.replica.snapshotSoon();
+    if (!this.supports(commandKinds.batch)) return;
+    // A snapshot needs a new entry, and the cluster may be idle. An empty batch changes nothing.
+    const command = Uint8Array.of(commandKinds.batch);
+    void this.replica.submit({ kind: 'command', command }, requestTimeoutMs);
+  }
+
+  /**
+   * The size of what etcd calls its database. Tools compare it with the quota, and defragment when much of it is not in
+   * use. So it is what the quota counts, and all of it is in use. Never 0, because tools divide by it.
+   */
+  get databaseBytes(): number {
+    return Math.max(1, this.machine.keyspace.databaseBytes);
+  }
+
+  /**
+   * The rights of a client, or null if users are not checked. Commands are checked when they are
+   * applied.
+   *
+   * @throws GrpcError when the user is not known
+   */
+  rightsOf(call: Pick<Answering, 'identity' | 'metadata'>): Rights | null {
+    const { access, keyspace } = this.machine;
+    if (!access.isEnabled) return null;
+    if (call.identity !== undefined) return new Rights(access, keyspace.leases, call.identity);
+    const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
+    throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
+  }
+
+  /** Whether it has no vote yet. */
+  get isLearner(): boolean {
+    const { learners } = this.replica.status().membership;
+    return (learners as readonly string[]).includes(this.node);
+  }
+
+  /**
+   * Calls `read` when this member's copy has everything that this member has acknowledged, because
+   * clients expect to see at least their own writes. Without a leader they see the copy as it is.
+   */
+  queryOwn(read: () => void, timeoutMs: number): void {
+    if (this.replica.leader === null || this.hasAcknowledged) return read();
+    const once = (): void => {
+      if (this.#ownReads.delete(once)) read();
+    };
+    this.#ownReads.add(once);
+    this.query(once, { timeoutMs, fail: once });
+  }
+
+  /** Calls `read` when this node's copy has all that was answered before. Errors go to `fail`. */
+  query(read: StoreQuery, call: Answering): void {
+    const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
+    let isOver = false;
+    const query: StoreQuery = (machine) => {
+      this.hasCaughtUp = true;
+      // A busy replica may come to it after its time.
+      if (isOver) return;
+      isOver = true;
+      try {
+        read(machine);
+      } catch (error) {
+        call.fail(grpcErrorOf(error));
+      }
+    };
+    void this.replica.submit({ kind: 'query', query }, timeoutMs).then((outcome) => {
+      if (outcome.kind === 'done' || isOver) return;
+      isOver = true;
+      call.fail(errorOf(outcome));
+    });
+  }
+}
+
+/** @throws TypeError when the result is malformed */
+function endOf(outcome: Outcome<Uint8Array>): CommandEnd {
+  if (outcome.kind !== 'done') return { outcome: outcome.kind, error: errorOf(outcome).message };
+  const { refusal, revision, body } = decodeResult(outcome.result);
+  if (refusal === null) return { outcome: 'done', revision, body };
+  return { outcome: 'refused', error: apiError(refusal).message };
+}
+
+/** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */
+function errorOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): GrpcError {
+  switch (outcome.reason) {
+    case 'overloaded':
+      return apiError('tooManyRequests');
+    case 'stopped':
+      return apiError('stopped');
+    case 'noLeader':
+      return apiError('noLeader');
+    default:
+      // Here, etcd answers DEADLINE_EXCEEDED for a write. Its own client library then sends it again.
+      return apiError('timedOut');
+  }
+}

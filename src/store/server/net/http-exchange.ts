@@ -1,0 +1,184 @@
+/** A request over HTTP and its answer, the same for HTTP/1.1 and HTTP/2. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import type { Headers } from '../../../rpc/http2/header-table.ts';
+import { errors } from '../../../rpc/http2/protocol.ts';
+import { headerOf } from '../../../rpc/http2/requests.ts';
+import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
+import { addressOf } from './address.ts';
+
+/** The headers of an answer. */
+export type Fields = { readonly [name: string]: string };
+
+export interface HttpExchange {
+  readonly verb: string;
+  /** Path and query. */
+  readonly target: string;
+  /** The client's host and port. */
+  readonly address?: string | undefined;
+  readonly isEncrypted: boolean;
+  /** A header of the request, by its name in lower case. */
+  header(name: string): string | undefined;
+  /** The parts of the request's body. */
+  readonly body: AsyncIterable<Uint8Array>;
+  /** Only a request for a WebSocket has this. It accepts the request. */
+  upgrade?(): void;
+  begin(status: number, fields: Fields): void;
+  /** Writes one chunk or message, or a part of an announced one. */
+  write(text: string): void;
+  /**
+   * Says that the next writes, of this many bytes, are one message. Null: all further writes are. HTTP/2 lacks this,
+   * because its clients do not see frames.
+   */
+  announce?(bytes: number | null): void;
+  /** What follows each message of a stream. */
+  readonly lineEnd: string;
+  end(): void;
+  /** Ends an answer so that the client sees that it is not complete. `onClose` follows. */
+  abort(): void;
+  /** How many bytes the client has not taken yet. */
+  readonly waitingBytes: number;
+  /** Called when the client is gone before the answer has ended. */
+  onClose: (() => void) | null;
+}
+
+/** A whole answer. */
+export interface Answer {
+  readonly status: number;
+  readonly fields: Fields;
+  readonly body: string;
+}
+
+export const textAnswer = (status: number, body: string, type = 'text/plain'): Answer => ({
+  status,
+  fields: { 'Content-Type': `${type}; charset=utf-8`, 'X-Content-Type-Options': 'nosniff' },
+  body,
+});
+
+/** @param more further headers */
+export function send(
+  exchange: HttpExchange,
+  { status, fields, body }: Answer,
+  more?: Fields,
+): void {
+  exchange.begin(status, { 'Content-Length': `${Buffer.byteLength(body)}`, ...fields, ...more });
+  if (exchange.verb !== 'HEAD') exchange.write(body);
+  exchange.end();
+}
+
+export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
+  const { socket } = request;
+  /** What is missing of the announced chunk, in bytes. Node.js can only write whole chunks. */
+  let leftBytes = 0;
+  const exchange: HttpExchange = {
+    verb: request.method ?? 'GET',
+    target: request.url ?? '/',
+    address: addressOf(socket),
+    isEncrypted: socket instanceof TLSSocket,
+    header: (name) => request.headers[name]?.toString(),
+    body: request,
+    begin: (status, fields) => void response.writeHead(status, fields),
+    write(text) {
+      if (leftBytes === 0) return void response.write(text);
+      leftBytes -= Buffer.byteLength(text);
+      socket.write(leftBytes === 0 ? `${text}\r\n` : text);
+    },
+    announce(bytes) {
+      if (bytes === null || !response.chunkedEncoding) return;
+      response.flushHeaders();
+      socket.write(`${bytes.toString(16)}\r\n`);
+      leftBytes = bytes;
+    },
+    lineEnd: '\n',
+    end: () => void response.end(),
+    abort: () => void response.destroy(),
+    get waitingBytes() {
+      return response.writableLength;
+    },
+    onClose: null,
+  };
+  response.on('close', () => {
+    if (!response.writableFinished) exchange.onClose?.();
+  });
+  return exchange;
+}
+
+export function http2Exchange(
+  stream: Stream,
+  headers: Headers,
+  address?: string,
+  isEncrypted = false,
+): { readonly exchange: HttpExchange; readonly receiver: StreamReceiver } {
+  const body = new Body();
+  const exchange: HttpExchange = {
+    verb: headerOf(headers, ':method') ?? 'GET',
+    target: headerOf(headers, ':path') ?? '/',
+    address,
+    isEncrypted,
+    header: (name) =>
+      (name === 'host' ? headerOf(headers, ':authority') : undefined) ?? headerOf(headers, name),
+    body,
+    begin(status, fields) {
+      const list = Object.entries(fields).flatMap(([name, value]) => [name.toLowerCase(), value]);
+      stream.sendHeaders([':status', String(status), ...list]);
+    },
+    write: (text) => stream.sendData(Buffer.from(text)),
+    lineEnd: '\n',
+    end: () => stream.end(),
+    abort() {
+      stream.reset();
+      receiver.onReset(errors.cancel);
+    },
+    get waitingBytes() {
+      return stream.waitingBytes;
+    },
+    onClose: null,
+  };
+  const receiver: StreamReceiver = {
+    // The bytes belong to the connection.
+    onData: (bytes, from, to) => body.add(Buffer.from(bytes.subarray(from, to))),
+    onEnd: () => body.end(),
+    onReset() {
+      body.end();
+      exchange.onClose?.();
+    },
+  };
+  return { exchange, receiver };
+}
+
+/** Parts that arrive one by one. Parts without a reader are dropped. */
+class Body implements AsyncIterable<Uint8Array> {
+  #parts: Uint8Array[] = [];
+  #isRead = false;
+  #hasEnded = false;
+  #wake: () => void = () => {};
+
+  add(part: Uint8Array): void {
+    if (this.#isRead) this.#parts.push(part);
+    this.#wake();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    this.#isRead = true;
+    try {
+      for (;;) {
+        const part = this.#parts.shift();
+        if (part !== undefined) yield part;
+        else if (this.#hasEnded) return;
+        else
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve;
+          });
+      }
+    } finally {
+      this.#isRead = false;
+      this.#parts = [];
+    }
+  }
+}

@@ -1,0 +1,115 @@
+/** HTTP/1.1 on connections that a listener has accepted. */
+
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { callBytes } from '../../../rpc/shares.ts';
+import type { Client } from './client.ts';
+import { type HttpExchange, http1Exchange } from './http-exchange.ts';
+import { isWebSocket, WebSocketExchange } from './websocket.ts';
+
+export interface Http1Events {
+  readonly onRequest: (exchange: HttpExchange, client: Client) => void;
+  /** A request has arrived on a connection. */
+  readonly onBusy: (socket: Socket) => void;
+  /** All requests of a connection are answered. */
+  readonly onIdle: (socket: Socket) => void;
+}
+
+/** The most requests that a connection may send ahead of its answers. */
+const maxOpenRequests = 100;
+
+interface Connection {
+  readonly socket: Socket;
+  readonly client: Client;
+  openRequests: number;
+  /** The answer to the newest request. */
+  last?: ServerResponse;
+}
+
+export class Http1Server {
+  readonly #events: Http1Events;
+  readonly #connections = new WeakMap<Socket, Connection>();
+  /** As in etcd, idle connections stay open: a client would lose the request that it sends as one closes. */
+  readonly #http = createServer({ maxHeaderSize: 64 * 1024, keepAliveTimeout: 0 });
+
+  constructor(events: Http1Events) {
+    this.#events = events;
+    this.#http.on('request', (request, response) => this.#onRequest(request, response));
+    this.#http.on('upgrade', (request, _, rest) => this.#onUpgrade(request, rest));
+  }
+
+  /** @param first the bytes that were read from the socket already */
+  serve(socket: Socket, client: Client, first: Buffer): void {
+    this.#connections.set(socket, { socket, client, openRequests: 0 });
+    socket.pause();
+    this.#http.emit('connection', socket);
+    socket.unshift(first);
+    socket.resume();
+  }
+
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const connection = this.#connections.get(request.socket);
+    if (connection === undefined || ++connection.openRequests > maxOpenRequests) {
+      return void request.socket.destroy();
+    }
+    this.#events.onBusy(connection.socket);
+    connection.last = response;
+    const answer = (): void => this.#answer(connection, request, response);
+    // It waits for the earlier answers, because Node.js would keep its whole answer in memory until then.
+    if (response.socket === null) response.once('socket', () => setImmediate(answer));
+    else answer();
+  }
+
+  #answer(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
+    const { socket, client } = connection;
+    if (socket.destroyed) return;
+    const bytes = bytesOf(request);
+    client.calls.add(bytes);
+    response.on('close', () => {
+      client.calls.giveBack(bytes);
+      if (--connection.openRequests === 0 && !socket.destroyed) this.#events.onIdle(socket);
+    });
+    this.#events.onRequest(http1Exchange(request, response), client);
+  }
+
+  /** Node.js has let go of the socket. */
+  #onUpgrade(request: IncomingMessage, rest: Buffer): void {
+    const connection = this.#connections.get(request.socket);
+    if (connection === undefined) return void request.socket.destroy();
+    const { socket, client, last } = connection;
+    if (connection.openRequests > 0) {
+      // Its answer would get between those to earlier requests.
+      if (connection.openRequests > 1 || !last?.writableEnded) return void socket.destroy();
+      // With TLS, the client may have the last answer before Node.js says that it is sent.
+      return void last.once('close', () => socket.destroyed || this.#onUpgrade(request, rest));
+    }
+    // Java's client, for one, offers HTTP/2 in this way, and expects an ordinary answer otherwise.
+    if (!isWebSocket(request)) {
+      const again = Buffer.concat([withoutUpgrade(request), rest]);
+      socket.pause();
+      return void setImmediate(() => socket.destroyed || this.serve(socket, client, again));
+    }
+    this.#events.onBusy(socket);
+    socket.unshift(rest);
+    let bytes = bytesOf(request);
+    client.calls.add(bytes);
+    const giveBack = (): void => {
+      client.calls.giveBack(bytes);
+      bytes = 0;
+    };
+    socket.once('finish', giveBack).once('close', giveBack);
+    this.#events.onRequest(new WebSocketExchange(request, socket), client);
+  }
+}
+
+const bytesOf = ({ rawHeaders }: IncomingMessage): number =>
+  rawHeaders.reduce((sum, { length }) => sum + length, callBytes);
+
+function withoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
+  let head = `${method} ${url} HTTP/${httpVersion}\r\n`;
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at];
+    if (name?.toLowerCase() !== 'upgrade') head += `${name}: ${rawHeaders[at + 1]}\r\n`;
+  }
+  return Buffer.from(`${head}\r\n`, 'latin1');
+}

@@ -1,0 +1,169 @@
+/**
+ * A request for a WebSocket (RFC 6455), as etcd's proxy takes it: the client's messages are the body, and each line of the
+ * answer is a message. Until it is upgraded, it can be refused like any other request.
+ */
+
+import { createHash } from 'node:crypto';
+import { type IncomingMessage, STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { addressOf } from './address.ts';
+import type { Fields, HttpExchange } from './http-exchange.ts';
+import { FrameReader, frameHead, opcodes } from './websocket-frames.ts';
+
+/** Whether a request is the handshake of a WebSocket. */
+export const isWebSocket = ({ method, headers }: IncomingMessage): boolean =>
+  method === 'GET' &&
+  headers.upgrade?.toLowerCase() === 'websocket' &&
+  headers['sec-websocket-version'] === '13' &&
+  headers['sec-websocket-key'] !== undefined;
+
+const closeCodes = { normal: 1000, protocolError: 1002 } as const;
+
+/** A ping gets no pong while this many bytes wait for the client. */
+const maxWaitingBytes = 4 * 1024 * 1024;
+
+export class WebSocketExchange implements HttpExchange {
+  readonly #request: IncomingMessage;
+  readonly #socket: Socket;
+  readonly verb = 'GET';
+  readonly target: string;
+  readonly address: string | undefined;
+  readonly isEncrypted: boolean;
+  readonly lineEnd = '';
+  readonly body: AsyncIterable<Uint8Array> = this.#read();
+  onClose: (() => void) | null = null;
+  #isUpgraded = false;
+  #hasEnded = false;
+  /** What is missing of the frame that is being written, in bytes. */
+  #leftBytes = 0;
+  /** Whether each write is a fragment of one last message. */
+  #isInFragments = false;
+  /** The payload of the last ping that has no answer yet. */
+  #ping: Buffer | null = null;
+
+  constructor(request: IncomingMessage, socket: Socket) {
+    this.#request = request;
+    this.#socket = socket;
+    this.target = request.url ?? '/';
+    this.address = addressOf(socket);
+    this.isEncrypted = socket instanceof TLSSocket;
+    socket.on('close', () => this.#lose());
+  }
+
+  get waitingBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  /** Browsers cannot add headers, so a token also comes as a cookie or as a protocol. */
+  header(name: string): string | undefined {
+    const { headers } = this.#request;
+    if (name !== 'authorization') return headers[name]?.toString();
+    const [, cookie] = /(?:^|;) *token="?([^";]*)/.exec(headers.cookie ?? '') ?? [];
+    const [, protocol] = /Bearer, *(.*)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
+    return cookie ?? protocol ?? headers.authorization;
+  }
+
+  upgrade(): void {
+    const key = `${this.header('sec-websocket-key')}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
+    const hasToken = this.header('sec-websocket-protocol')?.startsWith('Bearer');
+    this.#writeHead(101, {
+      Upgrade: 'websocket',
+      Connection: 'Upgrade',
+      'Sec-WebSocket-Accept': createHash('sha1').update(key).digest('base64'),
+      ...(hasToken && { 'Sec-WebSocket-Protocol': 'Bearer' }),
+    });
+    this.#isUpgraded = true;
+  }
+
+  begin(status: number, fields: Fields): void {
+    if (!this.#isUpgraded) this.#writeHead(status, { Connection: 'close', ...fields });
+  }
+
+  #writeHead(status: number, fields: Fields): void {
+    const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}\r\n`);
+    this.#send(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
+  }
+
+  announce(bytes: number | null): void {
+    this.#send(frameHead(opcodes.text, bytes ?? 0, bytes !== null));
+    this.#leftBytes = bytes ?? 0;
+    this.#isInFragments = bytes === null;
+  }
+
+  write(text: string): void {
+    if (!this.#isUpgraded) return this.#send(text);
+    const bytes = Buffer.byteLength(text);
+    if (this.#leftBytes > 0) {
+      this.#leftBytes -= bytes;
+      this.#send(text);
+      this.#answerPing();
+    } else if (this.#isInFragments) this.#send(frameHead(opcodes.more, bytes, false), text);
+    else this.#send(frameHead(opcodes.text, bytes), text);
+  }
+
+  end(): void {
+    if (this.#isInFragments) this.#send(frameHead(opcodes.more, 0));
+    this.#close(closeCodes.normal);
+  }
+
+  abort(): void {
+    this.#socket.destroy();
+  }
+
+  #send(...parts: readonly (string | Buffer)[]): void {
+    const socket = this.#socket;
+    if (!socket.writable) return;
+    socket.cork();
+    for (const part of parts) socket.write(part);
+    socket.uncork();
+  }
+
+  #close(code: number): void {
+    if (this.#isUpgraded && this.#leftBytes === 0) {
+      this.#send(frameHead(opcodes.close, 2), Buffer.of(code >> 8, code & 0xff));
+    }
+    this.#hasEnded = true;
+    this.#socket.end();
+    // Otherwise the client's end would not be read.
+    if (!this.#isUpgraded) this.#socket.resume();
+  }
+
+  /** The client is gone, or takes no more messages. */
+  #lose(code: number = closeCodes.normal): void {
+    if (this.#hasEnded) return;
+    this.#close(code);
+    this.onClose?.();
+  }
+
+  /** A pong cannot interrupt a frame. */
+  #answerPing(): void {
+    if (this.#ping === null || this.#leftBytes > 0 || this.waitingBytes > maxWaitingBytes) return;
+    this.#send(Buffer.concat([frameHead(opcodes.pong, this.#ping.length), this.#ping]));
+    this.#ping = null;
+  }
+
+  async *#read(): AsyncIterable<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    let isClosed = false;
+    const frames = new FrameReader({
+      onData: (part) => void (isClosed || parts.push(part)),
+      onControl: (opcode, payload) => {
+        if (opcode === opcodes.ping) this.#ping = payload;
+        isClosed ||= opcode === opcodes.close;
+      },
+    });
+    try {
+      for await (const chunk of this.#socket) {
+        if (this.#hasEnded) continue;
+        const isValid = frames.push(chunk);
+        this.#answerPing();
+        yield Buffer.concat(parts.splice(0));
+        if (!isValid) this.#lose(closeCodes.protocolError);
+        else if (isClosed) this.#lose();
+      }
+    } finally {
+      this.#lose();
+    }
+  }
+}

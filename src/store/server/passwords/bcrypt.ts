@@ -1,0 +1,69 @@
+/**
+ * Hashes of passwords by bcrypt, which etcd uses. (Provos and Mazières, "A Future-Adaptable
+ * Password Scheme", 1999)
+ */
+
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { realLoop } from '../../../replica/event-loop.ts';
+import { pauses } from '../pauses.ts';
+import { Blowfish } from './blowfish.ts';
+
+/** The version, the binary logarithm of the number of rounds, the salt and the hash. */
+const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
+
+/** A check with more rounds would take minutes. */
+export const mostCost = 16;
+
+export function isBcrypt(hash: string): boolean {
+  const cost = Number(pattern.exec(hash)?.[1]);
+  return cost >= 4 && cost <= mostCost;
+}
+
+/** Takes some 100 ms with etcd's hashes, in small steps. */
+export async function isBcryptPassword(password: string, hash: string): Promise<boolean> {
+  const [, cost = '', saltText = '', expected = ''] = pattern.exec(hash) ?? [];
+  const derived = await derive(password, decode(saltText).subarray(0, 16), Number(cost));
+  return timingSafeEqual(derived, decode(expected).subarray(0, 23));
+}
+
+/** @param cost from 10 on */
+export async function bcryptHash(password: string, cost: number): Promise<string> {
+  const salt = randomBytes(16);
+  return `$2a$${cost}$${encode(salt)}${encode(await derive(password, salt, cost))}`;
+}
+
+async function derive(password: string, salt: Buffer, cost: number): Promise<Buffer> {
+  const saltWords = [0, 4, 8, 12].map((at) => salt.readInt32BE(at));
+  const key = Buffer.from(`${password}\0`);
+  const cipher = new Blowfish();
+  cipher.mix(key, saltWords);
+  const pause = pauses(realLoop);
+  for (let round = 0; round < 2 ** cost; round++) {
+    cipher.mix(key);
+    cipher.mix(salt);
+    const waiting = pause();
+    if (waiting !== null) await waiting;
+  }
+  const text = Buffer.from('OrpheanBeholderScryDoubt');
+  for (let at = 0; at < text.length; at += 8) {
+    cipher.left = text.readInt32BE(at);
+    cipher.right = text.readInt32BE(at + 4);
+    for (let times = 0; times < 64; times++) cipher.encrypt();
+    text.writeInt32BE(cipher.left, at);
+    text.writeInt32BE(cipher.right, at + 4);
+  }
+  return text.subarray(0, 23);
+}
+
+const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
+
+/** Its base64 has another order of digits. */
+function decode(text: string): Buffer {
+  const usual = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
+  return Buffer.from(usual, 'base64');
+}
+
+function encode(bytes: Buffer): string {
+  const usual = bytes.toString('base64url');
+  return usual.replace(/./g, (digit) => `./${digits}`[`${digits}-_`.indexOf(digit)] ?? '');
+}

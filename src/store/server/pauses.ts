@@ -1,0 +1,81 @@
+/** Long work is done in steps, so that heartbeats and other clients need not wait. */
+
+import type { EventLoop } from '../../replica/event-loop.ts';
+import type { Clock } from '../../replica/index.ts';
+import type { UnaryCall } from '../../rpc/grpc/server.ts';
+
+/** How work shares the event loop, in milliseconds. */
+export interface Pace {
+  /** How long a step may take. */
+  readonly workMs: number;
+  /** The minimum pause after a step. 0 means one turn of the event loop. */
+  readonly restMs: number;
+}
+
+/** How often to check whether a slow client has read what is queued for it. */
+const slowReaderMs = 5;
+
+/** When to check again on a client that has not read for this long. Both in milliseconds. */
+export const nextCheckMs = (waitedMs: number): number => Math.min(100, slowReaderMs + waitedMs / 4);
+
+const answering: Pace = { workMs: 5, restMs: 0 };
+
+/**
+ * Returns a function to call between two steps. It yields to the event loop when the step's time is used up, and
+ * otherwise returns null.
+ */
+export function pauses(
+  loop: EventLoop,
+  pace: () => Pace = () => answering,
+): () => Promise<void> | null {
+  let startMs = loop.now();
+  return () => {
+    const { workMs, restMs } = pace();
+    if (loop.now() - startMs < workMs) return null;
+    return new Promise((resolve) => {
+      const goOn = (): void => {
+        startMs = loop.now();
+        resolve();
+      };
+      if (restMs === 0) loop.nextTurn(goOn);
+      else loop.after(restMs, goOn);
+    });
+  };
+}
+
+/** The work for clients that waits for its next step. */
+const waitingIn = new WeakMap<EventLoop, (() => void)[]>();
+
+function resumeInTurns(loop: EventLoop, waiting: (() => void)[]): void {
+  loop.nextTurn(() => {
+    waiting.shift()?.();
+    if (waiting.length > 0) resumeInTurns(loop, waiting);
+  });
+}
+
+/**
+ * Like `pauses`, for work of which clients can begin any amount. Each turn of the event loop resumes only one such
+ * work, so that Raft waits for one step, and not for one of each.
+ */
+export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
+  let startMs = loop.now();
+  return () => {
+    if (loop.now() - startMs < answering.workMs) return null;
+    return new Promise((resolve) => {
+      const goOn = (): void => {
+        startMs = loop.now();
+        resolve();
+      };
+      const waiting = waitingIn.get(loop) ?? [];
+      waitingIn.set(loop, waiting);
+      if (waiting.push(goOn) === 1) resumeInTurns(loop, waiting);
+    });
+  };
+}
+
+export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
+  new Promise((resolve) => void clock.after(ms, resolve));
+
+/** Whether much is queued for a client that is still there. */
+export const isUnread = ({ waitingBytes, isOver }: UnaryCall, unreadBytes: number): boolean =>
+  waitingBytes > unreadBytes && !isOver;

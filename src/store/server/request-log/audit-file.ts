@@ -1,0 +1,44 @@
+/** The file of the audit log. */
+
+import { messageOf } from '../../../common/message-of.ts';
+import {
+  LineFile,
+  type LineFileOptions,
+  maxWaitingBytes,
+  type OpenFile,
+  openFile,
+} from '../log/line-file.ts';
+import type { Problem, Problems } from '../log/problems.ts';
+
+export interface AuditFileOptions extends Pick<LineFileOptions, 'file' | 'clock'> {
+  readonly problems: Pick<Problems, 'set'>;
+}
+
+/** @throws Error that names the flag, when the file cannot be opened */
+export function openAuditFile(path: string): Promise<OpenFile> {
+  return openFile(path, 0o600).catch((error: unknown) => {
+    const remedy =
+      'name a file that this user may write, in a directory that exists, or a pipe that has a reader';
+    throw new Error(`--audit-log cannot be opened (${messageOf(error)}): ${remedy}`);
+  });
+}
+
+export class AuditFile extends LineFile {
+  constructor({ file, clock, problems }: AuditFileOptions) {
+    const report = (cause: string | null): void =>
+      problems.set('audit-log', cause === null ? null : problemOf(cause, file.path));
+    super({ file, clock, report });
+  }
+}
+
+function problemOf(cause: string, file: string): Problem {
+  const remedy = /^(ENOSPC|EDQUOT|EFBIG)/.test(cause)
+    ? 'make room on its disk, or rotate it'
+    : 'check its directory, its permissions and its disk, or the program that reads it';
+  return {
+    what: 'the audit log cannot be written',
+    cause,
+    remedy: `${remedy}. The member serves on, and keeps ${maxWaitingBytes >> 20} MiB of lines until then`,
+    details: { file },
+  };
+}

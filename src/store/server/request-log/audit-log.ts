@@ -1,0 +1,270 @@
+/**
+ * The audit log: a JSON line for each change.
+ *
+ * The member that gives a command writes its line, when it learns the outcome. Only that member knows the client's
+ * address. Applying the log writes nothing by itself, so a restart repeats no line.
+ */
+
+import { escapeControls } from '../../../common/escape-controls.ts';
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
+import { apiError } from '../../api/errors.ts';
+import { leaseRequest } from '../../api/lease.ts';
+import type { Lease } from '../../mvcc/leases.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
+import { type CommandKind, commandKinds } from '../machine/commands.ts';
+import { leaseExpiry } from '../machine/lease-expiry.ts';
+import {
+  type Answering,
+  type CommandEnd,
+  type Member,
+  requestTimeoutMs,
+} from '../member/member.ts';
+import { AuditFile, type AuditFileOptions } from './audit-file.ts';
+import { hexOf, type KeyChange, type KeyList, keyList } from './audit-keys.ts';
+import {
+  commandSubject,
+  ownOperations,
+  requestSubjects,
+  type Subject,
+  withoutCommand,
+} from './audit-subjects.ts';
+import { type Watcher, watchCalls } from './watch-calls.ts';
+
+export interface AuditLogOptions extends AuditFileOptions {
+  readonly member: Member;
+  readonly flags: { readonly name: string; readonly quotaBytes: number };
+  readonly problems: Pick<Problems, 'set' | 'note'>;
+  readonly log: Log;
+}
+
+/** Who asks for what. */
+interface Origin {
+  readonly operation: string;
+  /** Null: the member acts on its own. */
+  readonly call: Pick<UnaryCall, 'identity' | 'address'> | null;
+}
+
+interface OpenRequest extends Origin {
+  readonly subject: Subject;
+  /** How many of its commands have a line, or may get one. */
+  commands: number;
+}
+
+interface Ending {
+  readonly outcome: 'done' | 'refused' | 'unknown';
+  readonly revision?: number;
+  readonly error?: string;
+}
+
+/** A revocation that waits for its answer, with the keys that its lease had, by the revision of its end. */
+type Revocation = Map<number, KeyList>;
+
+/** How many bytes of keys a line lists. A refused request needs no user, so its line is short. */
+const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
+
+/** The most lines of refused requests between two looks. Others are counted. */
+const maxRefusals = 100;
+
+/** How often lines that were left out are summed up, in milliseconds. */
+const lookMs = 1000;
+
+/** An expiry may be applied after its member has led again. It is known for this many of the member's terms. */
+const maxOwnTerms = 16;
+
+const ownOrigin = (operation: string): Origin => ({ operation, call: null });
+
+export class AuditLog {
+  readonly #options: AuditLogOptions;
+  readonly #file: AuditFile;
+  readonly #requests = new WeakMap<object, OpenRequest>();
+  readonly #revocations = new Map<bigint, Set<Revocation>>();
+  /** The latest terms in which this process has let leases expire. */
+  #ownTerms: readonly number[] = [];
+  /** Null until the member has caught up. */
+  #hasSpace: boolean | null = null;
+  #refusals = 0;
+  #lostLines = 0;
+  #time = { ms: 0, text: '' };
+
+  constructor(options: AuditLogOptions) {
+    const { member, clock } = options;
+    this.#options = options;
+    this.#file = new AuditFile(options);
+    clock.every(lookMs, () => this.#look());
+    member.onCommand = (kind, request, call) => this.#onCommand(kind, request, call);
+    member.machine.onLeaseEnding = (...ending) => this.#onLeaseEnding(...ending);
+  }
+
+  /** The same methods, whose changes get lines. */
+  watch(methods: ReadonlyMap<string, Method>): ReadonlyMap<string, Method> {
+    return watchCalls(methods, (name) => this.#watcherOf(name));
+  }
+
+  /** Writes the last lines. Never rejects. */
+  async close(): Promise<void> {
+    this.#look();
+    await this.#file.close();
+    const lines = this.#lostLines + this.#file.waitingLines;
+    if (lines > 0) this.#options.log('error', 'the audit log lacks its last lines', { lines });
+  }
+
+  #watcherOf(operation: string): Watcher | null {
+    const subjectOf = requestSubjects[operation];
+    if (subjectOf === undefined) return null;
+    const hasCommand = !withoutCommand.includes(operation);
+    return (bytes, call) => {
+      let subject: Subject | null = {};
+      try {
+        subject = subjectOf(bytes, null);
+      } catch {
+        // The method refuses a malformed request, or has read less of it.
+      }
+      if (subject === null) return null;
+      const request = { operation, call, subject, commands: 0 };
+      this.#requests.set(call, request);
+      return (error) => {
+        if (request.commands > 0) return;
+        // A command may still follow after the client has gone, and then gets its own line.
+        if (hasCommand && (error === null || error === cancellation)) return;
+        const isUnknown =
+          !hasCommand &&
+          (error === cancellation || error?.message === apiError('timedOut').message);
+        const outcome = error === null ? 'done' : isUnknown ? 'unknown' : 'refused';
+        this.#write(request, { outcome, ...(error && { error: error.message }) }, request.subject);
+      };
+    };
+  }
+
+  #onCommand(
+    kind: CommandKind,
+    bytes: Uint8Array,
+    call: Answering,
+  ): ((end: CommandEnd) => void) | null {
+    if (kind === commandKinds.leaseExpire) this.#noteOwnTerm(leaseExpiry.decode(bytes).term);
+    const own = ownOperations.get(kind);
+    const request =
+      own === undefined
+        ? this.#requests.get(call.client ?? call)
+        : { subject: {}, commands: 0, ...ownOrigin(own) };
+    if (request === undefined) return null;
+    request.commands++;
+    if (kind === commandKinds.leaseRevoke)
+      return this.#onRevocation(request, leaseRequest.decode(bytes).ID);
+    const { member } = this.#options;
+    return (end) => {
+      const answer = end.outcome === 'done' ? end.body : null;
+      const idOf = (node: string): bigint => member.idOfMember(node);
+      const subject = commandSubject({ kind, request: bytes }, request.subject, answer, idOf);
+      if (subject === null) request.commands--;
+      else if (own === undefined || end.outcome !== 'refused') this.#write(request, end, subject);
+      this.#checkSpace();
+    };
+  }
+
+  /** The answer to a revocation does not name the keys, so they are taken from this member's copy. */
+  #onRevocation(request: OpenRequest, id: bigint): (end: CommandEnd) => void {
+    const revocation: Revocation = new Map();
+    const all = this.#revocations.get(id) ?? new Set();
+    this.#revocations.set(id, all.add(revocation));
+    return (end) => {
+      const write = (): void => {
+        all.delete(revocation);
+        if (all.size === 0) this.#revocations.delete(id);
+        const keys = end.outcome === 'done' ? revocation.get(end.revision) : undefined;
+        this.#write(request, end, { lease: hexOf(id), ...keys });
+      };
+      // A follower may get the leader's answer before it has applied the command.
+      if (end.outcome !== 'done' || revocation.has(end.revision)) write();
+      else this.#options.member.queryOwn(write, requestTimeoutMs);
+    };
+  }
+
+  #noteOwnTerm(term: number): void {
+    if (this.#ownTerms.includes(term)) return;
+    this.#ownTerms = [...this.#ownTerms, term].slice(-maxOwnTerms);
+  }
+
+  #onLeaseEnding({ id, keys }: Lease, revision: number, term: number | null): void {
+    const deletions = function* (): Iterable<KeyChange> {
+      for (const key of keys) yield { action: 'delete', key };
+    };
+    const list = (): KeyList => keyList(deletions(), keys.size, keyBytes.done);
+    if (term === null) {
+      const waiting = this.#revocations.get(id);
+      if (waiting === undefined) return;
+      const listed = list();
+      for (const revocation of waiting) revocation.set(revision, listed);
+    } else if (this.#ownTerms.includes(term)) {
+      const subject = { lease: hexOf(id), ...list() };
+      this.#write(ownOrigin('LeaseExpire'), { outcome: 'done', revision }, subject);
+    }
+  }
+
+  /** The alarm NOSPACE has no command: each member compares the state with its quota. */
+  #checkSpace(): void {
+    const { member, flags } = this.#options;
+    const had = this.#hasSpace;
+    const has = member.machine.keyspace.databaseBytes <= flags.quotaBytes;
+    if (has === had || !member.hasCaughtUp) return;
+    this.#hasSpace = has;
+    if (had === null) return;
+    const ending = { outcome: 'done', revision: member.machine.keyspace.revision } as const;
+    const subject = { alarm: 'NOSPACE', targetMember: hexOf(member.id) };
+    this.#write(ownOrigin(has ? 'AlarmClear' : 'AlarmRaise'), ending, subject);
+  }
+
+  #look(): void {
+    this.#checkSpace();
+    const count = this.#refusals - maxRefusals;
+    this.#refusals = 0;
+    if (count > 0) this.#add(ownOrigin('RefusalsLeftOut'), { count });
+    if (this.#lostLines === 0) return;
+    if (this.#file.isFull) this.#noteLoss();
+    else this.#markGap();
+  }
+
+  #noteLoss(): void {
+    this.#options.problems.note('audit-log-gap', {
+      what: 'the audit log loses lines',
+      cause: 'its file has failed, or takes lines more slowly than they come',
+      remedy: 'put it on a disk that is quick and has room. Lines with LinesLost mark the gaps',
+    });
+  }
+
+  #markGap(): void {
+    this.#noteLoss();
+    const count = this.#lostLines;
+    this.#lostLines = 0;
+    this.#add(ownOrigin('LinesLost'), { count });
+  }
+
+  #write(origin: Origin, ending: Ending, { changes, ...fields }: Subject): void {
+    const { outcome, error, revision = null } = ending;
+    if (outcome === 'refused' && ++this.#refusals > maxRefusals) return;
+    const keys = changes && keyList(changes, changes.length, keyBytes[outcome]);
+    this.#add(origin, { outcome, error, revision, ...fields, ...keys });
+  }
+
+  #add({ operation, call }: Origin, fields: object): void {
+    if (this.#file.isFull) return void this.#lostLines++;
+    if (this.#lostLines > 0) this.#markGap();
+    const line = {
+      time: this.#now(),
+      member: this.#options.flags.name,
+      user: call?.identity?.user ?? null,
+      address: call?.address ?? null,
+      operation,
+      ...fields,
+    };
+    this.#file.add(escapeControls(JSON.stringify(line)));
+  }
+
+  /** Formatting a time costs as much as the rest of a line, and many lines share one. */
+  #now(): string {
+    const ms = timeOfDayMs();
+    if (ms !== this.#time.ms) this.#time = { ms, text: new Date(ms).toISOString() };
+    return this.#time.text;
+  }
+}

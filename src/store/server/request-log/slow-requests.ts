@@ -1,0 +1,132 @@
+/** Logs requests that took long, with their likely cause. */
+
+import { latin1 } from '../../../common/latin1.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Method } from '../../../rpc/grpc/server.ts';
+import type { Problems } from '../log/problems.ts';
+import type { Member } from '../member/member.ts';
+import { firstKeys } from './first-keys.ts';
+import { type Watcher, watchCalls } from './watch-calls.ts';
+
+export interface SlowRequestsOptions {
+  readonly member: Pick<Member, 'raftTerm'> & {
+    readonly replica: Pick<Member['replica'], 'leader' | 'openRequests'>;
+  };
+  readonly problems: Pick<Problems, 'note'>;
+  readonly clock: Pick<Clock, 'now'>;
+  /** A request that takes longer is slow. In milliseconds. */
+  readonly slowMs: number;
+}
+
+/** These wait by design: for other clients, or for other members to do their part. */
+const waiting = [
+  'Lock',
+  'Campaign',
+  'MemberRemove',
+  'MemberPromote',
+  'MoveLeader',
+  'Drain',
+  'Doctor',
+];
+
+/** So many bytes of each request are kept until its end, to find its keys in them. */
+const keptBytes = 512;
+
+/** Under overload all requests are slow, so only one of a method is looked at in this time. In milliseconds. */
+const sampleMs = 1000;
+
+/** A request or an answer of this size explains a delay, in bytes. */
+const largeBytes = 512 * 1024;
+
+/** This many open requests explain a delay. */
+const manyRequests = 500;
+
+const causes = {
+  leader: {
+    cause: 'the cluster had no leader, or its leader changed',
+    remedy: 'if this lasts or repeats, run `raftwright ctl doctor`',
+  },
+  answer: {
+    cause: 'its answer is large',
+    remedy: 'let the client read in pages with a limit, or ask only for keys or their count',
+  },
+  request: {
+    cause: 'the request is large',
+    remedy: 'let the client write smaller values, or fewer at once',
+  },
+  password: {
+    cause: 'passwords are hashed one after the other, and each takes some 50 ms',
+    remedy: 'let clients keep their connection and token, and not log in for each request',
+  },
+  everything: {
+    cause: 'it works through the whole history',
+    remedy: 'compact the history more often, for example by --auto-compaction-retention',
+  },
+  load: {
+    cause: 'many requests wait at this member',
+    remedy: 'spread the clients over all members, or let them send fewer requests at once',
+  },
+  range: {
+    cause: 'its range may have many keys. If not, a disk, the network or the processor was slow',
+    remedy:
+      'let the client use smaller ranges. If they are small, check the disks and the load of the members',
+  },
+  machine: {
+    cause: 'it waited for a disk, the network, the processor, or a long request before it',
+    remedy:
+      'check the disks and the load of the members. If such times are normal here, raise --warning-unary-request-duration',
+  },
+} as const;
+
+/** The same methods. A quick call only pays for a copy of the start of its request. */
+export function withSlowRequests(
+  methods: ReadonlyMap<string, Method>,
+  options: SlowRequestsOptions,
+): ReadonlyMap<string, Method> {
+  return watchCalls(methods, (name) => (waiting.includes(name) ? null : watcherOf(name, options)));
+}
+
+function watcherOf(
+  method: string,
+  { member, problems, clock, slowMs }: SlowRequestsOptions,
+): Watcher {
+  const findKeys = firstKeys[method];
+  let sampledMs = Number.NEGATIVE_INFINITY;
+  return (request, call) => {
+    const requestBytes = request.length;
+    const start = findKeys ? latin1(request, 0, Math.min(requestBytes, keptBytes)) : '';
+    const term = member.raftTerm;
+    return (error, durationMs, answerBytes) => {
+      if (durationMs <= slowMs || clock.now() - sampledMs < sampleMs) return;
+      sampledMs = clock.now();
+      const keys = findKeys?.(Buffer.from(start, 'latin1')) ?? {};
+      const causeOf = (): keyof typeof causes => {
+        if (member.replica.leader === null || member.raftTerm !== term) return 'leader';
+        if (answerBytes >= largeBytes) return 'answer';
+        if (requestBytes >= largeBytes) return 'request';
+        if (['Authenticate', 'UserAdd', 'UserChangePassword'].includes(method)) return 'password';
+        if (['Hash', 'HashKV', 'Compact'].includes(method)) return 'everything';
+        if (member.replica.openRequests >= manyRequests) return 'load';
+        return 'rangeEnd' in keys || 'rangeEndBase64' in keys ? 'range' : 'machine';
+      };
+      const cause = causeOf();
+      // An election delays all methods at once, and gets one line.
+      problems.note(cause === 'leader' ? 'slow-request' : `slow-request:${method} ${cause}`, {
+        what: 'a request took too long',
+        inEtcd: 'request stats',
+        ...causes[cause],
+        details: {
+          method,
+          ...keys,
+          requestBytes,
+          answerBytes,
+          user: call.identity?.user,
+          address: call.address,
+          took: `${Math.round(durationMs)}ms`,
+          expected: `${slowMs}ms`,
+          error: error?.message,
+        },
+      });
+    };
+  };
+}

@@ -1,0 +1,96 @@
+/**
+ * `--force-new-cluster`: restores a member from its own directory, as the only member of a new cluster.
+ *
+ * The new files are written to a subdirectory, whose name says how far the work is. Once they are complete, each start
+ * continues the work, with or without the flag.
+ */
+
+import { existsSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { identityFile } from '../../../storage/identity.ts';
+import { nodeDisk } from '../../../storage/index.ts';
+import { readDirectory } from '../backup/read-directory.ts';
+import { clusterOfOne } from '../config/address-flags.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import {
+  hasStore,
+  namesIn,
+  removeAll,
+  replaceFile,
+  storeFilesIn,
+  sync,
+  whileLocked,
+} from '../directory/files.ts';
+import { logStoreDisk, removeLogDirectory } from '../directory/log-directory.ts';
+import { stateDirectory } from '../directory/state-directory.ts';
+import type { Log } from '../log/logger.ts';
+import { found } from './restore.ts';
+
+/** The last two are named like snapshots, so that no version takes the directory for an empty one meanwhile. */
+const stages = {
+  writing: 'new-cluster.tmp',
+  complete: 'new-cluster-complete.snapshot',
+  moving: 'new-cluster-moving.snapshot',
+} as const;
+
+/** This file says that the last start had the flag. Otherwise each restart would drop the members that were added. */
+const mark = 'force-new-cluster-was-set';
+
+/** @throws Error when the directory is damaged or in use. It is then as before */
+export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
+  const { dataDir, forcesNewCluster } = flags;
+  if (forcesNewCluster === existsSync(join(dataDir, mark))) {
+    const remedy = 'remove the flag. It acts again after a start without it';
+    if (forcesNewCluster) log('warn', '--force-new-cluster acts only once', { remedy });
+    return;
+  }
+  await whileLocked(dataDir, async () => {
+    if (!forcesNewCluster) return removeAll(dataDir, [mark]);
+    if (!hasStore(dataDir)) return replaceFile(join(dataDir, mark), '');
+    const parts = join(dataDir, stages.writing);
+    try {
+      // This process has the lock already.
+      const disk = logStoreDisk(dataDir, (path) =>
+        path === dataDir ? { ...nodeDisk(path), acquire: async () => {} } : nodeDisk(path),
+      );
+      const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
+      const alone = { ...flags, initialCluster: clusterOfOne(flags) };
+      const { cluster, from } = await found(parts, state, state.isRaisePending ? null : 0, alone);
+      replaceFile(join(parts, mark), '');
+      advance(dataDir, 'writing', 'complete');
+      log('warn', 'this member is now a cluster of its own', { cluster, revision: from });
+    } finally {
+      removeAll(dataDir, [stages.writing]);
+    }
+    replaceFiles(dataDir);
+  });
+}
+
+/** Ends the work of a start that was interrupted. */
+export async function finishForcing(dataDir: string): Promise<void> {
+  if (!Object.values(stages).some((name) => existsSync(join(dataDir, name)))) return;
+  await whileLocked(dataDir, () => replaceFiles(dataDir));
+}
+
+function replaceFiles(dataDir: string): void {
+  if (existsSync(join(dataDir, stages.complete))) {
+    removeAll(dataDir, [identityFile]);
+    removeLogDirectory(dataDir);
+    removeAll(dataDir, storeFilesIn(dataDir));
+    advance(dataDir, 'complete', 'moving');
+  }
+  const parts = join(dataDir, stages.moving);
+  const isLast = (name: string): number => Number(name === identityFile);
+  for (const name of namesIn(parts).sort((a, b) => isLast(a) - isLast(b))) {
+    renameSync(join(parts, name), join(dataDir, name));
+    sync(dataDir);
+  }
+  removeAll(dataDir, Object.values(stages));
+  sync(dataDir);
+}
+
+function advance(dataDir: string, from: keyof typeof stages, to: keyof typeof stages): void {
+  sync(dataDir);
+  renameSync(join(dataDir, stages[from]), join(dataDir, stages[to]));
+  sync(dataDir);
+}

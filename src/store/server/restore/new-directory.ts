@@ -1,0 +1,151 @@
+/**
+ * Writes the data directory of a member whose log begins with a given state.
+ *
+ * The files are written to a subdirectory, and moved when they are complete. The identity file, which makes the
+ * directory a log store, comes last. Until then a marker file keeps members from starting there, because they would
+ * begin with an empty keyspace.
+ */
+
+import {
+  existsSync,
+  lchownSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { finished } from '../../../common/finished.ts';
+import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
+import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
+import { identityFile } from '../../../storage/identity.ts';
+import { FileStore, nodeDisk } from '../../../storage/index.ts';
+import { createDirectory } from '../../../storage/node-disk.ts';
+import { type RestoredState, RestoreFault } from '../backup/restoring.ts';
+import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
+import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
+import { barrier, checkNotInterrupted } from '../directory/interrupted.ts';
+import { memberFiles } from '../directory/log-directory.ts';
+import { storedFormat, withSessions } from '../machine/sessions.ts';
+import { leaseParts } from '../machine/snapshot-format.ts';
+
+/** @throws RestoreFault when there is something in the directory */
+export function checkIsNew(path: string): void {
+  if (namesIn(path).every((name) => name === 'lost+found')) return;
+  checkNotInterrupted(path);
+  throw new RestoreFault(
+    `${path} is not empty, and nothing is ever overwritten: name another directory by --data-dir, ` +
+      'or move this one away',
+  );
+}
+
+/**
+ * @param fill writes the files to the directory that it gets
+ * @throws what `fill` or the disk throws. Then the directory is empty again, or gone if it was created here
+ */
+export async function writeNewDirectory<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
+  checkIsNew(path);
+  return writeFiles(path, fill);
+}
+
+/** Like `writeNewDirectory`, for the directory of etcd. It clears what an interrupted attempt has left. */
+export function writeBesideEtcd<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
+  return whileLocked(path, () => {
+    if (existsSync(join(path, barrier)) && !hasStore(path)) {
+      removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
+    }
+    const present = memberFiles(path);
+    if (present !== '') {
+      throw new RestoreFault(
+        `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
+          `To take etcd's data over again, move them away: ${present}`,
+      );
+    }
+    return writeFiles(path, async (parts) => {
+      const result = await fill(parts);
+      // The member will run as etcd's user.
+      const { uid, gid } = statSync(join(path, 'member'));
+      const names = process.getuid?.() === 0 ? readdirSync(parts, { recursive: true }) : [];
+      for (const name of names) lchownSync(join(parts, `${name}`), uid, gid);
+      return result;
+    });
+  });
+}
+
+async function writeFiles<Result>(
+  path: string,
+  fill: (parts: string) => Promise<Result>,
+): Promise<Result> {
+  const created: string[] = [];
+  for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
+  await createDirectory(resolve(path));
+  // Of two restores into one directory, only one passes this.
+  writeFileSync(join(path, barrier), '', { flag: 'wx' });
+  const [disk, parts] = [nodeDisk(path), join(path, 'restoring')];
+  const moved: string[] = [];
+  const remove = (name: string): void => rmSync(join(path, name), { recursive: true, force: true });
+  try {
+    await disk.syncNames();
+    const result = await fill(parts);
+    const names = readdirSync(parts).filter((name) => name !== identityFile);
+    for (const name of [...names, identityFile]) {
+      // The directory may become a log store only when all other files are durable.
+      if (name === identityFile) await disk.syncNames();
+      renameSync(join(parts, name), join(path, name));
+      moved.unshift(name);
+    }
+    await disk.syncNames();
+    for (const name of ['restoring', barrier]) remove(name);
+    return result;
+  } catch (error) {
+    // The identity goes first, and the marker last.
+    for (const name of [...moved, 'restoring', barrier]) remove(name);
+    for (const directory of created) if (readdirSync(directory).length === 0) rmdirSync(directory);
+    throw error;
+  }
+}
+
+/** The state is a snapshot that ends with the first entry of the log, the same on every member. */
+export async function writeLogStore(
+  path: string,
+  bootstrap: Bootstrap,
+  { machine, files, leases }: Pick<RestoredState, 'machine' | 'files' | 'leases'>,
+): Promise<void> {
+  const { node, cluster, first } = bootstrap;
+  const disk = nodeDisk(path);
+  const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
+  await logStore.loadLog();
+  const [index, term] = [asLogIndex(1), asTerm(1)];
+  try {
+    await finished((done) =>
+      logStore.write(
+        {
+          hardState: { currentTerm: term, votedFor: null },
+          snapshotChunk: null,
+          truncateFrom: null,
+          entries: [{ kind: 'noop', index, term, bytes: 0 }],
+        },
+        done,
+      ),
+    );
+    const membership = { index: asLogIndex(0), membership: membershipOf(first.map(asNodeId)) };
+    const meta = { index, term, membership };
+    const parts = function* (): Iterable<Uint8Array> {
+      yield* withSessions(machine).snapshotParts();
+      yield* leaseParts(leases);
+    };
+    const withFiles = new StoreWithFiles(logStore, files);
+    await finished((done) => withFiles.saveSnapshotParts(meta, parts(), done));
+  } finally {
+    await logStore.close();
+  }
+  saveBootstrap(path, bootstrap);
+}

@@ -1,0 +1,119 @@
+/** The sockets at which a member serves clients and metrics. */
+
+import { chmodSync } from 'node:fs';
+import { addressText } from '../../../common/socket-address.ts';
+import type { Registry } from '../../../observe/metrics/index.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from '../config/urls.ts';
+import { answerHttp } from '../http/http-routes.ts';
+import { RecentFigures } from '../http/recent-figures.ts';
+import { noteFailedTask } from '../log/failed-tasks.ts';
+import type { Log } from '../log/logger.ts';
+import { type Listener, listen } from '../net/listener.ts';
+import type { Services } from '../services.ts';
+import { watchCertificates } from '../tls/certificate-watch.ts';
+import type { Credentials } from './key-material.ts';
+import type { Front, Offer } from './running.ts';
+
+/** How long open calls have when the member ends, in milliseconds. */
+const graceMs = 3000;
+
+export interface ListenersOptions extends Credentials {
+  readonly flags: MemberFlags;
+  readonly log: Log;
+  readonly registry: Registry;
+}
+
+export class Listeners implements Front {
+  readonly #options: ListenersOptions;
+  readonly #listeners: Listener[] = [];
+  /** The addresses for clients, with the ports that the system has chosen. */
+  readonly clientUrls: string[] = [];
+
+  constructor(options: ListenersOptions) {
+    this.#options = options;
+  }
+
+  async open(offer: Offer): Promise<readonly string[]> {
+    const { flags, registry } = this.#options;
+    const { services, peers, clock, problems } = offer;
+    const recent = new RecentFigures(registry, clock);
+    let advertised = flags.advertiseClientUrls;
+    for (const at of bindingsOf(flags.listenClientUrls)) {
+      const port = await this.#listen(at, services.methods, offer, recent);
+      this.clientUrls.push(withPort(at.url, port));
+      if (hasAnyPort(at.url)) advertised = advertised.map((url) => withPort(url, port));
+    }
+    for (const at of bindingsOf(flags.listenMetricsUrls))
+      await this.#listen(at, new Map(), offer, recent);
+    watchCertificates({
+      ...this.#options,
+      clock,
+      problems,
+      renewPeerTls: (renewed) => peers.renewTls(renewed),
+      renewClientTls: (renewed) => {
+        for (const listener of this.#listeners) listener.renewTls(renewed);
+      },
+    });
+    recent.begin();
+    return advertised;
+  }
+
+  /**
+   * Returns the port.
+   *
+   * @param methods none for an address that only tells of metrics and health
+   */
+  async #listen(
+    { url, address, hasPlain, hasTls }: Binding,
+    methods: Services['methods'],
+    offer: Offer,
+    recent: RecentFigures,
+  ): Promise<number> {
+    if (offer.hasFailed()) return 0;
+    const { flags, log, registry, clientTls } = this.#options;
+    const { member, services, clients, maxMessageBytes, ready, problems } = offer;
+    const observer = offer.metrics.calls;
+    const http = {
+      member,
+      methods,
+      registry,
+      maxMessageBytes,
+      problems,
+      recent,
+      observer,
+      quota: services.quota,
+      flags: methods.size > 0 ? flags.http : undefined,
+    };
+    const listener = await listen({
+      ...address,
+      ...(hasTls && clientTls && { tls: clientTls }),
+      hasPlain,
+      methods,
+      maxMessageBytes,
+      observer,
+      problems,
+      ready,
+      clients,
+      maxStreams: flags.maxStreams,
+      pingPauseMs: flags.pingPauseMs,
+      hasCertificateUsers: flags.hasCertificateUsers,
+      onRequest: (exchange, openStreams, account) =>
+        void answerHttp({ ...http, openStreams, account }, exchange).catch((error) =>
+          noteFailedTask(problems, error),
+        ),
+    });
+    this.#listeners.push(listener);
+    if (address.path !== undefined) chmodSync(address.path, flags.socketMode);
+    const isLocal = address.path !== undefined || /^(127\.|::1$)/.test(address.host);
+    const what = methods.size === 0 ? 'metrics' : 'client traffic';
+    const fields = { address: addressText({ ...socketAddressOf(url), port: listener.port }) };
+    if (hasPlain) log(isLocal ? 'info' : 'warn', `serving ${what} insecurely`, fields);
+    if (hasTls) log('info', `serving ${what} securely`, fields);
+    return listener.port;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(graceMs)));
+  }
+}

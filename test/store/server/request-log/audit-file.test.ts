@@ -1,0 +1,123 @@
+/** The audit log's file, while it is rotated, full or stalled. */
+
+import assert from 'node:assert/strict';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { maxWaitingBytes, type OpenFile } from '../../../../src/store/server/log/line-file.ts';
+import { Problems } from '../../../../src/store/server/log/problems.ts';
+import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
+import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
+import type { Member } from '../../../../src/store/server/member/member.ts';
+import { AuditFile, openAuditFile } from '../../../../src/store/server/request-log/audit-file.ts';
+import { AuditLog } from '../../../../src/store/server/request-log/audit-log.ts';
+
+const directory = fs.mkdtempSync(join(tmpdir(), 'raftwright-audit-'));
+after(() => fs.rmSync(directory, { recursive: true }));
+
+const textOf = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
+
+/** A real file on a disk that has `room` bytes left, and answers when `ready` resolves. */
+async function world(name: string) {
+  const path = join(directory, name);
+  const clock = new VirtualClock();
+  const problems = new Problems(clock, () => {});
+  const disk = { room: Number.POSITIVE_INFINITY, ready: Promise.resolve(), failures: 0 };
+  const real = await openAuditFile(path);
+  const handle: OpenFile['handle'] = {
+    async write(bytes, offset) {
+      await disk.ready;
+      if (disk.room === 0) {
+        disk.failures++;
+        throw new Error('ENOSPC: no space left on device, write');
+      }
+      const written = await real.handle.write(bytes.subarray(0, offset + disk.room), offset);
+      disk.room -= written.bytesWritten;
+      return written;
+    },
+    fd: real.handle.fd,
+    datasync: () => real.handle.datasync(),
+    close: () => real.handle.close(),
+  };
+  const until = async (holds: () => boolean): Promise<void> => {
+    while (!holds()) await Promise.all([clock.advance(1000), setTimeout(1)]);
+  };
+  return { path, clock, problems, disk, until, file: { ...real, handle } };
+}
+
+test('a file that was renamed, deleted or emptied is continued under its name', async () => {
+  const { path, until, ...options } = await world('rotated');
+  const file = new AuditFile(options);
+  const rotations = [() => {}, () => fs.renameSync(path, `${path}.1`), fs.rmSync, fs.truncateSync];
+  for (const [at, rotate] of rotations.entries()) {
+    rotate(path);
+    file.add(`line ${at}`);
+    await until(() => textOf(path) === `line ${at}\n`);
+  }
+  await file.close();
+  assert.equal(textOf(`${path}.1`), 'line 0\n');
+});
+
+test('a line that a crash has cut off does not spoil the next one', async () => {
+  fs.writeFileSync(join(directory, 'cut'), '{"ti');
+  const { path, ...options } = await world('cut');
+  const file = new AuditFile(options);
+  file.add('next');
+  await file.close();
+  assert.equal(textOf(path), '{"ti\nnext\n');
+});
+
+for (const isEmptied of [false, true]) {
+  test(`lines wait for a full disk, and stay whole${isEmptied ? ' in an emptied file' : ''}`, async () => {
+    const { path, until, disk, ...options } = await world(`full-${isEmptied}`);
+    const file = new AuditFile(options);
+    const { problems } = options;
+    disk.room = 9;
+    for (const line of ['first', 'second', 'third']) file.add(line);
+    await until(() => /^ENOSPC/.test(problems.open[0]?.cause ?? ''));
+    assert.match(problems.open[0]?.remedy ?? '', /make room/);
+    assert.equal(file.waitingLines, 2);
+    if (isEmptied) fs.truncateSync(path);
+    // An attempt that has seen the earlier contents must end first.
+    const { failures } = disk;
+    await until(() => disk.failures > failures);
+    disk.room = 1000;
+    await until(() => file.waitingLines === 0 && problems.open.length === 0);
+    await file.close();
+    assert.equal(textOf(path), `${isEmptied ? '' : 'first\n'}second\nthird\n`);
+  });
+}
+
+test('a stalled file costs limited memory, is told, and gets a line for the gap', async () => {
+  const { path, until, disk, ...options } = await world('stalled');
+  const { problems } = options;
+  let answer = (): void => {};
+  disk.ready = new Promise((resolve) => {
+    answer = resolve;
+  });
+  const member = { machine: new StoreMachine(), idOfMember: () => 1n } as unknown as Member;
+  const flags = { name: 'n'.repeat(1000), quotaBytes: 1 };
+  const audit = new AuditLog({ member, flags, log: () => {}, ...options });
+  const call = { timeoutMs: 0, fail: () => {} };
+  for (let at = 0; at < 10_000; at++) {
+    const onEnd = member.onCommand?.(commandKinds.ownCompact, Buffer.of(), call);
+    onEnd?.({ outcome: 'unknown', error: 'timed out' });
+  }
+  await until(() => problems.open.length === 2);
+  assert.deepEqual(problems.open.map(({ what }) => what).sort(), [
+    'the audit log cannot be written',
+    'the audit log loses lines',
+  ]);
+
+  answer();
+  await until(() => problems.open.length === 0);
+  await audit.close();
+  const lines = textOf(path).trim().split('\n');
+  const { operation, count } = JSON.parse(lines.pop() ?? '');
+  assert.deepEqual([operation, count + lines.length], ['LinesLost', 10_000]);
+  assert.ok(textOf(path).length < maxWaitingBytes + 3000);
+  assert.equal(JSON.parse(lines[0] ?? '').outcome, 'unknown');
+});

@@ -1,0 +1,71 @@
+/** A restore keeps the rights that etcd has given, whatever etcd has stored. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  AccessControl,
+  type AccessState,
+  permissionTypes,
+} from '../../../../src/store/mvcc/access.ts';
+import { readUsers, userEntries } from '../../../../src/store/server/backup/users.ts';
+import { isPassword } from '../../../../src/store/server/passwords/passwords.ts';
+
+const { read, write, readWrite } = permissionTypes;
+
+type Buckets = ReturnType<typeof userEntries>;
+
+function restored(buckets: Buckets): AccessControl {
+  const entries = function* (bucket: string): Generator<readonly [string, Buffer]> {
+    for (const { key, value } of buckets[bucket] ?? []) yield [key, Buffer.from(value)];
+  };
+  return new AccessControl(readUsers({ entries }));
+}
+
+/** Without the key that only the store writes. */
+const ofEtcd = (buckets: Buckets): Buckets => ({
+  ...buckets,
+  auth: [{ key: 'authEnabled', value: Buffer.of(1) }],
+});
+
+const annWith = (...granted: readonly (readonly [number, string, string])[]): AccessState => ({
+  isEnabled: true,
+  revision: 9,
+  users: [{ name: 'ann', password: '', since: 1, roles: ['deleted', 'role'] }],
+  roles: [
+    {
+      name: 'role',
+      permissions: granted.map(([permType, key, rangeEnd]) => ({ permType, key, rangeEnd })),
+    },
+  ],
+});
+
+const key = (name: string) => ({ key: name, rangeEnd: '' });
+
+test('both permissions count that a role has for one range, until the range is revoked', () => {
+  const state = annWith([read, 'a', ''], [read, 'a', 'c'], [write, 'a', 'c']);
+  const access = restored(ofEtcd(userEntries(state)));
+  const rights = () => [access.mayRead('ann', key('b')), access.mayWrite('ann', key('b'))];
+  assert.deepEqual(rights(), [true, true]);
+  access.revokePermission('role', { key: 'a', rangeEnd: 'c' });
+  assert.deepEqual(rights(), [false, false]);
+});
+
+test('ranges that have no keys in etcd give no rights, and do not stop the restore', () => {
+  const state = annWith([readWrite, '', '\0'], [readWrite, 'c', 'a'], [read, 'd', '']);
+  const access = restored(ofEtcd(userEntries(state)));
+  assert.deepEqual(
+    ['a', 'b', 'c', 'd'].filter((name) => access.mayRead('ann', key(name))),
+    ['d'],
+  );
+  assert.ok(restored(userEntries(state)).mayRead('ann', key('a')), 'in the store, it has all keys');
+});
+
+test('only a user that was added without a password can never get one', async () => {
+  const buckets = ofEtcd(userEntries(annWith()));
+  assert.equal(restored(buckets).user('ann').password, '');
+  // etcd stores only the name when a password is changed to an empty one.
+  const authUsers = [{ key: 'bob', value: Buffer.from('\x0a\x03bob') }];
+  const { password } = restored({ ...buckets, authUsers }).user('bob');
+  assert.notEqual(password, '');
+  assert.equal(await isPassword('', password), false);
+});

@@ -1,0 +1,262 @@
+/** New clusters from backups, and from what is left of a cluster. */
+
+import assert from 'node:assert/strict';
+import fs, { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { FileStore, nodeDisk } from '../../../../src/storage/index.ts';
+import type { KeyValue } from '../../../../src/store/api/kv.ts';
+import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
+import {
+  type Bootstrap,
+  findBootstrap,
+  saveBootstrap,
+} from '../../../../src/store/server/cluster/bootstrap.ts';
+import { restoredCluster } from '../../../../src/store/server/cluster/cluster-name.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
+import { storedFormat } from '../../../../src/store/server/machine/sessions.ts';
+import {
+  writeLogStore,
+  writeNewDirectory,
+} from '../../../../src/store/server/restore/new-directory.ts';
+import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { deep } from '../../../deep.ts';
+import { repositoryFile, run } from '../../../process.ts';
+import { StoreClient, takeBackup, writtenTo } from '../backups.ts';
+import { Members, post } from '../members.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-restore-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function stored(name: string, backup: Uint8Array): string {
+  const path = join(directory, name);
+  writeFileSync(path, backup);
+  return path;
+}
+
+/** Writes the directory of a member without keys. */
+function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
+  return writeNewDirectory(path, (parts) => {
+    const files = new MemberState(nodeDisk(join(parts, 'state')), { keysBytes: 0 });
+    return writeLogStore(parts, bootstrap, { machine: files.createMachine(), files, leases: [] });
+  });
+}
+
+test('three members restore one backup, and clients notice that the revision has risen', async () => {
+  const old = await StoreClient.of(await Members.start(1));
+  await writtenTo(old);
+  const path = stored('three.db', await old.backup());
+  const before = await old.all();
+  const members = await Members.restored(3, path);
+  let first = 0;
+  for (const at of [0, 1, 2]) {
+    const client = await StoreClient.of(members, at);
+    const { kvs, revision } = await client.all({ maxModRevision: before.revision });
+    assert.deepEqual(kvs, before.kvs);
+    first ||= revision;
+    assert.ok(first >= before.revision + 1_000_000_000);
+    assert.equal(revision, first + at);
+    await assert.rejects(client.all({ revision: before.revision }), /has been compacted/);
+    await client.put(`new ${at}`, '');
+    const { leases } = leaseLeasesResponse.decode(await client.call('Lease/LeaseLeases'));
+    assert.deepEqual(
+      leases.map(({ ID }) => ID),
+      [77n],
+    );
+    client.close();
+  }
+  old.close();
+});
+
+test('only members that were restored alike form a cluster', deep, async () => {
+  const old = await StoreClient.of(await Members.start(1));
+  const path = stored('alike.db', await old.backup());
+  old.close();
+  const clusterOf = async (...flags: readonly string[]): Promise<string> => {
+    const data = mkdtempSync(join(directory, 'member-'));
+    const args = ['restore', path, '--data-dir', data, ...flags];
+    const { stdout, stderr } = await run(repositoryFile('bin/raftwright'), args);
+    const [, name] = /is called "(.*)"/.exec(stdout) ?? [];
+    assert.ok(name !== undefined, stderr);
+    return name;
+  };
+  const [a, b] = ['a=http://a:1', 'b=http://b:1'];
+  const names = [
+    await clusterOf('--name', 'a', '--initial-cluster', `${a},${b}`),
+    await clusterOf('--name', 'b', '--initial-cluster', `${b},${a}`),
+    await clusterOf('--name', 'b', '--initial-cluster', `${b}`),
+    await clusterOf('--name', 'b', '--initial-cluster', `${b},${a}`, '--bump-revision', '5'),
+  ];
+  assert.equal(names[0], names[1]);
+  assert.equal(new Set(names).size, 3);
+});
+
+test('a restore can keep revisions and history', deep, async () => {
+  const old = await StoreClient.of(await Members.start(1));
+  await writtenTo(old);
+  const members = await Members.restored(1, stored('same.db', await old.backup()), [
+    '--mark-compacted=false',
+  ]);
+  const client = await StoreClient.of(members);
+  const { revision } = await old.all();
+  for (let at = 12; at <= revision; at++) {
+    assert.deepEqual(await client.all({ revision: at }), await old.all({ revision: at }));
+  }
+  await assert.rejects(client.all({ revision: 11 }), /has been compacted/);
+  for (const each of [old, client]) each.close();
+});
+
+test('users, roles and passwords come back, and access is still checked', async () => {
+  const old = await Members.start(1);
+  const set = async (path: string, body: object): Promise<void> => {
+    assert.equal((await post(old.ports[0], `auth/${path}`, body)).status, 200, path);
+  };
+  const root = { name: 'root', password: 'secret of root' };
+  const ann = { name: 'ann', password: 'secret of ann' };
+  await set('user/add', root);
+  await set('user/add', ann);
+  await set('user/grant', { user: 'root', role: 'root' });
+  await set('role/add', { name: 'reader' });
+  const perm = { permType: 'READ', key: 'YQ==', range_end: 'Yg==' };
+  await set('role/grant', { name: 'reader', perm });
+  await set('user/grant', { user: 'ann', role: 'reader' });
+  await set('enable', {});
+  const login = async (port: number | undefined, user: object): Promise<string> =>
+    String((await post(port, 'auth/authenticate', user)).body['token']);
+  const client = await GrpcClient.connect(old.ports[0] ?? 0);
+  await assert.rejects(takeBackup(client), /user name is empty/);
+  await assert.rejects(takeBackup(client, await login(old.ports[0], ann)), /permission denied/);
+  const backup = await takeBackup(client, await login(old.ports[0], root));
+  client.close();
+  const { ports } = await Members.restored(1, stored('users.db', backup));
+  const get = { key: 'YQ==' };
+  assert.equal((await post(ports[0], 'kv/range', get)).status, 400);
+  const token = await login(ports[0], ann);
+  assert.equal((await post(ports[0], 'kv/range', get, token)).status, 200);
+  assert.equal((await post(ports[0], 'kv/range', { key: 'Yg==' }, token)).status, 403);
+  assert.equal((await post(ports[0], 'kv/put', get, token)).status, 403);
+});
+
+test('a cluster that has lost its majority goes on from what is left', deep, async () => {
+  const members = await Members.start(3);
+  const first = await StoreClient.of(members, 0);
+  await writtenTo(first);
+  const survivor = await StoreClient.of(members, 2);
+  const { kvs } = await survivor.all();
+  const writing = (async () => {
+    for (let at = 0; first.isOpen; at++) await first.put('counter', `${at}`).catch(() => {});
+  })();
+  await Promise.all([members.kill(0), members.kill(1)]);
+  await writing;
+  const without = (list: readonly KeyValue[]) => list.filter(({ key }) => key !== 'counter');
+  // It still gives a backup, though it can neither write nor promise that this is the newest state.
+  const path = stored('survivor.db', await survivor.backup());
+  await members.kill(2);
+  for (const source of [path, members.directoryOf(2)]) {
+    const restored = await Members.restored(3, source);
+    const client = await StoreClient.of(restored, 1);
+    assert.deepEqual(without((await client.all()).kvs), kvs, source);
+    await client.put('works', 'again');
+    client.close();
+  }
+  for (const each of [first, survivor]) each.close();
+});
+
+test('what cannot be restored is refused with the cause, and nothing is written', async () => {
+  const old = await StoreClient.of(await Members.start(1));
+  await writtenTo(old);
+  const backup = await old.backup();
+  old.close();
+  const withoutHash = backup.subarray(0, -32);
+  const damaged = Buffer.from(backup);
+  damaged[5000] = 99;
+  const full = join(directory, 'full');
+  mkdirSync(full);
+  writeFileSync(join(full, 'precious'), '');
+  const refused = async (source: string, cause: RegExp, ...flags: readonly string[]) => {
+    const target = join(directory, 'target');
+    const args = ['restore', source, '--data-dir', target, ...flags];
+    const { status, stderr } = await run(repositoryFile('bin/raftwright'), args);
+    assert.notEqual(status, 0);
+    assert.match(stderr, cause);
+    assert.throws(() => rmSync(target, { recursive: true }), /ENOENT/);
+  };
+  await refused(stored('empty', Buffer.alloc(0)), /empty/);
+  await refused(stored('text', Buffer.from('hello')), /no bbolt file/);
+  await refused(stored('damaged', damaged), /do not match the SHA-256/);
+  await refused(stored('cut', backup.subarray(0, 20_000)), /cut off/);
+  await refused(stored('bare', withoutHash), /no SHA-256.*--skip-hash-check/);
+  await refused(join(directory, 'nowhere'), /ENOENT/);
+  await refused(full, /not the data directory of a member/);
+  await refused(stored('good', backup), /full is not empty/, '--data-dir', full);
+  await refused(
+    stored('good', backup),
+    /belong together/,
+    '--bump-revision',
+    '0',
+    '--mark-compacted',
+  );
+  await refused(
+    stored('good', backup),
+    /does not name this member/,
+    '--initial-cluster',
+    'a=http://b:1',
+  );
+  const bare = await Members.restored(1, stored('bare', withoutHash), ['--skip-hash-check']);
+  const client = await StoreClient.of(bare);
+  assert.ok((await client.all()).kvs.length > 0);
+  client.close();
+});
+
+test('no member starts with an empty store where a restore was interrupted', async (t) => {
+  const path = join(directory, 'interrupted');
+  const keyspace = { node: 'a', cluster: 'c', format: storedFormat.command };
+  const { renameSync } = fs;
+  const interrupted: string[] = [];
+  t.mock.method(fs, 'renameSync', (from: string, to: string) => {
+    const copy = `${path} ${interrupted.length}`;
+    cpSync(path, copy, { recursive: true });
+    interrupted.push(copy);
+    renameSync(from, to);
+  });
+  syncBuiltinESMExports();
+  const bootstrap = { cluster: 'c', node: 'a', first: ['a'], addresses: {} };
+  await writeEmpty(path, bootstrap);
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  assert.ok(interrupted.length > 2);
+  for (const copy of interrupted) {
+    const left = new FileStore({ disk: nodeDisk(copy), ...keyspace });
+    await assert.rejects(left.loadLog(), /is missing/, copy);
+  }
+  const complete = new FileStore({ disk: nodeDisk(path), ...keyspace });
+  assert.equal((await complete.loadLog()).snapshot?.index, 1);
+  await complete.close();
+});
+
+test('a member that joins a restored cluster knows its name after an interrupted start', async () => {
+  const dataDir = mkdtempSync(join(directory, 'joining-'));
+  const bootstrap = {
+    cluster: restoredCluster('token', []),
+    node: 'n',
+    first: ['a'],
+    addresses: {},
+  };
+  saveBootstrap(dataDir, bootstrap);
+  const flags = parseMemberFlags(['--data-dir', dataDir, '--initial-cluster-token', 'token'], {});
+  assert.deepEqual(await findBootstrap(flags, null, realHost), bootstrap);
+});
+
+test('the restore decides who the members are, and the first start where', async () => {
+  const path = join(directory, 'last one');
+  const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
+  await writeEmpty(path, bootstrap);
+  const flags = ['--data-dir', path, '--name', 'c', '--initial-cluster-token', 'token'];
+  const stated = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
+  const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realHost);
+  assert.deepEqual(found, { ...bootstrap, addresses: { c: 'c:2' } });
+});

@@ -152,38 +152,71 @@ test('every import follows the rules of the house', () => {
   }
 });
 
-test('a write passes the rooms of the server downwards: no lower one imports a higher one', () => {
-  const roomOf = (file: string): string | undefined => /^store\/server\/([\w-]+)/.exec(file)?.[1];
-  const below: { readonly [room: string]: readonly string[] } = {
-    machine: ['config'],
-    state: ['machine'],
-    batching: ['machine'],
-    member: ['batching', 'machine', 'net'],
-  };
-  for (const { from, to } of imports) {
-    const [own = '', other = own] = [roomOf(from), roomOf(to)];
+/** The rooms of src/store/server, from floor 0 upwards. A room is a folder, or a file beside the folders. */
+const floors: readonly (readonly string[])[] = [
+  ['config', 'log', 'net', 'passwords', 'pauses.ts', 'tls'],
+  ['directory', 'host.ts', 'machine', 'state'],
+  ['batching', 'member'],
+  ['auth', 'cluster', 'kv', 'leases', 'locks', 'watches'],
+  ['backup', 'browsing', 'doctor', 'http', 'maintenance', 'request-log', 'restore', 'takeover'],
+  ['serve.ts', 'services.ts', 'start'],
+];
+
+const roomOf = (file: string): string | undefined => /^store\/server\/([^/]+)/.exec(file)?.[1];
+
+const floorOf = (room: string): number => floors.findIndex((rooms) => rooms.includes(room));
+
+/** The imports from one room of the server into another, those of types included. */
+const betweenRooms = imports.flatMap(({ from, to }) => {
+  const [own, other] = [roomOf(from), roomOf(to)];
+  const isBetween = own !== undefined && other !== undefined && own !== other;
+  return isBetween ? [{ from, to, own, other }] : [];
+});
+
+function assertNoCircle(arrows: readonly Pick<Import, 'from' | 'to'>[]): void {
+  const graph = new Map<string, string[]>();
+  for (const { from, to } of arrows) graph.set(from, [...(graph.get(from) ?? []), to]);
+  const done = new Set<string>();
+  const visit = (node: string, path: readonly string[]): void => {
     assert.ok(
-      own === other || (below[own]?.includes(other) ?? true),
-      `src/${from} must not import ${to}`,
+      !path.includes(node),
+      `a circle: ${[...path.slice(path.indexOf(node)), node].join(' -> ')}`,
+    );
+    if (done.has(node)) return;
+    for (const next of graph.get(node) ?? []) visit(next, [...path, node]);
+    done.add(node);
+  };
+  for (const node of graph.keys()) visit(node, []);
+}
+
+test('each room of the server has one floor', () => {
+  const rooms = new Set(sources.flatMap(({ file }) => roomOf(file) ?? []));
+  assert.deepEqual([...rooms].sort(), floors.flat().sort());
+});
+
+test('no room of the server imports from a higher floor', () => {
+  assert.ok(betweenRooms.length > 100, 'the imports were found');
+  for (const { from, to, own, other } of betweenRooms) {
+    assert.ok(
+      floorOf(other) <= floorOf(own),
+      `src/${from} (floor ${floorOf(own)}) must not import ${to} (floor ${floorOf(other)})`,
     );
   }
 });
 
-test('no file imports itself by a detour', () => {
-  const graph = new Map<string, string[]>();
-  for (const { from, to } of imports) graph.set(from, [...(graph.get(from) ?? []), to]);
-  const done = new Set<string>();
-  const visit = (file: string, path: readonly string[]): void => {
-    assert.ok(
-      !path.includes(file),
-      `a circle: ${[...path.slice(path.indexOf(file)), file].join(' -> ')}`,
-    );
-    if (done.has(file)) return;
-    for (const next of graph.get(file) ?? []) visit(next, [...path, file]);
-    done.add(file);
-  };
-  for (const file of graph.keys()) visit(file, []);
+test('the rooms of one floor do not import each other in a circle', () => {
+  const withinFloors = betweenRooms.filter(({ own, other }) => floorOf(own) === floorOf(other));
+  assertNoCircle(withinFloors.map(({ own, other }) => ({ from: own, to: other })));
 });
+
+test('a write reaches the keys only through the machine: the member does not import the state', () => {
+  for (const { from, to, own, other } of betweenRooms) {
+    const isOfMember = floorOf(own) === floorOf('member');
+    assert.ok(!isOfMember || other !== 'state', `src/${from} must not import ${to}`);
+  }
+});
+
+test('no file imports itself by a detour', () => assertNoCircle(imports));
 
 const pure: readonly string[] = [
   'raft',

@@ -7,9 +7,9 @@ import { timeOfDayMs } from '../common/time-of-day.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { ProtobufFault } from '../rpc/protobuf/reader.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
-import { RestoreFault } from '../store/server/backup/restoring.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
+import { DataFault } from '../store/server/directory/data-fault.ts';
 import { fallbackBump, revisionAt } from '../store/server/machine/restored-revision.ts';
 import {
   type RestoreOptions,
@@ -72,7 +72,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     return exitStatus.valid;
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
-    const isKnown = [RestoreFault, StoreRefusal, EngineFault, ProtobufFault].some(
+    const isKnown = [DataFault, StoreRefusal, EngineFault, ProtobufFault].some(
       (kind) => error instanceof kind,
     );
     if (!isOfFileSystem && !isKnown) throw error;

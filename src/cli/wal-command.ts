@@ -13,7 +13,7 @@ import { StoreRefusal } from '../storage/refusal.ts';
 import { repairStore } from '../storage/repair.ts';
 import { planRepair, type RepairPlan } from '../storage/repair-plan.ts';
 import { contentsOf } from '../storage/store-reading.ts';
-import { RestoreFault } from '../store/server/backup/restoring.ts';
+import { DataFault } from '../store/server/directory/data-fault.ts';
 import { dataDirectoryOf, logStoreDisk } from '../store/server/directory/log-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag, parseFlags } from './flags.ts';
@@ -205,7 +205,7 @@ async function storeIn(
   try {
     disk = logStoreDisk(directory);
   } catch (error) {
-    throw error instanceof RestoreFault ? new UsageError(error.message) : error;
+    throw error instanceof DataFault ? new UsageError(error.message) : error;
   }
   const contents = contentsOf(await disk.list());
   if (contents === 'nothing') throw new UsageError(noStore(directory));

@@ -214,6 +214,8 @@ export const memberUpdateRequest: MessageType<MemberUpdateRequest> = new Message
   'as here',
 );
 
+export const snapshotMethod = '/etcdserverpb.Maintenance/Snapshot';
+
 /** Of this store alone: moves leadership and clients away from a member. */
 export const drainMethod = '/raftwright.Member/Drain';
 

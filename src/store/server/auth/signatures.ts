@@ -13,6 +13,7 @@ import {
 } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { messageOf } from '../../../common/message-of.ts';
+import type { SigningKeys } from '../config/auth-flags.ts';
 
 interface Method {
   readonly hash: string | null;
@@ -50,15 +51,6 @@ const methods: ReadonlyMap<string, Method> = new Map(
     EdDSA: { hash: null, key: 'ed25519' },
   }),
 );
-
-export interface SigningKeys {
-  /** Its name in RFC 7518, such as RS256. */
-  readonly method: string;
-  /** Null: it is derived from the private key. */
-  readonly publicKeyFile: string | null;
-  /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
-  readonly privateKeyFile: string | null;
-}
 
 export interface Signer {
   readonly sign: ((data: string) => Buffer) | null;

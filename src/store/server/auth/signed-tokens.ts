@@ -5,12 +5,8 @@
 
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { readSigner, type Signer, type SigningKeys } from './signatures.ts';
-
-export interface SigningFlags extends SigningKeys {
-  /** How long a token is valid, in milliseconds. */
-  readonly ttlMs: number;
-}
+import type { SigningFlags } from '../config/auth-flags.ts';
+import { readSigner, type Signer } from './signatures.ts';
 
 /** The claims of a token about its user. */
 export interface Claims {

@@ -4,8 +4,7 @@ import type { MessageReceiver, Method, StreamCall, UnaryCall } from '../../../rp
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { doctorMethod } from '../../api/doctor.ts';
 import { apiError } from '../../api/errors.ts';
-import { drainMethod } from '../../api/maintenance.ts';
-import { snapshotPath } from '../backup/snapshot-service.ts';
+import { drainMethod, snapshotMethod } from '../../api/maintenance.ts';
 import { accessChanges } from '../machine/access-changes.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
@@ -66,7 +65,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
       throw apiError('corrupt');
   };
   /** Without a leader, operators still learn what is wrong. */
-  const isOfOperator = forOperators.has(path) || path === snapshotPath;
+  const isOfOperator = forOperators.has(path) || path === snapshotMethod;
   /** The log that a member applies after its start may turn the check of users on. */
   const mayCheckUsers = (): boolean =>
     !member.hasCaughtUp && !machine.access.isEnabled && !forOperators.has(path);

@@ -17,8 +17,9 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { BackupEvent } from '../../mvcc/backup.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';
-import { type OnProgress, RestoreFault } from './restoring.ts';
+import type { OnProgress } from './restoring.ts';
 import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
 import { openUnpacked } from './unpack.ts';
 import { readUsers } from './users.ts';
@@ -46,7 +47,7 @@ const partBytes = 1024 * 1024;
 /**
  * Checks a backup, and keeps it open while `use` runs.
  *
- * @throws RestoreFault, also for damage that `use` finds
+ * @throws DataFault, also for damage that `use` finds
  */
 export async function readBackup<Result>(
   path: string,
@@ -59,7 +60,7 @@ export async function readBackup<Result>(
     return await use(await checked(path, new OpenFile(file), reading));
   } catch (error) {
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
-    throw new RestoreFault(`${path} cannot be restored: ${error.message}`);
+    throw new DataFault(`${path} cannot be restored: ${error.message}`);
   } finally {
     closeSync(file);
   }
@@ -101,18 +102,18 @@ async function checked(
   }
   const sha256 = hash.digest();
   if (hasHash && !skipHashCheck && !sha256.equals(file.read(bytes, hashBytes))) {
-    throw new RestoreFault(
+    throw new DataFault(
       `${path} is damaged or cut off: its contents do not match the SHA-256 at its end. Use another backup`,
     );
   }
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
   if (!reader.buckets.includes('key')) {
-    throw new RestoreFault(
+    throw new DataFault(
       `${path} is a bbolt file, but no backup of etcd: it has no bucket named key`,
     );
   }
   if (!hasHash && !skipHashCheck) {
-    throw new RestoreFault(
+    throw new DataFault(
       `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\`. If it is a ` +
         "copy of etcd's database, restore it with --skip-hash-check, or rather restore etcd's whole directory",
     );

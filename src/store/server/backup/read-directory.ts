@@ -18,22 +18,23 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { pauses } from '../pauses.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { MemberState, type StateOptions } from '../state/member-state.ts';
-import { engineOptions, type OnProgress, type RestoredState, RestoreFault } from './restoring.ts';
+import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
 
 /** Of a state to which a restore applies commands. It is in memory only up to 1 MiB. */
 export const stateOptions: StateOptions = { keysBytes: 2 ** 20, ...engineOptions };
 
-/** @throws RestoreFault when this is no data directory */
+/** @throws DataFault when this is no data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
   checkNotInterrupted(path);
   if ((await nodeDisk(path).list()).includes(identityFile)) return;
-  throw new RestoreFault(
+  throw new DataFault(
     `${path} is not the data directory of a member: it has no ${identityFile}, and no member/snap of etcd`,
   );
 }

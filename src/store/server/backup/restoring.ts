@@ -6,11 +6,6 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
-/** Why nothing was restored. The message names the cause and what to do. */
-export class RestoreFault extends Error {
-  override readonly name: string = 'RestoreFault';
-}
-
 /**
  * Is told often how far the present step is. `done` and `total` have any unit. An exception ends the work, which then
  * removes what it has written.

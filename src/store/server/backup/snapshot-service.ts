@@ -12,11 +12,13 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { apiError } from '../../api/errors.ts';
+import { snapshotMethod } from '../../api/maintenance.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { membersOf } from '../cluster/cluster-service.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
+import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { BackupContents } from './contents.ts';
@@ -24,19 +26,6 @@ import { ExternalSort } from './external-sort.ts';
 import { backupsAtOnce, copiedBytes, sortBytesOf } from './limits.ts';
 import { freeBytes, memberScratch, reserveBytes, ScratchFault } from './scratch.ts';
 import { sendFile } from './send-file.ts';
-
-export const snapshotPath = '/etcdserverpb.Maintenance/Snapshot';
-
-/**
- * Whether a member's copy is worth saving without a majority. After a start, it is the last snapshot: only
- * a leader can tell which entries of the log are committed.
- */
-export const hasOwnCopy = ({ hasCaughtUp, machine }: Member): boolean =>
-  hasCaughtUp && !machine.isRestorePending;
-
-export const noOwnCopy: string =
-  'this member has not reached a majority since its start, so a backup would be incomplete. ' +
-  'If the majority is lost, stop the member and run "raftwright restore" on its data directory';
 
 export interface SnapshotOptions {
   readonly clock: Clock;
@@ -74,7 +63,7 @@ export function snapshotService(
       onEnd() {},
     };
   };
-  return [snapshotPath, { kind: 'stream', handle }];
+  return [snapshotMethod, { kind: 'stream', handle }];
 }
 
 class Backups {

@@ -5,7 +5,8 @@ import { PassThrough, type Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { createGunzip, createInflateRaw } from 'node:zlib';
-import { type OnProgress, RestoreFault } from './restoring.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import type { OnProgress } from './restoring.ts';
 import { openNameless } from './scratch.ts';
 
 /** Formats that Node.js 20 cannot read: where their mark is, its bytes in hexadecimal digits, and the remedy. */
@@ -23,14 +24,14 @@ const others = [
  *
  * @param path `-` for the standard input
  * @param directory for temporary files
- * @throws RestoreFault, or the file system's error
+ * @throws DataFault, or the file system's error
  */
 export async function openUnpacked(
   path: string,
   directory: string,
   onProgress: OnProgress,
 ): Promise<number> {
-  if (path === '-' && isatty(0)) throw new RestoreFault('- needs a backup on the standard input');
+  if (path === '-' && isatty(0)) throw new DataFault('- needs a backup on the standard input');
   // It closes the file that `input` reads.
   const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
     const copy = openNameless(directory);
@@ -46,7 +47,7 @@ export async function openUnpacked(
       closeSync(copy);
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (!code.startsWith('Z_')) throw error;
-      throw new RestoreFault(`${path} is damaged or cut off: ${message}. Use another backup`);
+      throw new DataFault(`${path} is damaged or cut off: ${message}. Use another backup`);
     }
   };
   let file: number;
@@ -64,7 +65,7 @@ export async function openUnpacked(
   const [format, , , command] = others.find(([, at, mark]) => head.startsWith(mark, 2 * at)) ?? [];
   if (format === undefined) return file;
   closeSync(file);
-  throw new RestoreFault(
+  throw new DataFault(
     `${path} is packed with ${format}. Unpack it first, or name - as the backup and pipe it in: ${command}`,
   );
 }

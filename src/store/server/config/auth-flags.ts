@@ -1,10 +1,23 @@
 /** The flags for passwords and tokens. */
 
-import type { SigningFlags } from '../auth/signed-tokens.ts';
 import { mostCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
 import { duration, FlagFault } from './flag-values.ts';
 import type { Given } from './given.ts';
+
+export interface SigningKeys {
+  /** Its name in RFC 7518, such as RS256. */
+  readonly method: string;
+  /** Null: it is derived from the private key. */
+  readonly publicKeyFile: string | null;
+  /** The secret of HS256, HS384 and HS512. Null: this member only verifies. */
+  readonly privateKeyFile: string | null;
+}
+
+export interface SigningFlags extends SigningKeys {
+  /** How long a token is valid, in milliseconds. */
+  readonly ttlMs: number;
+}
 
 export interface AuthFlags {
   /** How long a token of a user is valid after its last use, in milliseconds. */

@@ -1,12 +1,16 @@
 /** The flags for sizes and times. As in etcd, 0 stands for the default of most of them. */
 
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import type { Retention } from '../kv/auto-compaction.ts';
 import { defaults, type ValueName } from './flag-table.ts';
 import { duration, FlagFault, unitsMs } from './flag-values.ts';
 import { type Given, withoutEffect } from './given.ts';
 import { thresholdsOf } from './memory.ts';
 import type { ElectionTimes } from './raft-settings.ts';
+
+/** How much history automatic compaction keeps. */
+export type Retention =
+  | { readonly mode: 'periodic'; readonly ms: number }
+  | { readonly mode: 'revision'; readonly revisions: number };
 
 export interface TuningFlags {
   readonly snapshotCount: number;

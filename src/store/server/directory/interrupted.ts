@@ -3,19 +3,19 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { identityFile } from '../../../storage/identity.ts';
-import { RestoreFault } from '../backup/restoring.ts';
-import { isOfEtcd } from '../takeover/etcd-data.ts';
+import { DataFault } from './data-fault.ts';
+import { isOfEtcd } from './etcd-files.ts';
 
 /** It is named like a snapshot, so that a log store of any version refuses the directory, too. */
 export const barrier = 'restore-was-interrupted.snapshot';
 
-/** @throws RestoreFault when a restore has begun in this directory, and is not complete */
+/** @throws DataFault when a restore has begun in this directory, and is not complete */
 export function checkNotInterrupted(path: string): void {
   if (!existsSync(join(path, barrier)) || existsSync(join(path, identityFile))) return;
   const remedy = isOfEtcd(path)
     ? "take etcd's data over again"
     : 'empty the directory, and restore again';
-  throw new RestoreFault(
+  throw new DataFault(
     `${path} holds a restore that is not complete. Unless that still runs, ${remedy}`,
   );
 }

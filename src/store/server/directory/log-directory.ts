@@ -8,7 +8,7 @@ import { join, relative, resolve } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
 import { identityDraft, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, nodeDisk } from '../../../storage/index.ts';
-import { RestoreFault } from '../backup/restoring.ts';
+import { DataFault } from './data-fault.ts';
 import {
   hasStore,
   isSameDirectory,
@@ -58,8 +58,8 @@ export function memberFiles(dataDir: string): string {
   return paths.map(shellWord).join(' ');
 }
 
-const missingLog = (dataDir: string, walDir: string): RestoreFault =>
-  new RestoreFault(
+const missingLog = (dataDir: string, walDir: string): DataFault =>
+  new DataFault(
     `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
       '--wal-dir that has it. If it is lost, start the member with --rejoin after you have moved ' +
       `these files away: ${memberFiles(dataDir)}`,
@@ -68,7 +68,7 @@ const missingLog = (dataDir: string, walDir: string): RestoreFault =>
 /**
  * The files of a member's log store, wherever its segments are.
  *
- * @throws RestoreFault when the log's own directory has no log
+ * @throws DataFault when the log's own directory has no log
  */
 export function logStoreDisk(
   dataDir: string,

@@ -5,11 +5,8 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
+import type { Retention } from '../config/tuning-flags.ts';
 import type { Sample, SampleFile } from './sample-file.ts';
-
-export type Retention =
-  | { readonly mode: 'periodic'; readonly ms: number }
-  | { readonly mode: 'revision'; readonly revisions: number };
 
 export interface AutoCompactionOptions {
   readonly retention: Retention;

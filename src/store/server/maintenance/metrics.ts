@@ -21,15 +21,23 @@ import {
 } from '../../../transport/network.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { apiVersion } from '../config/version.ts';
+import type { LeaseClock } from '../leases/lease-clock.ts';
+import type { LeaseTimes } from '../leases/lease-times.ts';
 import type { Member } from '../member/member.ts';
-import type { Services } from '../services.ts';
+import type { WatchHub } from '../watches/watch-hub.ts';
 
 /** etcd's threshold for a slow apply, in milliseconds. */
 const slowApplyMs = 100;
 
+interface MeasuredServices {
+  readonly hub: WatchHub;
+  readonly leaseClock: LeaseClock;
+  readonly leaseTimes: LeaseTimes;
+}
+
 export interface MeasuredParts {
   readonly member: Member;
-  readonly services: Services;
+  readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
   readonly state: { readonly diskBytes: number };
   readonly flags: { readonly quotaBytes: number };
@@ -329,7 +337,11 @@ function registerIdentity(registry: Registry, member: Member): void {
 }
 
 /** Watches and leases, as etcd's dashboards name them. */
-function registerCoordination(registry: Registry, { machine }: Member, services: Services): void {
+function registerCoordination(
+  registry: Registry,
+  { machine }: Member,
+  services: MeasuredServices,
+): void {
   const { hub, leaseClock, leaseTimes } = services;
   const { gauge, counter } = collectorsOf(registry);
   gauge('raftwright_watches', 'Watches at this member.', () => hub.watchCount);

@@ -23,19 +23,20 @@ import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { FileStore, nodeDisk } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
-import { type RestoredState, RestoreFault } from '../backup/restoring.ts';
+import type { RestoredState } from '../backup/restoring.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
 import { barrier, checkNotInterrupted } from '../directory/interrupted.ts';
 import { memberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 
-/** @throws RestoreFault when there is something in the directory */
+/** @throws DataFault when there is something in the directory */
 export function checkIsNew(path: string): void {
   if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
-  throw new RestoreFault(
+  throw new DataFault(
     `${path} is not empty, and nothing is ever overwritten: name another directory by --data-dir, ` +
       'or move this one away',
   );
@@ -64,7 +65,7 @@ export function writeBesideEtcd<Result>(
     }
     const present = memberFiles(path);
     if (present !== '') {
-      throw new RestoreFault(
+      throw new DataFault(
         `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
           `To take etcd's data over again, move them away: ${present}`,
       );

@@ -6,16 +6,17 @@ import { sortBytesOf } from '../backup/limits.ts';
 import { loadBackup } from '../backup/load-backup.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
-import { type OnProgress, type RestoredState, RestoreFault } from '../backup/restoring.ts';
+import type { OnProgress, RestoredState } from '../backup/restoring.ts';
 import { statedAddresses } from '../cluster/bootstrap.ts';
 import { restoredCluster } from '../cluster/cluster-name.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { isOfEtcd } from '../directory/etcd-files.ts';
 import { hasStore, isSameDirectory } from '../directory/files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { canCheck } from '../passwords/passwords.ts';
-import { isOfEtcd } from '../takeover/etcd-data.ts';
 import { type EtcdDirectory, readEtcdDirectory } from '../takeover/etcd-directory.ts';
 import { continuedCluster } from '../takeover/etcd-members.ts';
 import { checkIsNew, writeBesideEtcd, writeLogStore, writeNewDirectory } from './new-directory.ts';
@@ -46,7 +47,7 @@ export interface RestoreReport {
   readonly lockedOut: readonly string[];
 }
 
-/** @throws RestoreFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
+/** @throws DataFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
 export async function restore(options: RestoreOptions, given: MemberFlags): Promise<RestoreReport> {
   const { source, bumpRevision = null, onProgress } = options;
   const { dataDir } = given;
@@ -81,7 +82,7 @@ export async function restore(options: RestoreOptions, given: MemberFlags): Prom
 /** Otherwise each member would become a cluster of its own. */
 function checkHasMembers({ discovery }: MemberFlags): void {
   if (discovery === null) return;
-  throw new RestoreFault('a restore discovers no members: name them in --initial-cluster');
+  throw new DataFault('a restore discovers no members: name them in --initial-cluster');
 }
 
 /**

@@ -4,13 +4,13 @@
  */
 
 import type { MemberFlags } from '../config/flags.ts';
+import { etcdSegments } from '../directory/etcd-files.ts';
 import { hasStore } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
-import { etcdSegments } from '../takeover/etcd-data.ts';
 import { EtcdLog } from '../takeover/etcd-log.ts';
 import { restore } from './restore.ts';
 
-/** @throws RestoreFault, or an error of the disk */
+/** @throws DataFault, or an error of the disk */
 export async function takeOverRestored(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, etcdDataDir: source, walDir } = flags;
   const segments = etcdSegments(source, walDir);

@@ -11,7 +11,7 @@ import { noteFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
-import { watchCertificates } from '../tls/certificate-watch.ts';
+import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
 import type { Credentials } from './key-material.ts';
 import type { Front, Offer } from './running.ts';
 
@@ -35,7 +35,7 @@ export class Listeners implements Front {
   }
 
   async open(offer: Offer): Promise<readonly string[]> {
-    const { flags, registry } = this.#options;
+    const { flags, log, registry } = this.#options;
     const { services, peers, clock, problems } = offer;
     const recent = new RecentFigures(registry, clock);
     let advertised = flags.advertiseClientUrls;
@@ -46,17 +46,36 @@ export class Listeners implements Front {
     }
     for (const at of bindingsOf(flags.listenMetricsUrls))
       await this.#listen(at, new Map(), offer, recent);
-    watchCertificates({
-      ...this.#options,
-      clock,
-      problems,
-      renewPeerTls: (renewed) => peers.renewTls(renewed),
-      renewClientTls: (renewed) => {
-        for (const listener of this.#listeners) listener.renewTls(renewed);
-      },
-    });
+    for (const [key, problem] of flags.undoneChecks) problems.set(key, problem);
+    watchCertificates({ sides: this.#tlsSides(peers), clock, log, problems });
     recent.begin();
     return advertised;
+  }
+
+  #tlsSides(peers: Offer['peers']): WatchedSide[] {
+    const { flags, peerTls, clientTls } = this.#options;
+    const sides: WatchedSide[] = [];
+    if (flags.peerTls !== null && peerTls !== null) {
+      sides.push({
+        side: 'peer',
+        files: flags.peerTls,
+        urls: flags.advertisePeerUrls,
+        certificates: peerTls,
+        renew: (renewed) => peers.renewTls(renewed),
+      });
+    }
+    if (flags.clientTls !== null && clientTls !== null) {
+      sides.push({
+        side: 'client',
+        files: flags.clientTls,
+        urls: flags.advertiseClientUrls,
+        certificates: clientTls,
+        renew: (renewed) => {
+          for (const listener of this.#listeners) listener.renewTls(renewed);
+        },
+      });
+    }
+    return sides;
   }
 
   /**

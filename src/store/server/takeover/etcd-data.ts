@@ -6,23 +6,9 @@ import { shellWord } from '../../../common/shell-word.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { hasStore, namesIn } from '../directory/files.ts';
+import { etcdSegments, etcdSegmentsIn, isOfEtcd } from '../directory/etcd-files.ts';
+import { hasStore } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
-
-const segmentsIn = (directory: string): string[] =>
-  namesIn(directory)
-    .filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name))
-    .map((name) => join(directory, name));
-
-/** The files of etcd's write-ahead log, in order. */
-export function etcdSegments(directory: string, walDir: string | null): string[] {
-  const named = walDir === null ? [] : segmentsIn(walDir);
-  return named.length > 0 ? named : segmentsIn(join(directory, 'member', 'wal'));
-}
-
-/** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */
-export const isOfEtcd = (directory: string): boolean =>
-  namesIn(join(directory, 'member')).includes('snap') || etcdSegments(directory, null).length > 0;
 
 /**
  * With an empty keyspace, clients would conclude that everything was deleted.
@@ -40,7 +26,7 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
         `away. To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
     );
   }
-  if (walDir === null || segmentsIn(walDir).length === 0) return;
+  if (walDir === null || etcdSegmentsIn(walDir).length === 0) return;
   throw new Error(
     `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database. Correct ` +
       '--data-dir. To start without that data, move the log away',

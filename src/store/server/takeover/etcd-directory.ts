@@ -11,13 +11,14 @@ import { AccessControl } from '../../mvcc/access.ts';
 import { type Loading, loadBackup } from '../backup/load-backup.ts';
 import { type Backup, readBackup } from '../backup/read-backup.ts';
 import { restoredFrom, stateOptions } from '../backup/read-directory.ts';
-import { type OnProgress, type RestoredState, RestoreFault } from '../backup/restoring.ts';
+import type { OnProgress, RestoredState } from '../backup/restoring.ts';
 import { metaKeys, parse64 } from '../backup/schema.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { etcdSegments } from '../directory/etcd-files.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
-import { etcdSegments } from './etcd-data.ts';
 import { EtcdLog, otherSource, type Position } from './etcd-log.ts';
 import { type EtcdMember, membersOf } from './etcd-members.ts';
 import { EtcdRequests } from './etcd-requests.ts';
@@ -38,7 +39,7 @@ export interface EtcdDirectory {
 /**
  * Checks the directory, and keeps its files open while `use` runs.
  *
- * @throws RestoreFault when etcd runs, or its files are damaged or incomplete
+ * @throws DataFault when etcd runs, or its files are damaged or incomplete
  */
 export async function readEtcdDirectory<Result>(
   path: string,
@@ -49,14 +50,12 @@ export async function readEtcdDirectory<Result>(
   const segments = etcdSegments(path, walDir);
   const [database, newest] = [join(path, 'member', 'snap', 'db'), segments.at(-1)];
   if (newest === undefined) {
-    throw new RestoreFault(
+    throw new DataFault(
       `${path} does not have etcd's log. If etcd has a --wal-dir, name it. ${otherSource}`,
     );
   }
   if (!existsSync(database)) {
-    throw new RestoreFault(
-      `${database} is missing. Use the directory of another member, or a backup`,
-    );
+    throw new DataFault(`${database} is missing. Use the directory of another member, or a backup`);
   }
   const checkIsStopped = watchFiles(path, [database, newest]);
   const read = (file: string, log: EtcdLog): Promise<Result> =>
@@ -67,7 +66,7 @@ export async function readEtcdDirectory<Result>(
       const name = `${log.snapshot.index.toString(16).padStart(16, '0')}.snap.db`;
       const received = join(path, 'member', 'snap', name);
       if (file !== received && existsSync(received)) return read(received, log);
-      throw new RestoreFault(`${file} is older than the snapshot in etcd's log. ${otherSource}`);
+      throw new DataFault(`${file} is older than the snapshot in etcd's log. ${otherSource}`);
     });
   return read(database, await EtcdLog.read(segments, onProgress));
 }
@@ -86,7 +85,7 @@ function opened(
   const members = membersOf(backup, log.entriesAfter(applied, "reading etcd's members"));
   const id = log.owner.member.toString(16);
   if (!members.has(id)) {
-    throw new RestoreFault(
+    throw new DataFault(
       `etcd's log belongs to ${id}, which is no member: it was removed, or log and database are of ` +
         `different clusters. ${otherSource}`,
     );
@@ -105,7 +104,7 @@ function opened(
       }
       requests.checkDropped();
       if (requests.isCorrupt) {
-        throw new RestoreFault(
+        throw new DataFault(
           'etcd has the alarm CORRUPT: the keys of its members differ. Choose a member that you ' +
             'trust, and restore its member/snap/db with --skip-hash-check on each machine',
         );
@@ -153,7 +152,7 @@ async function reopened(
  * runs on another host, only a change of the files reveals it.
  *
  * @returns a function that checks again
- * @throws RestoreFault when etcd runs
+ * @throws DataFault when etcd runs
  */
 function watchFiles(directory: string, paths: readonly string[]): () => void {
   const look = () => paths.map((path) => statSync(path, { bigint: true }));
@@ -168,7 +167,7 @@ function watchFiles(directory: string, paths: readonly string[]): () => void {
     });
     // Btrfs and overlayfs give a file another device than its lock has.
     if (files.some((it) => it.isInUse) || files.every((it) => it.mayBeLocked)) {
-      throw new RestoreFault(
+      throw new DataFault(
         `etcd still runs in ${directory}. Stop it, and keep it from being restarted`,
       );
     }

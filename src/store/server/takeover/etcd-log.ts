@@ -11,7 +11,8 @@ import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
-import { type OnProgress, RestoreFault } from '../backup/restoring.ts';
+import type { OnProgress } from '../backup/restoring.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';
 
 export interface Position {
@@ -84,7 +85,7 @@ export class EtcdLog {
     this.#onProgress = onProgress;
   }
 
-  /** @throws RestoreFault or ProtobufFault when the log is damaged */
+  /** @throws DataFault or ProtobufFault when the log is damaged */
   static async read(segments: readonly string[], onProgress: OnProgress): Promise<EtcdLog> {
     const log = new EtcdLog(segments, onProgress);
     await log.#scan();
@@ -105,7 +106,7 @@ export class EtcdLog {
       else if (type === recordTypes.state) commit = hardState.decode(data).commit;
       else if (type === recordTypes.snapshot) newest = snapshot.decode(data);
       else if (type === recordTypes.entry) this.#append(entry.decode(data), place);
-      else throw new RestoreFault(`etcd's log has a record of the unknown type ${type}`);
+      else throw new DataFault(`etcd's log has a record of the unknown type ${type}`);
       if (newest.index > this.snapshot.index && newest.index <= commit) {
         this.snapshot = newest;
         // A snapshot from the leader replaces a log that does not have its last entry.
@@ -140,7 +141,7 @@ export class EtcdLog {
    * The entries after an index, up to the last. The commit index does not limit them, because etcd acknowledges a write
    * before it has stored that the write is committed.
    *
-   * @throws RestoreFault when one is missing
+   * @throws DataFault when one is missing
    */
   *entriesAfter(index: number, step: string): Iterable<EtcdEntry> {
     let next = index + 1;
@@ -156,7 +157,7 @@ export class EtcdLog {
       yield found;
     }
     if (next > this.last.index) return;
-    throw new RestoreFault(
+    throw new DataFault(
       `etcd's log lacks entry ${next}, which its database needs next. ${otherSource}`,
     );
   }
@@ -196,8 +197,8 @@ export const otherSource: string =
   'You can also use the directory of another member, or a backup. To do without the last writes, restore ' +
   'member/snap/db with --skip-hash-check';
 
-const damaged = (path: string, offset: number): RestoreFault =>
-  new RestoreFault(
+const damaged = (path: string, offset: number): DataFault =>
+  new DataFault(
     `${path} is damaged at byte ${offset}, or does not follow the file before it. After a power ` +
       `failure, start etcd once, so that it repairs its log. ${otherSource}`,
   );

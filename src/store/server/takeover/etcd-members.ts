@@ -3,9 +3,9 @@
 import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import type { Backup } from '../backup/read-backup.ts';
-import { RestoreFault } from '../backup/restoring.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import type { EtcdEntry } from './etcd-log.ts';
 
 export interface EtcdMember {
@@ -36,7 +36,7 @@ function parse(json: Buffer): Stated {
       isPromote: isPromote === true,
     };
   } catch {
-    throw new RestoreFault("etcd's list of members is damaged");
+    throw new DataFault("etcd's list of members is damaged");
   }
 }
 
@@ -78,7 +78,7 @@ export function membersOf(backup: Backup, entries: Iterable<EtcdEntry>): Map<str
  * The cluster that continues etcd's. After its first start, etcd ignores `--initial-cluster`, so the flag is often out
  * of date: with kubeadm, the first member names only itself.
  *
- * @throws RestoreFault when the directory or the flags are not those of one of the voters
+ * @throws DataFault when the directory or the flags are not those of one of the voters
  */
 export function continuedCluster(
   {
@@ -89,7 +89,7 @@ export function continuedCluster(
 ): MemberFlags['initialCluster'] {
   const { name, initialCluster } = flags;
   if (isOfLearner) {
-    throw new RestoreFault(
+    throw new DataFault(
       "this is the directory of a learner. Take over etcd's voters, and then add this member again " +
         'with a new data directory. If all voters are lost, use --force-new-cluster',
     );
@@ -102,7 +102,7 @@ export function continuedCluster(
   );
   if (cluster.has(name) && !cluster.has('') && cluster.size === voters.length) return cluster;
   const list = voters.map((it) => `${it.name}=${it.peerURLs.join()}`).join(', ');
-  throw new RestoreFault(
+  throw new DataFault(
     `etcd's voters are ${list}, and this member is ${name}. Each needs a name of its own, and ` +
       '--name must be one of them. Add other members afterwards. To go on alone, use --force-new-cluster',
   );

@@ -14,8 +14,8 @@ import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import type { Backup } from '../backup/read-backup.ts';
-import { RestoreFault } from '../backup/restoring.ts';
 import { unknownPassword } from '../backup/users.ts';
+import { DataFault } from '../directory/data-fault.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
 import { type CommandKind, commandKinds, commandOf } from '../machine/commands.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
@@ -98,7 +98,7 @@ export class EtcdRequests {
   /**
    * Called after the last entry. A change that only this replay has counted would drop all later writes.
    *
-   * @throws RestoreFault when no sender has seen the revision for which a request was dropped
+   * @throws DataFault when no sender has seen the revision for which a request was dropped
    */
   checkDropped(): void {
     const { index, revision } = this.#dropped;
@@ -106,7 +106,7 @@ export class EtcdRequests {
       throw uncertain(index, 'a request that may be older than a change of users or roles');
   }
 
-  /** @throws RestoreFault when it is not certain what etcd does with this entry */
+  /** @throws DataFault when it is not certain what etcd does with this entry */
   async apply({ type, index, data }: EtcdEntry): Promise<void> {
     if (type !== 0) return;
     const parts = messagesIn(Buffer.from(data, 'latin1'));
@@ -244,8 +244,8 @@ export class EtcdRequests {
   }
 }
 
-const uncertain = (index: number, what: string): RestoreFault =>
-  new RestoreFault(
+const uncertain = (index: number, what: string): DataFault =>
+  new DataFault(
     `entry ${index} of etcd's log is ${what}. Let etcd apply it: start etcd, put any key, stop it ` +
       'with SIGTERM, and try again',
   );

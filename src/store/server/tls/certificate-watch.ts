@@ -5,7 +5,6 @@ import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { MemberFlags } from '../config/flags.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import {
@@ -16,16 +15,17 @@ import {
 } from './certificate-problems.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
 
-export interface CertificateWatchOptions {
-  readonly flags: Pick<
-    MemberFlags,
-    'peerTls' | 'clientTls' | 'undoneChecks' | 'advertisePeerUrls' | 'advertiseClientUrls'
-  >;
+type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
+
+/** The certificates for members, or those for clients. */
+export interface WatchedSide extends Place {
   /** The certificates that are in use. */
-  readonly peerTls: Certificates | null;
-  readonly clientTls: Certificates | null;
-  readonly renewPeerTls: (renewed: Certificates) => void;
-  readonly renewClientTls: (renewed: Certificates) => void;
+  readonly certificates: Certificates;
+  readonly renew: (renewed: Certificates) => void;
+}
+
+export interface CertificateWatchOptions {
+  readonly sides: readonly WatchedSide[];
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
@@ -35,21 +35,8 @@ export interface CertificateWatchOptions {
 const lookMs = 5000;
 
 export function watchCertificates(options: CertificateWatchOptions): void {
-  const { flags, peerTls, clientTls, clock, log, problems } = options;
-  const sides: Side[] = [];
-  if (flags.peerTls !== null && peerTls !== null) {
-    const place = { side: 'peer', files: flags.peerTls, urls: flags.advertisePeerUrls } as const;
-    sides.push(new Side(place, peerTls, options.renewPeerTls, log));
-  }
-  if (flags.clientTls !== null && clientTls !== null) {
-    const place = {
-      side: 'client',
-      files: flags.clientTls,
-      urls: flags.advertiseClientUrls,
-    } as const;
-    sides.push(new Side(place, clientTls, options.renewClientTls, log));
-  }
-  for (const [key, problem] of flags.undoneChecks) problems.set(key, problem);
+  const { clock, log, problems } = options;
+  const sides = options.sides.map((side) => new Side(side, log));
   let reported = new Map<string, Problem>();
   const look = (): void => {
     const unusable = sides.flatMap((side) => side.look());
@@ -70,9 +57,6 @@ export function watchCertificates(options: CertificateWatchOptions): void {
   clock.every(lookMs, look);
 }
 
-type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
-
-/** The certificates for members, or those for clients. */
 class Side {
   uses: readonly CertificateUse[];
   #certificates: Certificates;
@@ -84,12 +68,7 @@ class Side {
   #hasFailed = false;
   #isRenewed = false;
 
-  constructor(
-    place: Place,
-    certificates: Certificates,
-    renew: (renewed: Certificates) => void,
-    log: Log,
-  ) {
+  constructor({ certificates, renew, ...place }: WatchedSide, log: Log) {
     this.uses = usesOf({ isRenewed: false, ...place }, certificates);
     this.#certificates = certificates;
     this.#place = place;

@@ -7,10 +7,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import {
-  compactRegularly,
-  type Retention,
-} from '../../../../src/store/server/kv/auto-compaction.ts';
+import type { Retention } from '../../../../src/store/server/config/tuning-flags.ts';
+import { compactRegularly } from '../../../../src/store/server/kv/auto-compaction.ts';
 import { type Sample, SampleFile } from '../../../../src/store/server/kv/sample-file.ts';
 
 const minuteMs = 60_000;

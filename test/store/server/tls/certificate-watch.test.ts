@@ -40,19 +40,13 @@ function watched(t: TestContext, first: Pair, authorities = own.cert) {
   const peerTls = filesOf('peer', flagsOf('peer', shown, ca));
   const clientTls = filesOf('client', flagsOf('client', shown, ca));
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
+  const renew = (): void => {};
   watchCertificates({
     ...world,
-    peerTls: readCertificates(peerTls),
-    clientTls: readCertificates(clientTls),
-    renewPeerTls: () => {},
-    renewClientTls: () => {},
-    flags: {
-      peerTls,
-      clientTls,
-      undoneChecks: new Map(),
-      advertisePeerUrls: [],
-      advertiseClientUrls: urls,
-    },
+    sides: [
+      { side: 'peer', files: peerTls, urls: [], certificates: readCertificates(peerTls), renew },
+      { side: 'client', files: clientTls, urls, certificates: readCertificates(clientTls), renew },
+    ],
   });
   const textAbout = (file: string) => (): string => world.textOf(`certificate:${file}`);
   return { ...world, write, key, aboutCert: textAbout(cert), aboutAuthority: textAbout(ca) };

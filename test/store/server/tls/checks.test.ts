@@ -138,17 +138,7 @@ test('a list that is cut off, or is no list, revokes everything and is reported'
   ]);
   watchCertificates({
     ...world,
-    peerTls: readCertificates(files),
-    clientTls: null,
-    renewPeerTls: () => {},
-    renewClientTls: () => {},
-    flags: {
-      peerTls: files,
-      clientTls: null,
-      undoneChecks: new Map(),
-      advertisePeerUrls: [],
-      advertiseClientUrls: [],
-    },
+    sides: [{ side: 'peer', files, urls: [], certificates: readCertificates(files), renew() {} }],
   });
   assert.match(world.textOf(`certificate:${file}`), /list cannot be used.*every certificate/);
 });

@@ -1,0 +1,19 @@
+/** Recognises the files of etcd, which may be in the same directory as those of the store. */
+
+import { join } from 'node:path';
+import { namesIn } from './files.ts';
+
+export const etcdSegmentsIn = (directory: string): string[] =>
+  namesIn(directory)
+    .filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name))
+    .map((name) => join(directory, name));
+
+/** The files of etcd's write-ahead log, in order. */
+export function etcdSegments(directory: string, walDir: string | null): string[] {
+  const named = walDir === null ? [] : etcdSegmentsIn(walDir);
+  return named.length > 0 ? named : etcdSegmentsIn(join(directory, 'member', 'wal'));
+}
+
+/** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */
+export const isOfEtcd = (directory: string): boolean =>
+  namesIn(join(directory, 'member')).includes('snap') || etcdSegments(directory, null).length > 0;

@@ -55,9 +55,8 @@ export const availability: Benchmark = {
   title: 'Availability under faults',
   async measure(print) {
     const head = [
-      ...['preset', 'faults', 'verdict', 'invoked', 'could be answered', 'answered', 'share'],
-      ...['uncertain', 'of these answered', 'longest time without an ok'],
-      'messages for each operation',
+      ...['preset', 'faults', 'verdict', 'invoked', 'could be answered', 'of these answered'],
+      ...['longest time without an ok', 'messages for each operation'],
     ];
     const rows: string[][] = [];
     for (const each of presets) {
@@ -73,8 +72,8 @@ export const availability: Benchmark = {
     return `Each preset runs real processes of \`bin/lin-kv\` for ${timeLimitSeconds} s (partition3: twice), at 100 operations
 a second (slow5: 50, with a mean latency of 20 ms, exponential).
 
-The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered). It allows no time for
-an election, so the share depends on the faults that a seed draws. Uncertain requests are not counted. The benchmark
+The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered). It allows no time for
+an election, so the share depends on the faults that a seed draws. The share leaves out uncertain requests. The benchmark
 fails if a history is not linearizable, a node exits, or a request is answered that no protocol could answer.
 
 ${table([head, ...rows])}
@@ -110,7 +109,7 @@ function refuseWrong({ name }: Preset, seed: number, { verdict, reasons, bound }
   if (wrong.length > 0) throw new Error(`${name}, seed ${seed}: ${wrong.join('\n')}`);
 }
 
-/** For whoever looks for what was missed. */
+/** The result of a run, and the requests that it missed. */
 function describe({ name }: Preset, seed: number, { verdict, bound }: BenchResult): string[] {
   const { attained, attainable, missed } = bound;
   return [
@@ -141,10 +140,7 @@ function rowOf(
     [...verdicts].join(', '),
     figure(invoked),
     figure(attainable),
-    figure(attained),
     (Math.floor(1000 * share) / 1000).toFixed(3),
-    figure(sum(({ bound }) => bound.uncertain.invoked)),
-    figure(sum(({ bound }) => bound.uncertain.answered)),
     `${figure(longestMs)} ms`,
     figure(servers / invoked, 1),
   ];

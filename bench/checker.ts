@@ -16,6 +16,8 @@ interface Class {
 }
 
 const count = 8;
+/** These histories are easier, so their rows are only printed. */
+const fewerClients = 30;
 const peerCount = 2;
 const peerLimitMs = 500;
 const unique = { values: 'unique' } as const;
@@ -30,7 +32,7 @@ const long: readonly Class[] = [
   sound('one key, 5 clients, own values', { operations: 100_000, clients: 5, ...unique }),
 ];
 
-const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
+const crowded: readonly Class[] = [fewerClients, 100].flatMap((clients) => {
   const all = { operations: 2000, clients };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
@@ -51,7 +53,7 @@ const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
   ];
 });
 
-const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
+const indefinite: readonly Class[] = [fewerClients, 100].flatMap((clients) => {
   const all = { operations: 1000, clients, info: 0.05 };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
@@ -80,7 +82,7 @@ export const checker: Benchmark = {
       for (const one of classes) {
         const row = await rowOf(one, runs);
         print(row.join('  '));
-        rows.push(row);
+        if (one.histories.clients !== fewerClients) rows.push(row);
       }
       sections.push(`### ${title}\n\n${table(rows)}`);
     }
@@ -100,7 +102,7 @@ const columns = [
   'max, s',
   'read: median, s',
   'peak MiB',
-  `plain search: decided, within ${figure(peerLimitMs / 1000, 1)} s each`,
+  'the peer decides',
 ];
 
 function head(): string {
@@ -120,7 +122,8 @@ The last two make a history with own values invalid. With few values, many such 
 fails if a verdict is known to be wrong.
 
 Each row has ${count} seeds (the first three rows 3), in a separate process. Times are processor time. The peer is Wing and Gong's
-search with memoization, as in known checkers (test/lab/checker/plain-search.ts), on the first ${peerCount} of the same histories.`;
+search with memoization, as in known checkers (test/lab/checker/plain-search.ts), on the first ${peerCount} of the same histories,
+for up to ${figure(peerLimitMs / 1000, 1)} s each. The command also prints rows for ${fewerClients} clients.`;
 }
 
 async function rowOf({ name, histories, truth }: Class, runs: number): Promise<readonly string[]> {

@@ -1,6 +1,6 @@
 /**
  * Measures the core in a separate process, so that heap and compiled code are not shared with
- * anything else. Arguments: `core`, `bound` or `allocations`; the window. When started by hand,
+ * anything else. Arguments: `core`, `baseline` or `allocations`; the window. When started by hand,
  * for example to be profiled, it prints its results.
  */
 
@@ -104,7 +104,7 @@ function sumOf(trace: Trace, tree: readonly unknown[] = trace.trace_tree): Alloc
 }
 
 const [what, window] = [process.argv[2], Number(process.argv[3])];
-const replicate = what === 'bound' ? createBareLogs() : createCoreCluster().replicate;
+const replicate = what === 'baseline' ? createBareLogs() : createCoreCluster().replicate;
 rateOf(replicate, window, warmUpCpuMs);
 const found =
   what === 'allocations'

@@ -10,7 +10,7 @@ type Command = Uint8Array;
 
 export interface CoreCluster {
   /**
-   * Proposes so many commands to the leader, and drives until it has applied them all. The
+   * Proposes `window` commands to the leader, and drives until it has applied them all. The
    * followers have them by then, and learn that they are committed with the next.
    */
   readonly replicate: (window: number) => void;
@@ -22,7 +22,7 @@ interface Node {
   applied: number;
 }
 
-/** So many commands, and every core ticks: at 400,000 a second that is every 10 milliseconds. */
+/** Commands between two ticks of every core. At 400,000 a second, that is 10 milliseconds. */
 const commandsPerTick = 4096;
 
 /** What clients have sent: eight bytes each, made beforehand, for the core never looks at them. */
@@ -76,7 +76,7 @@ export function createCoreCluster(): CoreCluster {
     for (const effect of node.core.drain()) carryOut(node, effect);
   };
 
-  /** Drains who is due, in turns, until the leader has applied so many entries. */
+  /** Drains the cores in turns, until the leader has applied `applied` entries. */
   const driveUntil = (applied: number): void => {
     for (;;) {
       drain(leader);

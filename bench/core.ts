@@ -15,8 +15,8 @@ passed to the leader at once. Then all cores are drained in turns, writes are re
 messages are delivered without encoding, until the leader has applied the whole window. Snapshots follow the default settings.
 
 - Rates are per second of processor time, including the garbage collector's threads, so they show one processor.
-- The bound is a loop that creates the same entries, appends them to three arrays, and cuts these like the logs. It
-  has no messages and writes. Core and bound alternate in separate processes; the table has medians of ${rounds}.
+- The baseline is a loop that creates the same entries, appends them to three arrays, and cuts these like the logs. It
+  has no messages and writes. Core and baseline alternate in separate processes; the table has medians of ${rounds}.
 - Allocations are those of core and driver on all three nodes for each command, as counted by V8.
 - All invariants are checked after each step and drain, as in production.`;
 
@@ -27,22 +27,22 @@ function run<Figures>(what: string, window: number): Promise<Figures> {
 
 async function rowOf(window: number, print: (line: string) => void): Promise<string[]> {
   const cores: Rate[] = [];
-  const bounds: Rate[] = [];
+  const baselines: Rate[] = [];
   for (let round = 0; round < rounds; round++) {
-    bounds.push(await run<Rate>('bound', window));
+    baselines.push(await run<Rate>('baseline', window));
     cores.push(await run<Rate>('core', window));
   }
   const { objects, bytes } = await run<Allocations>('allocations', window);
   const core = median(cores.map((rate) => rate.perCpuSecond));
-  const bound = median(bounds.map((rate) => rate.perCpuSecond));
+  const baseline = median(baselines.map((rate) => rate.perCpuSecond));
   const byTheClock = median(cores.map((rate) => rate.perSecond));
   print(`window ${window}: ${figure(core)} commands a second, ${figure(byTheClock)} by the clock`);
   return [
     figure(window),
     figure(core),
     figure(byTheClock),
-    figure(bound),
-    figure(core / bound, 2),
+    figure(baseline),
+    figure(core / baseline, 2),
     figure(objects, 1),
     figure(bytes),
   ];
@@ -54,8 +54,8 @@ async function measure(print: (line: string) => void): Promise<string> {
       'window',
       'commands a second',
       'by the clock',
-      'bound',
-      'core ÷ bound',
+      'baseline',
+      'core ÷ baseline',
       'allocations',
       'bytes allocated',
     ],

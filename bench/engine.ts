@@ -127,9 +127,12 @@ export const engine: Benchmark = {
       const native = await run('native', keys);
       const bare = await bareFile(join(directory, 'bare'));
       return `${figure(keys)} keys of 16 bytes with values of 84 bytes, written in random order, 100 at a time. Both engines have a
-cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without sync. Here,
-Raft has one already. Reads from the cache are synchronous in both. Reads from a file are mostly served by the system's cache.
-The bare file is the bound: the same number of bytes, written in order and read in random blocks.
+cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without sync. This
+engine needs none, because Raft has one. Reads from the cache are synchronous in both. Reads from a file are mostly served
+by the system's cache.
+
+The baseline is a bare file of the same size, written in order and read in random blocks through the thread pool of
+Node.js. The engine does quick reads in the calling thread, so it can read faster than that.
 
 ${comparison(own, native, bare)}
 

@@ -45,7 +45,7 @@ const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => lat
 /** Writes a second at each node: enough to see the moment, and little to do. */
 const writesPerSecond = { fast: 100, slow: 20 };
 
-/** Between two losses, in which round trips are measured anew. */
+/** The pause between two losses, in which the nodes measure round trips again. */
 const restMs = 1000;
 
 /** Nothing is waited for longer than this. */
@@ -65,7 +65,9 @@ export const failover: Benchmark = {
       return row;
     });
     const elections = await Promise.all(quiet.map(electionsInQuiet));
-    const calm = quiet.map((latency, at) => [describe(latency), figure(elections[at] ?? 0)]);
+    print(
+      quiet.map((latency, at) => `${describe(latency)}: ${elections[at]} elections`).join('\n'),
+    );
     return `The leader of a cluster of real processes is killed or completely cut off. The table shows the time until another node
 answers a write that was invoked afterwards. Clients write ${writesPerSecond.fast} times a second at each node, and ${writesPerSecond.slow} times with
 latency. Then the lost node returns, and the next failure follows after ${restMs / 1000} s and 10 round trips. A round trip is
@@ -73,13 +75,11 @@ twice the mean latency.
 
 ${table([head, ...rows])}
 
-The last two columns show the time from the return of the lost node until every node has answered a write. No
-wait is longer than ${mostMs / 1000} s.
+*All back* is the time from the return of the lost node until every node has answered a write. The benchmark
+waits for at most ${mostMs / 1000} s.
 
-Elections without a failure, in ${quietSeconds} s, with three nodes each, all at the same time. (A test simulates ten minutes of
-each: test/maelstrom/failover.test.ts.)
-
-${table([['latency', 'elections'], ...calm])}
+Three nodes also run for ${quietSeconds} s without a failure, with each of these latencies at the same time.
+Elections in all of these runs: ${figure(elections.reduce((sum, count) => sum + count))}.
 `;
   },
 };

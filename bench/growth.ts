@@ -73,7 +73,7 @@ async function fill(client: StoreClient<string>, from: number, to: number): Prom
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-const costHead = ['puts a second', 'processor time of all members for each', 'median'];
+const costHead = ['puts a second', 'processor time', 'median'];
 const costRow = ({ perSecond, micros, medianMs }: Cost): string[] => [
   figure(perSecond),
   `${figure(micros)} µs`,
@@ -158,23 +158,23 @@ export const growth: Benchmark = {
       (valueBytes) => [`${figure(valueBytes)} bytes`, { valueBytes }] as const,
     );
     return `Puts of ${usual.valueBytes} bytes by ${usual.clients} clients on ${usual.connections} connections, each synced to disk by a majority. Members and clients share
-the processors.
+the processors. Processor time is that of all members for one put.
 
 ${await byMembers(print)}
 
-Each cluster is a few seconds old, so V8 is still compiling.
+Each cluster is a few seconds old, so V8 is still compiling its code.
 
 Three members, and values of other sizes:
 
 ${await byLoad(print, 'value', ofValues)}
 
-A state that outgrows \`--keys-in-memory-bytes\` [moves to the disk](store.md#state-on-disk).
+A state that outgrows \`--keys-in-memory-bytes\` moves to the disk.
 
 Three members, and clients with a connection each:
 
 ${await byLoad(print, 'clients', ofClients)}
 
-One member and keys of 100 bytes in all, \`kill -9\` after the puts, and the next start:
+One member, with 100 bytes in each key and its value. After the puts it is killed, and started again:
 
 ${await byKeys(print)}
 

@@ -170,8 +170,8 @@ function describe(phases: ReadonlyMap<Phase, Measured>, elections: number): stri
     ];
   });
   const head = [
-    ...['what they do', 'how often', 'ok', 'median', ': quiet', ': elsewhere'],
-    ...['p99', ': quiet', ': elsewhere', 'processor', 'scrapes answered'],
+    ...['abuse', 'how often', 'ok', 'median', '÷ quiet', '÷ elsewhere'],
+    ...['p99', '÷ quiet', '÷ elsewhere', 'processor', 'scrapes answered'],
   ];
   return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations a second, half of them reads, while clients of another process
 abuse their metrics ports. For each kind of abuse, three phases of ${phaseSeconds} s alternate ${rounds} times: quiet, the same abuse of

@@ -49,13 +49,13 @@ const countedRates: readonly number[] = [0, 10, 1000];
 export const latency: Benchmark = {
   name: 'latency',
   title: 'Delays and messages of an operation',
-  async measure() {
+  async measure(print) {
     const delays = await measureDelays();
     const counts = [];
     for (const nodeCount of [3, 5]) {
       for (const rate of countedRates) counts.push(await countMessages(nodeCount, rate));
     }
-    return `${delays}\n\n${describeCounts(counts)}`;
+    return `${delays}\n\n${describeCounts(counts, print)}`;
   },
 };
 
@@ -183,7 +183,7 @@ function partTypes(body: Body): string[] {
   );
 }
 
-function describeCounts(counts: readonly MessageCounts[]): string {
+function describeCounts(counts: readonly MessageCounts[], print: (line: string) => void): string {
   const rows = counts.map(({ nodeCount, rate, operations, messages, byType, parts }) => {
     const per = operations === 0 ? countedSeconds : operations;
     const list = (types: ReadonlyMap<string, number>): string =>
@@ -192,20 +192,20 @@ function describeCounts(counts: readonly MessageCounts[]): string {
         .toSorted(([, a], [, b]) => b - a)
         .map(([type, count]) => `${type} ${figure(count / per, 2)}`)
         .join(', ');
+    const unit = operations === 0 ? 'a second' : 'for each operation';
+    print(`${nodeCount} nodes, rate ${rate}, ${unit}: ${list(byType)}; in bundles: ${list(parts)}`);
     return [
       nodeCount,
       rate === 0 ? 'none' : `${figure(rate)} a second`,
       operations === 0 ? '' : figure(messages / operations, 2),
       figure(messages / countedSeconds),
-      list(byType),
-      list(parts),
     ];
   });
   return `Messages between servers without latency. Half of the operations are reads and half writes, at all nodes in turn.
-A bundle counts as one message, and the last column has its contents. Without load, messages are counted per second.
-With five nodes, the leader sends a single operation to four others and needs the two fastest answers. To ask fewer
+A bundle is one message. The command also prints the messages by type.
+With five nodes, the leader sends a single operation to four others and needs the two fastest answers. Asking fewer
 would save messages, but each operation would wait for the chosen nodes.
 
-${table([['nodes', 'operations', 'for each', 'a second', 'by type, for each', 'in bundles'], ...rows])}
+${table([['nodes', 'operations', 'messages for each', 'messages a second'], ...rows])}
 `;
 }

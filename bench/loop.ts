@@ -16,7 +16,7 @@ const batchSizes = [1, 10, 100];
 const rounds = 5;
 const roundMs = 400;
 
-/** So many batches are on their way at a time, so that the child does not wait for this process. */
+/** The number of batches in flight, so that the child does not wait for this process. */
 const batchesInFlight = 3;
 
 interface Round {

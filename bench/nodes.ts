@@ -133,7 +133,7 @@ Processes of \`bin/lin-kv\`, all in memory, run under the network, clients, hist
 
 - *Mixed* is the lin-kv workload, half of it reads. *Writes* has only writes.
 - At saturation, ${clientsPerNode} clients a node send the next request as soon as they have an answer.
-- *Bench alone* has nodes that answer at once. It is the bound of these figures.
+- *Bench alone* has nodes that answer at once. It is the baseline.
 - Processor time includes the kernel. An operation costs that of bench and nodes together, which gives the rate *if alone
   on the processors*. The bench has one thread, and does not limit the nodes while it uses less than one processor.
 

@@ -7,3 +7,8 @@ export function withSection(page: string, section: string): string {
   const at = parts.findIndex((part) => part.startsWith(heading));
   return (at === -1 ? [...parts, section] : parts.with(at, section)).join('\n');
 }
+
+/** Replaces the first commit and machine on the page, which are those of its introduction. */
+export function withRun(page: string, run: string): string {
+  return page.replace(/^- Commit: .*\n- Machine: .*$/m, () => run);
+}

@@ -22,7 +22,7 @@ export class ProfiledProcess {
   stop(file: string): void {
     this.#session.post('Profiler.stop', (error, { profile }: Profiler.StopReturnType) => {
       if (error !== null) throw error;
-      // Whoever waits for it must not find half of it.
+      // The process that waits for the file must not read a partial one.
       writeFileSync(`${file}.part`, JSON.stringify(profile));
       renameSync(`${file}.part`, file);
     });

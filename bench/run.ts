@@ -1,6 +1,6 @@
 /**
- * `make bench`: measures everything and writes docs/benchmarks.md. With names of benchmarks, measures
- * those and replaces only their sections.
+ * `make bench`: runs all benchmarks, or the named ones, and replaces their sections of
+ * docs/benchmarks.md. The introduction and the other sections are written by hand, and stay.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -17,7 +17,7 @@ import { http } from './http.ts';
 import { latency } from './latency.ts';
 import { loop } from './loop.ts';
 import { nodes } from './nodes.ts';
-import { withSection } from './page.ts';
+import { withRun, withSection } from './page.ts';
 import { rpc } from './rpc.ts';
 import { saturated } from './saturated.ts';
 import { scale } from './scale.ts';
@@ -25,23 +25,24 @@ import { sizes } from './sizes.ts';
 import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
+/** In the order of the page. */
 const benchmarks: readonly Benchmark[] = [
+  store,
+  growth,
+  engine,
+  rpc,
+  failover,
   availability,
   workloads,
   sizes,
-  failover,
   latency,
   nodes,
   saturated,
   http,
   core,
   loop,
-  checker,
   scale,
-  rpc,
-  store,
-  growth,
-  engine,
+  checker,
 ];
 
 const pageFile = 'docs/benchmarks.md';
@@ -53,19 +54,6 @@ function describeRun(): string {
   const commit = execFileSync('git', describe).toString().trim();
   return `- Commit: ${commit}
 - Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}`;
-}
-
-function head(run: string): string {
-  return `# Benchmarks
-
-\`make bench\` measured the figures of this page in one run, unless a section names its own:
-
-${run}
-
-Machines differ, and the speed of a shared virtual machine can halve from one minute to the next. So compare each
-figure with the bound or the peer beside it. A *bound* is the best that any program could reach, or a bare program
-that does only the necessary work. The command under a heading repeats that section.
-`;
 }
 
 const wanted = process.argv.slice(2);
@@ -92,5 +80,5 @@ for (const { name, title, measure } of benchmarks) {
   process.stdout.write(`${section}\n`);
   sections.push(section);
 }
-const page = isWhole ? head(run) : readFileSync(pageFile, 'utf8');
-writeFileSync(pageFile, sections.reduce(withSection, page));
+const page = readFileSync(pageFile, 'utf8');
+writeFileSync(pageFile, sections.reduce(withSection, isWhole ? withRun(page, run) : page));

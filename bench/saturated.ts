@@ -57,8 +57,9 @@ export const saturated: Benchmark = {
     }
     return `The lin-kv workload on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
 \`--message-cost ${messageCostMs}\`: the network uses as much processor time for each message as Maelstrom's. Bench and nodes share
-${availableParallelism()} processors and fill them, so each message between servers reduces the number of operations. A program
-that answers at once and sends no such messages is the bound.
+${availableParallelism()} processors and fill them, so each message between servers reduces the number of operations. The baseline
+is a program that answers at once and sends no such messages. Compare the turns first: other work on a shared machine
+can halve a figure.
 
 ${table([head, ...rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''))])}
 `;

@@ -23,7 +23,7 @@ interface Cost {
   readonly stallMs: number;
 }
 
-/** Writes at all nodes in turn, so many open at once. */
+/** Writes at all nodes in turn, with `concurrency` writes open at once. */
 async function writes(
   cluster: LineCluster,
   count: number,
@@ -135,7 +135,7 @@ async function byStoredKeys(): Promise<string> {
   return table(rows);
 }
 
-/** A single node whose log has so many entries: what it takes to start, and to add to it. */
+/** What a start and a commit of a single node cost, by the length of its log. */
 function byLog(): string {
   const rows = [['entries in the log', 'start, ms', 'µs for a commit']];
   for (const length of [1e3, 1e4, 1e5, 1e6]) {

@@ -66,7 +66,7 @@ ${table([
 
 Broadcast has \`--rate 100 --latency 100\`, as in the Gossip Glomers exercise, and must be linearizable. Lin-kv has
 \`--rate 20 --concurrency 2n\`. Partitions begin or end every ${intervalSeconds} s on average. The bound is
-[what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority. Messages for each
+[what any protocol could have answered](testing/bench.md#what-could-have-been-answered) with a majority. Messages for each
 operation include heartbeats and elections.
 
 ${table([head, ...rows])}

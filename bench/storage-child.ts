@@ -88,7 +88,7 @@ async function stop({ replica, store }: Node): Promise<void> {
   await store.close();
 }
 
-/** So many clients, each of which asks again when it is answered. */
+/** Concurrent clients. Each asks again when it is answered. */
 async function submitAll(
   replica: Replica<string, null, number>,
   count: number,

@@ -94,7 +94,7 @@ function timed(step: () => void): Round {
   };
 }
 
-/** So many writers, each of which writes its next entry when its last one is durable. */
+/** Concurrent writers. Each writes its next entry when its last one is durable. */
 class StoreWriters {
   readonly #store: FileStore<Buffer>;
   readonly #writers: number;

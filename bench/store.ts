@@ -183,16 +183,19 @@ export const store: Benchmark = {
     const peer = etcd
       ? `The peer is ${etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.`
       : 'The peer is etcd, which was not installed.';
-    return `Each store has three members, which sync each write to disk and serve all workloads, one after the other. Members and
+    return `Each store has three members, which sync each write to disk. They serve the workloads one after the other. Members and
 clients share the processors. Clients share ${connectionCount} connections to all members, and their reads are linearizable. Values
 are field names between random ids, and compress about as Kubernetes' objects do.
 
 ${workloadTable(settings)}
 
-The stores take turns, for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s. Figures are medians of the rounds, but the longest wait and a member's
-memory are the highest. Processor time is that of all members for one operation. In steady, update and blob, it includes a
-compaction after each round. The speed of steady is its 99th percentile, and its waits count from when an operation was due.
-A turn ends when the members are idle again. So a store's background work counts as its processor time, and does not slow the other.
+The stores take turns, for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s. A turn ends when the members are idle again, so background work is
+included in a store's processor time, and does not slow the other store.
+
+- Figures are medians of the rounds. The longest wait and the memory of a member are maxima.
+- Processor time is that of all members for one operation. In *steady*, *update* and *blob*, it includes a compaction
+  after each round.
+- The speed of *steady* is its 99th percentile. Its waits are measured from the moment when an operation was due.
 
 ${peer}
 
@@ -213,9 +216,7 @@ workloads have left. The newest writes may be only in the Raft log.
 
 ${plain.space}
 
-### Settings
-
-Put etcd into \`PATH\`, or its path into \`ETCD\`. This run had \`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`. The seed draws keys and
-values, and the scale multiplies the number of values at the start.`;
+To repeat this section, put etcd into \`PATH\`, or its path into \`ETCD\`. The settings were \`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`.
+The seed draws keys and values, and the scale multiplies the number of values at the start.`;
   },
 };

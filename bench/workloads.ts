@@ -22,7 +22,7 @@ export const workloads: Benchmark = {
   title: 'Every workload under faults',
   async measure(print) {
     const head = [
-      ...['workload', 'verdict', 'operations', 'ok', 'could be answered', 'of these answered'],
+      ...['workload', 'verdict', 'operations', 'could be answered', 'of these answered'],
       ...['median', 'p99', 'messages for each operation'],
     ];
     const rows: string[][] = [];
@@ -36,8 +36,8 @@ export const workloads: Benchmark = {
 ${timeLimitSeconds} s, with independent partitions and kills every ${intervalSeconds} s. Histories must be linearizable or strictly
 serializable, if the workload has such a check. The benchmark fails if a history is invalid.
 
-The bound is [what any protocol could have answered](bench.md#what-could-have-been-answered) with a majority. For
-ids and echoes, one node is enough for the bound. Here ids come from the log, so a node that is cut off has none.
+The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered) with a majority. For
+ids and echoes, one node is enough for the bound, but raftwright takes ids from the log, so a node that is cut off has none.
 
 ${table([head, ...rows])}
 `;
@@ -68,7 +68,6 @@ function rowOf({ name }: BenchWorkload, { verdict, statistics, bound }: BenchRes
     name,
     verdict,
     figure(all.invoked),
-    figure(all.ok),
     figure(bound.attainable),
     (Math.floor(1000 * share) / 1000).toFixed(3),
     all.latencyMs === null ? '–' : `${figure(all.latencyMs.median, 1)} ms`,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
-import { withSection } from '../../bench/page.ts';
+import { withRun, withSection } from '../../bench/page.ts';
 import { settle } from '../../bench/settle.ts';
 import { StoreData } from '../../bench/store-data.ts';
 import { type Figures, resultTable, summarize } from '../../bench/store-figures.ts';
@@ -57,4 +57,11 @@ test('a section replaces only the one with its heading', () => {
     '# Page\n\n## Store as it grows\n\na\n\n## Store\n\nb\n\n### Part\n\nc\n\n## Last\n\nd\n';
   assert.equal(withSection(page, '## Store\n\nnew\n'), page.replace('b\n\n### Part\n\nc', 'new'));
   assert.equal(withSection(page, '## Other\n\ne\n'), `${page}\n## Other\n\ne\n`);
+});
+
+test('a whole run replaces the commit and machine of the introduction, and nothing else', () => {
+  const run = (name: string): string => `- Commit: ${name}\n- Machine: ${name}`;
+  const page = (name: string): string =>
+    `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;
+  assert.equal(withRun(page('old'), run('new')), page('new'));
 });

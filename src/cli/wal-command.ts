@@ -32,8 +32,8 @@ import { fileLines, recordLine, summaryLines } from './wal-text.ts';
 
 export const walHelp = `Usage: raftwright wal inspect|verify|repair DIR [flags]
 
-Works on DIR, the data directory of one node of any kind. docs/internals/log-on-disk.md says what to do when a
-node refuses to start.
+Works on DIR, the data directory of one node of any kind. If a node refuses to start, see
+docs/library/troubleshooting.md#when-a-node-refuses-to-start.
 
   inspect     print its node, term and vote, entries, segments and snapshots. Changes nothing
       --records       also print each record of the log, one per line

@@ -58,8 +58,8 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'missing':
       return (
         `Nothing was changed. \`raftwright wal verify ${directory}\` says what can be read and ` +
-        'done, docs/internals/log-on-disk.md why; the safe way is to remove this node from the ' +
-        'membership and add it again with an empty directory.'
+        'done; the safe way is to remove this node from the membership and add it again with an ' +
+        'empty directory. See docs/library/troubleshooting.md#when-a-node-refuses-to-start.'
       );
     case 'otherNode':
       return (
@@ -77,7 +77,7 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'replaced':
       return (
         'Nothing more is written or acknowledged. Another host may use the directory, or it was ' +
-        'deleted, or a copy was put in its place: docs/internals/log-on-disk.md says what to do.'
+        'deleted, or a copy was put in its place: docs/library/troubleshooting.md says what to do.'
       );
     case 'unsuitable':
       return (

@@ -1,6 +1,7 @@
 /** Runs the scenario runner or the command line with one defect of the museum. */
 
 import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import type { ScenarioRun } from '../../src/lab/scenario/run.ts';
 import { type Exhibit, mutate } from '../museum/exhibit.ts';
@@ -51,6 +52,8 @@ export async function importWith(
     platform: 'node',
     write: false,
     plugins: [defect],
+    // The bundle has no file of its own, but src/common/version.ts must find package.json.
+    define: { 'import.meta.url': JSON.stringify(pathToFileURL(repositoryFile(file)).href) },
   });
   const [output] = outputFiles;
   if (!isReached || output === undefined) return null;

@@ -32,7 +32,7 @@ import {
   protectsLeaderFrom,
 } from './roles.ts';
 import type { Candidate, Follower, PreCandidate, RaftState } from './state.ts';
-import { notePreVoteAnswered, questionInterval } from './timing/adaptive-timeout.ts';
+import { notePreVoteAnswered, retryInterval } from './timing/adaptive-timeout.ts';
 import { crowdingOf, slowdown } from './timing/backoff.ts';
 import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
 import { startPreVoteRound } from './timing/round-trips.ts';
@@ -65,7 +65,7 @@ export function tickElection(
 function voteRequestInterval(state: RaftState<unknown>): number {
   const { heartbeatTicks } = state.settings;
   const factor = slowdown(state);
-  return factor === 1 ? heartbeatTicks : Math.max(heartbeatTicks * factor, questionInterval(state));
+  return factor === 1 ? heartbeatTicks : Math.max(heartbeatTicks * factor, retryInterval(state));
 }
 
 /** The number of ticks until a follower may campaign or ask for a read index again. */
@@ -187,7 +187,7 @@ function yieldFirstCampaign(state: RaftState<unknown>): void {
  */
 function hasPreVotePriority(state: RaftState<unknown>, message: PreVoteRequest): boolean {
   const { role, preVoteRound, electionElapsedTicks } = state;
-  if (role.kind !== 'preCandidate' || electionElapsedTicks >= questionInterval(state)) return false;
+  if (role.kind !== 'preCandidate' || electionElapsedTicks >= retryInterval(state)) return false;
   const isLogEqual =
     message.lastLogIndex === lastIndex(state.log) && message.lastLogTerm === lastTerm(state.log);
   return isLogEqual && preVoteRound > message.round;

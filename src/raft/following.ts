@@ -59,7 +59,7 @@ function hasPrevEntry(log: Log<unknown>, message: AppendRequest<unknown>): boole
   return message.prevIndex < log.baseIndex || termAt(log, message.prevIndex) === message.prevTerm;
 }
 
-/** The result of a failed consistency check, with a hint where the logs may agree. */
+/** The result of a failed consistency check, with a conflict hint: where the logs may agree. */
 function refusalOf(log: Log<unknown>, message: AppendRequest<unknown>): AppendResult {
   const { prevIndex, prevTerm } = message;
   const hint = lastWithTermAtMost(log, prevIndex, prevTerm);

@@ -191,7 +191,7 @@ export function countKnown<Command>(log: Log<Command>, entries: readonly Entry<C
  * ```
  *             index  1  2  3  4  5  6  7  8
  * leader      term   1  1  1  4  4  5  5  6     asks about (8, 6); the follower has (8, 3)
- * follower    term   1  1  1  2  2  2  3  3     hint: (8, 3), its last term that is at most 6
+ * follower    term   1  1  1  2  2  2  3  3     conflict hint (8, 3): its last term at most 6
  *                          ^                    the leader's last term that is at most 3: (3, 1)
  * ```
  *

@@ -102,8 +102,8 @@ export type AppendResult =
   /** Both logs agree up to `matchIndex`, and the follower has all of it on disk. */
   | { readonly kind: 'accepted'; readonly matchIndex: LogIndex }
   /**
-   * The follower has no entry (prevIndex, prevTerm). The hint is its last entry at or before
-   * `prevIndex` whose term is at most `prevTerm`. No later entry can agree with the leader's log.
+   * The follower has no entry (prevIndex, prevTerm). The *conflict hint* is its last entry at or
+   * before `prevIndex` whose term is at most `prevTerm`. No later entry can agree with the leader.
    */
   | {
       readonly kind: 'inconsistent';

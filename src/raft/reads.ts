@@ -38,7 +38,7 @@ import { progressOf } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import { hearLeader } from './roles.ts';
 import type { Follower, Leader, PendingRead, RaftState, ReadOrigin } from './state.ts';
-import { questionInterval } from './timing/adaptive-timeout.ts';
+import { retryInterval } from './timing/adaptive-timeout.ts';
 import { ticksToRepeat } from './timing/backoff.ts';
 import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
@@ -240,7 +240,7 @@ export function tickFollowerReads(state: RaftState<unknown>, follower: Follower)
 /** The number of ticks until `tickFollowerReads` may send a request. */
 export function ticksToReadRequest(state: RaftState<unknown>, follower: Follower): number {
   if (follower.reads.length === 0) return Number.POSITIVE_INFINITY;
-  return ticksToRepeat(follower.ticksSinceReadRequest, questionInterval(state));
+  return ticksToRepeat(follower.ticksSinceReadRequest, retryInterval(state));
 }
 
 /** The leader has confirmed an index. It is valid for every read up to the answered request. */

@@ -33,7 +33,7 @@ import {
 import { confirmReads } from './reads.ts';
 import { notePartAnswered, requestPart, tickSnapshot } from './snapshots.ts';
 import type { Leader, RaftState } from './state.ts';
-import { isAnswerDue, isKeepaliveDue, silenceLimit } from './timing/heartbeats.ts';
+import { isCommitHintDue, isHeartbeatDue, silenceLimit } from './timing/heartbeats.ts';
 import { noteAppendAnswered, noteRoundStart, noteRoundTrip } from './timing/round-trips.ts';
 import { asLogIndex, type Entry, earlier, type LogIndex, type NodeId } from './types.ts';
 
@@ -43,7 +43,7 @@ import { asLogIndex, type Entry, earlier, type LogIndex, type NodeId } from './t
  */
 export function replicate<Command>(state: RaftState<Command>, leader: Leader): void {
   const isBroadcast = leader.broadcastDue;
-  const isAsking = (progress: Progress): boolean => isAnswerDue(state, leader, progress);
+  const isAsking = (progress: Progress): boolean => isHeartbeatDue(state, leader, progress);
   if (isBroadcast || leader.progress.some(isAsking)) beginRound(state, leader, isBroadcast);
   const isHintDue = leader.hintDue || state.settings.promptCommits === true;
   for (const progress of leader.progress) {
@@ -55,7 +55,7 @@ export function replicate<Command>(state: RaftState<Command>, leader: Leader): v
     } else if (isBroadcast || isAsking(progress)) {
       sendHeartbeat(state, leader, progress);
     } else if (
-      isKeepaliveDue(state, leader, progress) ||
+      isCommitHintDue(state, leader, progress) ||
       (isHintDue && lacksOnlyCommit(state, progress))
     ) {
       sendCommitHint(state, progress);
@@ -227,7 +227,7 @@ function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: L
 }
 
 /**
- * Handles a refusal: the follower lacks the entry before those that were sent. The follower's hint
+ * Handles a refusal: the follower lacks the entry before those that were sent. Its conflict hint
  * and the leader's own log both limit where the logs can agree. Each exchange skips at least one
  * whole term in one of the logs. (Paper 5.3)
  */

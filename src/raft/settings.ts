@@ -17,7 +17,7 @@ export interface Settings {
   readonly heartbeatTicks: number;
   /**
    * How long a follower may be silent, while T is `min`, before the leader asks it for an answer,
-   * in ticks. Until then, keepalives need no answer. 0: the leader asks for one every
+   * in ticks. Until then, commit hints need no answer. 0: the leader asks for one every
    * `heartbeatTicks`, as leases need it.
    */
   readonly quietTicks: number;

@@ -213,7 +213,10 @@ export class Replica<Command, Query, Result> {
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
         const isIgnored = this.#unappliedBytes > maxUnappliedBytes && message.entries.length > 0;
-        return this.#step({ kind: 'receive', message: isIgnored ? keepaliveOf(message) : message });
+        return this.#step({
+          kind: 'receive',
+          message: isIgnored ? commitHintOf(message) : message,
+        });
       }
       default:
         return this.#step({ kind: 'receive', message });
@@ -424,7 +427,7 @@ export class Replica<Command, Query, Result> {
 }
 
 /** What is left of an append whose entries are ignored: its leader is alive, and has committed so far. */
-function keepaliveOf(append: AppendRequest<unknown>): CommitHint {
+function commitHintOf(append: AppendRequest<unknown>): CommitHint {
   const { from, to, term, commitIndex, electionTicks } = append;
   return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };
 }

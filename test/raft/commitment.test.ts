@@ -190,7 +190,7 @@ test('a proposal is answered where it was made, with the entry that it became', 
   }
 });
 
-test('a follower refuses proposals with a hint at the leader', () => {
+test('a follower refuses proposals and names the leader', () => {
   const cluster = TestCluster.of(three);
   cluster.elect('n1');
   const follower = cluster.node('n2');

@@ -154,7 +154,7 @@ test('a term has one leader: whoever speaks second is not believed', () => {
   assert.equal(node.raft.status().leader, 'n2');
 });
 
-test('a refusal echoes what it refuses and hints at where the logs may agree', () => {
+test('a refusal echoes what it refuses, and its conflict hint says where the logs may agree', () => {
   const node = follower([1, 1, 4, 4, 4]);
   assert.deepEqual(answerTo(node, append({ prev: [5, 3], round: 7 })), {
     kind: 'inconsistent',

@@ -144,7 +144,7 @@ function judgeFollowers(world: World, node: Node, message: AnswerToLeader, disk:
   demand(to === world.history.leaderOf(term), id, 'only the leader of a term is answered', to);
   demand(round <= roundHeard, id, 'an answer echoes a round that was heard', round, roundHeard);
   if (message.kind === 'appendResponse' && message.result.kind === 'inconsistent') {
-    return judgeHint(node, message.result);
+    return judgeConflictHint(node, message.result);
   }
   const index = acknowledged(message);
   demand(index <= verified, id, 'a follower acknowledges what it has verified', index, verified);
@@ -166,14 +166,20 @@ function acknowledged(message: AnswerToLeader): number {
   }
 }
 
-/** (Divergence: the hint helps to find where the logs agree. It must be a position in this log.) */
-function judgeHint(
+/** (Divergence: the conflict hint says where the logs may agree. It must be a position in this log.) */
+function judgeConflictHint(
   node: Node,
   result: Extract<AppendResponseView['result'], { kind: 'inconsistent' }>,
 ): void {
   const { prevIndex, hintIndex, hintTerm } = result;
   const { id } = node;
-  demand(hintIndex <= prevIndex, id, 'a hint is not beyond what is refused', hintIndex, prevIndex);
+  demand(
+    hintIndex <= prevIndex,
+    id,
+    'a conflict hint is not beyond what is refused',
+    hintIndex,
+    prevIndex,
+  );
   judgePlace(node, hintIndex, hintTerm);
 }
 
@@ -181,7 +187,7 @@ function judgeHint(
 function judgePlace({ id, log, window }: Node, index: number, term: number): void {
   const isForgotten = index < log.baseIndex || index > window.keptUpTo;
   const isTrue = isForgotten || log.termAt(index) === term;
-  demand(isTrue, id, 'a hint names a place in the log', index, term);
+  demand(isTrue, id, 'a conflict hint names a place in the log', index, term);
 }
 
 /** Messages that only a leader may send. */

@@ -34,7 +34,10 @@ const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonl
     appendResponse: { short: 'ok', long: 'How far the logs agree, or that they do not.' },
     heartbeatRequest: { short: 'beat', long: 'I lead; do you follow? (heartbeat)' },
     heartbeatResponse: { short: 'yes', long: 'I follow you.' },
-    commitHint: { short: 'commit', long: 'So far the log is committed.' },
+    commitHint: {
+      short: 'commit',
+      long: 'I lead, and the log is committed up to here. (commit hint)',
+    },
     snapshotRequest: { short: 'snap', long: 'A part of a snapshot. (InstallSnapshot)' },
     snapshotResponse: {
       short: 'snap ok',

@@ -3,11 +3,11 @@
  * timeout instead (5.6; dissertation 9.1–9.3). Safety does not depend on this file.
  *
  * T should be just long enough that a delay is rarely mistaken for a failure. The leader chooses T
- * and sends it with each append, heartbeat and keepalive, and its followers adopt it. Within the
+ * and sends it with each append, heartbeat and commit hint, and its followers adopt it. Within the
  * configured range, T is the greatest of three times:
  *
  * - A multiple of the time in which a quorum answers (round-trips.ts).
- * - The keepalive interval, plus an allowance for a stalled process. An idle leader has a longer
+ * - The commit hint interval, plus an allowance for a stalled process. An idle leader has a longer
  *   interval, so an idle cluster needs few messages, and a busy one detects a failed leader sooner.
  *   The allowance is at least twice `stallTicks`. The leader measures stalls by its own timer,
  *   because its followers run on the same kind of machine, and because a crash or a broken link
@@ -29,10 +29,10 @@ import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 /** T is at least this many round trips. */
 const roundTripsPerTimeout = 2.75;
 
-/** On a slow network, T is this many keepalive intervals: all but one may be lost or late. */
+/** On a slow network, T is this many commit hint intervals: all but one may be lost or late. */
 const intervalsPerTimeout = 5;
 
-/** An idle leader's keepalive interval is this many times that of a busy leader. */
+/** An idle leader's commit hint interval is this many times that of a busy leader. */
 const idleFactor = 3.25;
 
 /** A leader is busy if it sends something in at least this many ticks per interval. */
@@ -69,7 +69,7 @@ const busyStallTicks = 4;
 const alarmFading = { quiet: 1 / 200, busy: 1 / 43_000 };
 
 /**
- * Adapts T and the keepalive interval each heartbeat interval, to the time in which a quorum
+ * Adapts T and the commit hint interval each heartbeat interval, to the time in which a quorum
  * answers and to the leader's traffic.
  */
 export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
@@ -90,7 +90,7 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
 }
 
 /**
- * The keepalive interval, in ticks. It is longer for an idle leader, which needs a longer T. That
+ * The commit hint interval, in ticks. It is longer for an idle leader, which needs a longer T. That
  * extension shrinks as round trips grow, because they already take up more of T.
  */
 function intervalFor(
@@ -157,7 +157,7 @@ export function notePreVoteAnswered(state: RaftState<unknown>, round: number): v
 }
 
 /** How long a node waits for an answer before it repeats a request: at least a round trip. */
-export function questionInterval({ settings, electionTicks }: RaftState<unknown>): number {
+export function retryInterval({ settings, electionTicks }: RaftState<unknown>): number {
   return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
 }
 

@@ -1,8 +1,8 @@
 /**
  * When a leader sends a message to a follower that lacks no entries.
  *
- * The paper's heartbeat has two purposes (5.2), and each has its own message here. A *keepalive*
- * (`CommitHint`) restarts the follower's election timer, and has no response. A *heartbeat* also
+ * The paper's heartbeat has two purposes (5.2), and each has its own message here. A *commit hint*
+ * restarts the follower's election timer, and has no response. A *heartbeat* also
  * asks for a response, so that the leader knows that the follower is reachable.
  *
  * The times grow with T, the shortest election timeout (adaptive-timeout.ts).
@@ -15,10 +15,10 @@ import type { Leader, RaftState } from '../state.ts';
 const quietTimesUnanswered = 4;
 
 /**
- * Whether a follower needs a keepalive now. One is due after the leader's interval, and at the
+ * Whether a follower needs a commit hint now. One is due after the leader's interval, and at the
  * latest after the T that the follower was last sent, minus the allowance for a delayed message.
  */
-export function isKeepaliveDue(
+export function isCommitHintDue(
   state: RaftState<unknown>,
   leader: Leader,
   { ticksSinceSent, toldElectionTicks }: Progress,
@@ -32,9 +32,9 @@ export function isKeepaliveDue(
  * Whether to send a heartbeat, because the leader needs an answer. This is so if the follower was
  * not heard for the quiet time, has not answered an append for half of T, has answered nothing for
  * long (it may have restarted), or has not reported its priority yet. An unreachable follower gets
- * heartbeats only in place of keepalives, so it costs no more messages than a reachable one.
+ * heartbeats only in place of commit hints, so it costs no more messages than a reachable one.
  */
-export function isAnswerDue(
+export function isHeartbeatDue(
   state: RaftState<unknown>,
   leader: Leader,
   progress: Progress,
@@ -44,7 +44,7 @@ export function isAnswerDue(
   const quiet = quietTime(state);
   if (quiet === 0 || progress.ticksSinceAsked < heartbeatInterval(state)) return false;
   if (progress.ticksSinceContact >= silenceLimit(state)) {
-    return isKeepaliveDue(state, leader, progress);
+    return isCommitHintDue(state, leader, progress);
   }
   return (
     progress.ticksSinceContact >= quiet ||

@@ -85,7 +85,7 @@ function becomeLeader(world: World, campaign: Campaign): void {
   demand(false, `${node.id} does not win its election: it is ${node.status.role}`);
 }
 
-/** Tells the other nodes the commit index, by a hint or a heartbeat. */
+/** Tells the other nodes the commit index, by a commit hint or a heartbeat. */
 function tellCommit({ network }: World, node: ScenarioNode): void {
   const before = network.sent.length;
   const { heartbeatTicks } = node.settings;

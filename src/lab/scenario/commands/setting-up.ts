@@ -50,7 +50,7 @@ export const settingUp: Commands = {
   cluster: {
     usage: 'cluster NODE... [learners NODE...] [outside NODE...] [seed=N] [SETTING=VALUE...]',
     does:
-      'Begins anew with these voters, learners, and nodes that are no members yet; their disks ' +
+      'Starts again with these voters, learners, and nodes that are no members yet; their disks ' +
       'are empty and instant.',
     run({ world }, words) {
       const all = words.rest();

@@ -56,7 +56,7 @@ const isAnother = survivor.leader !== null && survivor.leader !== leader.id;
 console.log(`${isAnother ? 'Another' : 'No other'} node leads.`);
 for (const line of await survivor.query()) console.log(`- ${line}`);
 
-// One of three is no majority: nothing is done then, and whoever asks is told so.
+// One of three is no majority, so the survivor carries out nothing, and its caller gets an error.
 for (const node of others) if (node !== survivor) await node.stop();
 try {
   await survivor.query(undefined, { timeoutMs: 500 });

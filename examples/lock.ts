@@ -1,14 +1,13 @@
 /**
  * A lock that is held for a time, and tokens that make it safe.
  *
- * A machine has no clock: two nodes that looked at theirs would come to different states. So time is
- * in the commands, as whoever asks reads it from the clock, and the machine's time is the latest that
- * any command has said. It never goes back, and is the same on every node.
+ * A machine must not read a clock, because two nodes would then reach different states. So the client
+ * puts its time into each command, and the machine's time is the latest of those. It never goes back,
+ * and is the same on every node.
  *
- * No lock that ends by itself keeps a holder from going on that was paused, and does not know that
- * its time is over. Each holder therefore has a token, higher than all before it, and shows it to
- * the resource, which refuses whoever comes with a lower one than it has seen. (M. Kleppmann, "How to
- * do distributed locking", 2016)
+ * A holder that was paused may continue after its lock has expired. So each holder gets a token that
+ * is higher than all before it, and sends it with each request to the resource. The resource refuses
+ * a token that is lower than one it has seen. (M. Kleppmann, "How to do distributed locking", 2016)
  */
 
 import { LocalNetwork, type RaftNode, type StateMachine, startNode } from 'raftwright';

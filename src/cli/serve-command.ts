@@ -78,7 +78,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --keys-in-memory-bytes SIZE    a larger state is on disk (1/16 of the memory, up to 256MiB)
   --memtable-bytes SIZE          changes of keys on disk are written at this size (1/64, up to 16MiB)
   --auto-compaction-mode MODE    periodic or revision (periodic)
-  --auto-compaction-retention R  keep the states of this time (1h), or so many revisions (0: all)
+  --auto-compaction-retention R  the history to keep: a time, such as 1h, or revisions (0: all)
   --watch-progress-notify-interval D  how often idle watches tell the revision, if asked (10m)
   --corrupt-check-time D         how often members compare their keys (1h)
   --initial-corrupt-check        they also do when this one starts

@@ -82,7 +82,7 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
   const aside = filesOf('setAside');
   return [
     `  ${purposeOf(kind, loss)}`,
-    ...(written.length === 0 ? [] : [`    write anew: ${listText(written)}`]),
+    ...(written.length === 0 ? [] : [`    rewrite: ${listText(written)}`]),
     ...(aside.length === 0 ? [] : [`    set aside: ${listText(aside)}`]),
   ];
 }

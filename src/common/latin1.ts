@@ -1,4 +1,4 @@
-/** For each short length, an array of so many character codes. */
+/** One reusable array of character codes for each short length. */
 const codesOf = Array.from({ length: 25 }, (_, length) => Array.from({ length }, () => 0));
 
 /** The same as `bytes.toString('latin1', from, to)`. For a short text, that call takes longer than a loop. */

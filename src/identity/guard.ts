@@ -50,7 +50,7 @@ export interface GuardOptions {
 /** How often marks are told and saved while they change, in milliseconds. */
 const tickMs = 250;
 
-/** A node that needs no other one waits so many ticks for members that it has forgotten to call it. */
+/** A node that is a cluster by itself first waits this long, in case members that it has forgotten call it. */
 const listeningTicks = 2;
 
 /** How soon a leader looks again while a removed member is being told of its removal, in milliseconds. */

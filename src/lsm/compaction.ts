@@ -28,9 +28,9 @@ export interface TableOptions {
   /** Whether an older table may have this key. If not, its tombstone has nothing to hide, and is dropped. */
   mayHide(key: Uint8Array): boolean;
   createNumber(): number;
-  /** The new tables have grown by so many bytes. */
+  /** The new tables have grown by `bytes`. */
   onWritten?(bytes: number): void;
-  /** A table of so many bytes has all its entries, and now waits for the disk. */
+  /** A table has all its entries, and now waits for the disk. `bytes` is its size. */
   onEnded?(bytes: number): void;
   /** Lets others have their turn. */
   pause(): Promise<void>;

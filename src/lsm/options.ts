@@ -19,7 +19,7 @@ const mebibyte = 2 ** 20;
 /** The most bytes of a key and its value together. */
 const maxEntryBytes = 256 * mebibyte;
 
-/** So many full memtables may wait for their flush before writers should wait. */
+/** The most full memtables that may wait for their flush. With more, writers should wait. */
 export const maxFull = 1;
 
 /** @throws RangeError when an entry is too large */

@@ -26,7 +26,7 @@ export class KeptBytes {
     this.#length = length;
   }
 
-  /** Hands all bytes over, and begins anew. */
+  /** Returns all bytes, and keeps none. */
   take(): Buffer {
     const all = this.#memory.subarray(0, this.#length);
     this.#memory = nothing;

@@ -2,9 +2,9 @@
  * Reads what each entry of the package exports, with TypeScript's own eyes, and says what is wrong
  * with it, as JSON: a list of findings, each a sentence. Empty when all is well.
  *
- * - A type that an exported declaration mentions is exported by the same entry, so that whoever uses
+ * - A type that an exported declaration mentions is exported by the same entry, so that a user of
  *   the declaration can name it. What a module does not export itself is a part of what mentions it.
- *   A class that another entry exports as a value is known to whoever has one: it came from there.
+ *   A class that another entry exports as a value is exempt, because users import it from there.
  * - Whatever is exported has a doc comment, and so have the methods and accessors of it.
  * - What throws in its own body says so in its doc comment.
  * - A number whose name promises a quantity says its unit, in its name or in its doc comment.

@@ -42,7 +42,7 @@ const flags = [
   '--no-sandbox',
   '--disable-gpu',
   '--disable-quic',
-  // A page that counts as hidden gets no animation frames, and whoever waits for one waits for ever.
+  // A hidden page gets no animation frames, so a test that waits for one would never end.
   '--disable-backgrounding-occluded-windows',
   '--disable-background-timer-throttling',
   '--disable-renderer-backgrounding',
@@ -244,7 +244,7 @@ export class Page {
     return result.value;
   }
 
-  /** Waits until an expression is true; a function says it anew each time. */
+  /** Waits until an expression is true; a function is called for each attempt. */
   async until(expression: string | (() => string)): Promise<void> {
     const now = typeof expression === 'string' ? () => expression : expression;
     for (let waitedMs = 0; waitedMs < patienceMs; waitedMs += 20) {

@@ -27,7 +27,7 @@ console.log(`opened in ${openMs.toFixed(0)} ms; loaded after ${scriptMs.toFixed(
 
 await page.send('Performance.enable', { timeDomain: 'threadTicks' });
 
-/** What the page's main thread has computed so far, in milliseconds, whoever else uses the machine. */
+/** The processor time of the page's main thread, in milliseconds. Other processes do not change it. */
 async function computedMs(): Promise<number> {
   const { metrics } = await page.send('Performance.getMetrics');
   const all = metrics as readonly { readonly name: string; readonly value: number }[];

@@ -17,7 +17,7 @@ function directory(t: TestContext): string {
   return path;
 }
 
-test('a node that is started by itself finds its data again, whoever starts it', () => {
+test('a node that is started by itself finds its data again, under any parent process', () => {
   const path = dataDirectory('/data', 'n1', byItself);
   assert.equal(path, '/data/n1');
   assert.equal(dataDirectory('/data', 'n1', { env: {}, parentPid: process.ppid }), path);

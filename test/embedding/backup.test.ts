@@ -245,7 +245,7 @@ test('nodes with different backups never mix their states', async (t) => {
     if (id === 'a') return { backup: six };
     return id === 'b' ? { backup: path } : {};
   });
-  // Whoever leads first, a command may take effect on one of the two states, or on none.
+  // Depending on the first leader, a command may take effect on one of the two states, or on none.
   for (const node of cluster.nodes) {
     await passing(cluster.clock, node.command(1)).catch((error: unknown) => {
       assert.ok(error instanceof OperationError);

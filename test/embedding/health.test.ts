@@ -127,7 +127,7 @@ test('without a majority nobody leads, and nobody is ready; all are alive', asyn
   }
 });
 
-test('a node that was removed is not ready, and says so to whoever asks it', async (t) => {
+test('a node that was removed is not ready, and says so in each answer', async (t) => {
   const cluster = await startWatched(t);
   const { leader, others } = await elected(cluster);
   const [removed, kept] = others;

@@ -47,10 +47,10 @@ test('nodes of one cluster hear each other, whatever the order of the names', as
   await assertApart(await startPair({ cluster: 'x' }, { cluster: 'y' }));
 });
 
-test('whoever begins with other members is another cluster, also by the same name', async () => {
+test('a node that begins with other members is in another cluster, even under the same name', async () => {
   const nodes = ['a', 'b', 'c'];
   await assertApart(await startPair({ cluster: 'x' }, { cluster: 'x', nodes }));
-  // So many names that they would be too long as a text.
+  // The list of these names would be too long as a text.
   const [many, others] = [1, 2].map((last) => [
     'a',
     'b',

@@ -57,10 +57,10 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
   );
 }
 
-test('whoever lags is sent entries that fit, where messages are small', (t) =>
+test('a follower that lags is sent entries that fit, where messages are small', (t) =>
   startAfterOthers(t, {}));
 
-test('whoever is far behind is sent a snapshot in parts that fit', (t) =>
+test('a follower that is far behind is sent a snapshot in parts that fit', (t) =>
   startAfterOthers(t, { snapshotEntries: 20, trailingEntries: 1 }));
 
 test('settings that the network cannot carry are refused, with the limit', async () => {

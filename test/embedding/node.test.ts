@@ -65,7 +65,7 @@ test('a command that a leader has, and whose fate nobody knows, may have happene
   network.heal();
 });
 
-test('a query that throws is told to whoever asked, and harms nobody', async () => {
+test('the error of a query goes to its caller, and harms no node', async () => {
   const { clock, nodes } = await startSums();
   const [a] = nodes;
   await passing(clock, a?.command(1) ?? Promise.reject());

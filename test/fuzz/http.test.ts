@@ -150,7 +150,7 @@ fuzz<Uint8Array[]>({
     if (expected !== null && !isHead) {
       assert.equal(Buffer.byteLength(body), length, 'another length than it says');
     }
-    // Whoever is cut off may not see why; whoever is answered, sees a whole answer.
+    // A client that is cut off may get nothing. Any answer is a whole one.
     if (answer !== '') assert.match(answer, /^HTTP\/1\.1 [1-5]\d\d .*\r\n/, 'an answer of no form');
     assert.notEqual(parse(answer).status, 500, 'it failed');
     const next = await request(port, 'GET', '/metrics');

@@ -48,7 +48,7 @@ export function* smaller(value: unknown): Generator<unknown> {
   }
 }
 
-/** All ways to leave out a stretch of so many: of the whole, of halves, of quarters and so on. */
+/** All ways to leave out a part of `length` items: the whole, each half, each quarter and so on. */
 function* without(length: number, leaveOut: (from: number, to: number) => unknown) {
   for (let size = length; size >= 1; size = Math.floor(size / 2)) {
     for (let from = 0; from < length; from += size) {

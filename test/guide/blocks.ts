@@ -42,7 +42,7 @@ const form =
   /^<!-- ([a-z]+)(?:: (.*?))?(?: with exhibit (\d+)( unjudged)?)?(?: from "([^"]+)")?(?: to "([^"]+)")? -->$/;
 
 /**
- * The chapter with each block made anew.
+ * The chapter with all its blocks regenerated.
  *
  * @param make gives the lines of a block; blocks are made in their order
  * @throws GuideFault naming file and line.

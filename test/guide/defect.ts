@@ -28,7 +28,7 @@ async function makeRunner(exhibit: Exhibit): Promise<Runner> {
   return module['ScenarioRun'] as Runner;
 }
 
-/** The exports of a file, made anew with all that it imports; null when the bug is in none of it. */
+/** The exports of a file, rebuilt with all its imports; null when none of them has the bug. */
 export async function importWith(
   exhibit: Exhibit,
   file: string,

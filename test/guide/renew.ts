@@ -76,7 +76,7 @@ class Maker {
     }
   }
 
-  /** `play` begins anew, `play: on` goes on. */
+  /** `play` starts a new scenario, and `play: on` continues the last one. */
   async #play({ subject, bug, lines }: Block): Promise<Lines> {
     if (subject !== '' && subject !== 'on') throw new Error(`play: ${subject}? Only "play: on"`);
     const written = lines.filter((line) => !line.startsWith(' '));

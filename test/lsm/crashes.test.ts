@@ -196,7 +196,7 @@ async function isRefused(disk: SimulatedDisk, plain: PlainEngine, name: string):
   } catch (error) {
     assert.ok(error instanceof EngineFault, String(error));
     assert.ok(error.message.includes(name), error.message);
-    // Whoever has mended it can try again.
+    // The lock is free, so an operator can try again after a repair.
     await mountDisk(disk).acquire();
     return true;
   }

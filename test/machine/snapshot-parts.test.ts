@@ -62,7 +62,7 @@ function write<Command>(machine: SessionMachine<Command, never, number>, command
   }
 }
 
-/** In parts of so many bytes. */
+/** Restores a snapshot in parts of `partBytes`. */
 function restore(
   machine: { restoreParts(bytes: number): Assembler<Uint8Array, void> },
   snapshot: Uint8Array,

@@ -60,7 +60,7 @@ test('a pipe is read to its end, however its lines lie in what is read at once',
   assert.equal((await ended)[0], 0);
 });
 
-test('whoever reads slowly still gets every answer, after the input has ended', async () => {
+test('a slow reader still gets every answer, after the input has ended', async () => {
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const echo = 'x'.repeat(1_000_000);
   const asked = [1, 2, 3].map((at) => line({ type: 'echo', msg_id: 10 + at, echo }));

@@ -50,7 +50,7 @@ test('an answer that would come too late is not sent', async () => {
   assert.equal(await answerAfter('g-set', 4600), 11);
   assert.equal(await answerAfter('g-set', 6000), undefined);
   assert.equal(await answerAfter('lin-kv', 6000), 11, 'whose clients stay');
-  assert.equal(await answerAfter('g-set', 9100, 9000), 11, 'whoever waits longer is answered');
+  assert.equal(await answerAfter('g-set', 9100, 9000), 11, 'a patient client is answered');
 });
 
 test('on a starved machine, half of the time is left for delays in Maelstrom', () => {

@@ -99,7 +99,7 @@ function typeOf(family: CollectedFamily): string {
   return `histogram, ${upperBounds[0]} to ${upperBounds.at(-1)}${exemplars}`;
 }
 
-/** So many values of a label are listed at most. */
+/** The most values of a label that are listed. */
 const listedMax = 8;
 
 /** A label, and its values where they are known before anything has happened. */

@@ -63,7 +63,7 @@ export class StreamedNode {
     this.write(`${JSON.stringify({ src, dest: 'n1', body })}\n`);
   }
 
-  /** Sends a request and returns the body of the node's next message to whoever asked. */
+  /** Sends a request and returns the body of the node's next message to `src`. */
   async ask(body: object, src = 'c1'): Promise<SentMessage['body']> {
     this.send({ msg_id: this.#nextMsgId++, ...body }, src);
     for (;;) {

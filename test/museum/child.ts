@@ -28,7 +28,7 @@ const patienceMs = 30 * 60_000;
 
 const running = new Set<ChildProcess>();
 
-/** Whoever ends this process ends what it has started, too: that may run for ever. */
+/** Ends the child when this process ends, because the child may run for ever. */
 function endWithThisProcess(child: ChildProcess): void {
   running.add(child);
   child.once('close', () => running.delete(child));

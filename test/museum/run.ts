@@ -58,7 +58,7 @@ function say(exhibit: Exhibit, net: Net, finding: Finding): void {
 let findings = readRecord();
 let isSound = true;
 
-/** After each finding, so that whoever stops this keeps what was found. */
+/** Called after each finding, so that an interrupted run keeps its findings. */
 function writeDown(): void {
   writeRecord(findings);
   writeFileSync(repositoryFile('test/museum/README.md'), renderPage(exhibits, nets, findings));
@@ -75,7 +75,7 @@ async function lookForAll(exhibit: Exhibit): Promise<void> {
   }
 }
 
-// Whoever is stopped still tidies up.
+// A signal must run the exit handlers, which remove the builds.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 const workshop = await Workshop.open([control, ...chosen]);
 try {

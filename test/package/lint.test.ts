@@ -22,7 +22,7 @@ test('publint finds nothing', deep, () => {
   run('publint/src/cli.js', 'run', tarball.path, '--strict');
 });
 
-test('Are the types wrong? finds nothing, for whoever imports', deep, () => {
+test('Are the types wrong? finds nothing for users of ES modules', deep, () => {
   const profile = ['--profile', 'esm-only', '--no-emoji', '--no-color'];
   run('@arethetypeswrong/cli/dist/index.js', tarball.path, ...profile);
 });

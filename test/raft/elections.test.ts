@@ -495,7 +495,7 @@ test('votes that stay unanswered are asked for again', () => {
   );
 });
 
-test('whoever votes for another gives up its own attempt', () => {
+test('a node that votes for another gives up its own attempt', () => {
   const node = new TestNode('n1', three, { hardState: { term: 3 } });
   node.timeOut();
   node.receive(voteRequest('n2', 'n1', 3, [0, 0]));

@@ -23,7 +23,7 @@ function metaAt(index: number): SnapshotMeta {
   return { index: asLogIndex(index), term: asTerm(1), membership };
 }
 
-/** An applier of a key-value machine with so many keys. */
+/** An applier of a key-value machine that has `keys` keys. */
 function withKeys(
   keys: number,
   wantsSnapshot: (index: number) => boolean = () => true,

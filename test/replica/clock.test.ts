@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { realClock } from '../../src/replica/index.ts';
 
-/** The times of so many calls at intervals, by timers that are always late, and calls that take time. */
+/** The times of `count` calls at intervals, by timers that are always late, and calls that take time. */
 function calls(
   { mock }: TestContext,
   count: number,

@@ -30,7 +30,7 @@ interface Cluster {
   readonly followers: readonly CountNode[];
 }
 
-/** Three nodes that count commands, with a line of so many bytes a millisecond out of each. */
+/** Three nodes that count commands, each of which can send `bytesPerMs`. */
 async function startCounts(bytesPerMs: number): Promise<Cluster> {
   const clock = new VirtualClock();
   const network = new NarrowNetwork(bytesPerMs);

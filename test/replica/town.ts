@@ -23,7 +23,7 @@ export class Town {
   surveyPackets = 0;
   copies = 1;
   delayMs = 1;
-  /** How long whoever is asked takes to answer. */
+  /** How long a node takes to answer a request. */
   answerMs = 0;
   #lives = 1;
 

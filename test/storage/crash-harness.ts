@@ -217,7 +217,7 @@ function lengthsOf(disk: SimulatedDisk, write: ComingWrite | null, everyBytes: n
   return lengths.filter((bytes) => bytes < 100 || bytes % 101 === 0);
 }
 
-/** What would take long is done after one of so many crashes. */
+/** Slow checks run only for a sample of the crashes. Each field is the interval of one sample. */
 export interface CrashSampling {
   /** The steps between the lengths of an interrupted write. */
   readonly everyBytes: number;

@@ -105,7 +105,7 @@ test('a directory that a newer version has written is refused', async () => {
   await assert.rejects(storeOn(disk).load(), { problem: 'newerFormat' });
 });
 
-test('a store that has lost the file that says what it is, is not created anew', async () => {
+test('a store that has lost its identity file is not created again', async () => {
   const disk = await diskWith('a command');
   disk.changeNames(['store.json', null]);
   await assert.rejects(storeOn(disk).load(), { problem: 'missing', message: /store\.json/ });

@@ -115,7 +115,7 @@ async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, wh
   return 'lossless';
 }
 
-/** Every file removed; every so many bytes, one is changed, or lost, or the file cut there. */
+/** Removes each file. Every `step` bytes, changes a byte, loses it, or cuts the file there. */
 function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string, MemoryDisk]> {
   for (const [name, bytes] of disk.files) {
     const removed = disk.copy();
@@ -167,7 +167,7 @@ for (const { name: store, story, bytes, step } of stores) {
   });
 }
 
-/** What a crash before the change with this number leaves; null when there are not so many. */
+/** What a crash before the change with this number leaves; null when there are fewer changes. */
 async function crashedRepair(damaged: MemoryDisk, change: number): Promise<MemoryDisk | null> {
   const disk = damaged.copy();
   const plan = await planRepair(disk);

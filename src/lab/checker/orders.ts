@@ -28,7 +28,7 @@ const maxOperations = 10;
 
 const maxDeadEnds = 2000;
 
-/** So many orders, and beginnings of orders, are tried. */
+/** The most orders, and beginnings of orders, that are tried. */
 const maxTries = 100_000;
 
 /**

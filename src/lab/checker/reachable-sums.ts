@@ -6,7 +6,7 @@ export interface Range {
   readonly to: number;
 }
 
-/** Beyond so many ranges the sums are only bounded, not told one by one. */
+/** With more ranges than this, only the lowest and the highest sum are kept. */
 const maxRanges = 4096;
 
 export interface ReachableSums {

@@ -88,7 +88,7 @@ const defaultTuning: Tuning = {
   checkpoint: 8,
 };
 
-/** Looks for a right order, making about so many configurations at most. */
+/** Looks for a right order. It gives up after about `configurationsMax` configurations. */
 export function search(
   turns: readonly Turn[],
   configurationsMax: number,

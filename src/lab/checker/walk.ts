@@ -66,7 +66,7 @@ export class Walk {
     return this.configurations;
   }
 
-  /** So many configurations of the frontier, or all if there are no more. */
+  /** `count` configurations of the frontier, or all if it has fewer. */
   best(count: number): readonly Configuration[] {
     return mostPromising(this.configurations, count, this.inFlight.completing);
   }

@@ -11,7 +11,7 @@ import { drawPlan } from '../simulation/plan.ts';
 import { runSeed, type SeedResult, type SeedTask } from '../simulation/run-seed.ts';
 import type { SimulationSummary } from './simulation-summary.ts';
 
-/** Of many seeds that failed, so many get pages: each has to run again for them. */
+/** The most failed seeds that get pages. Each must run again for its pages. */
 const maxWithPages = 10;
 
 /** Runs a seed and writes its pages. The links begin in the directory of all simulations. */

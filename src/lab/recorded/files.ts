@@ -44,7 +44,7 @@ export class RunFiles {
     }
   }
 
-  /** The first so many bytes of a file; empty when there is none. */
+  /** The beginning of a file, up to `bytes`; empty when there is no file. */
   beginning(name: string, bytes: number): string {
     const path = this.path(name);
     if (!existsSync(path)) return '';

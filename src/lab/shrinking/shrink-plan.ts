@@ -24,9 +24,9 @@ export type RunPlan = (
 
 /** How much work making a plan small may be. */
 export interface ShrinkOptions {
-  /** So many runs at most. Default: 800. */
+  /** The most runs. Default: 800. */
   readonly maxRuns?: number;
-  /** With so many seeds each smaller plan is tried at first. Default: 4. */
+  /** The number of seeds with which each smaller plan is tried at first. Default: 4. */
   readonly seedsPerPlan?: number;
 }
 

@@ -47,7 +47,7 @@ export function attemptScript(lines: readonly string[]): Attempt {
   return { lines: done, breach: null };
 }
 
-/** @param maxLines so many lines are run at most, of all scripts together; default: a million */
+/** @param maxLines the most lines to run, in all scripts together; default: a million */
 export function shrinkScript(
   lines: readonly string[],
   breach: Breach,

@@ -1,6 +1,6 @@
 /**
  * Transactions with everything that the API has: comparisons of any kind, reads of what was just written,
- * deletions of ranges, and transactions within. Some write so many keys that these fill several blocks and
+ * deletions of ranges, and transactions within. Some write enough keys to fill several blocks and
  * pages of a store.
  */
 
@@ -21,7 +21,7 @@ import { drawRange, type Known } from './ranges.ts';
 const keyCount = 256;
 /** How many of the keys most transactions use. */
 const usedKeys = 12;
-/** A large transaction puts up to so many keys, with values up to this size. */
+/** The most puts of a large transaction, and the size of its largest value. */
 const largest = { puts: 100, valueBytes: 300 };
 
 /** The keys that only these transactions write. */

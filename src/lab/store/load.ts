@@ -33,7 +33,7 @@ const keyCount = 8;
 const keyAt = (at: number): string => `${prefix}${at}`;
 const hotKeys: readonly string[] = Array.from({ length: keyCount }, (_, at) => keyAt(at));
 
-/** A short watch begins at most so many revisions ago. */
+/** How far back a short watch may begin, in revisions. */
 const watchedRevisions = 30;
 
 /** The longest time of a short watch, in milliseconds. */

@@ -22,7 +22,7 @@ export class StreamIds {
     return this.#lastRemote;
   }
 
-  /** Whether this side can open another one, besides so many that are open. */
+  /** Whether this side can open another stream while `open` streams are open. */
   areLeft(open: number): boolean {
     return open < this.maxOpen && this.#next <= maxStreamId;
   }

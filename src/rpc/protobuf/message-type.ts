@@ -37,7 +37,7 @@ export interface Field {
   readonly type: (() => MessageType<object>) | null;
 }
 
-/** A message within so many others is refused. */
+/** A message that is nested this deep is refused. */
 export const maxDepth = 100;
 
 /** How the names of fields are spelled in JSON and in .proto files. */

@@ -65,19 +65,22 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
     await trial.reopen();
   }),
 
-  storeRule('offset 0 begins anew: the parts of an abandoned snapshot are gone', async (trial) => {
-    await trial.write(chunk(metaAt(7), 0, text('of another snapshot, '), false));
-    await trial.write(chunk(metaAt(7), 21, text('and more of it'), false));
-    await trial.write(chunk(metaAt(9), 0, text('a first try, '), false));
-    await trial.write(chunk(metaAt(9), 0, text('hello '), false));
-    await trial.write(chunk(metaAt(9), 6, text('world'), true));
-    await trial.reopen();
-    await trial.write(chunk(metaAt(10), 0, text('before the crash'), false));
-    await trial.reopen();
-    await trial.write(chunk(metaAt(10), 0, text('after '), false));
-    await trial.write(chunk(metaAt(10), 6, text('it'), true));
-    await trial.reopen();
-  }),
+  storeRule(
+    'offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
+    async (trial) => {
+      await trial.write(chunk(metaAt(7), 0, text('of another snapshot, '), false));
+      await trial.write(chunk(metaAt(7), 21, text('and more of it'), false));
+      await trial.write(chunk(metaAt(9), 0, text('a first try, '), false));
+      await trial.write(chunk(metaAt(9), 0, text('hello '), false));
+      await trial.write(chunk(metaAt(9), 6, text('world'), true));
+      await trial.reopen();
+      await trial.write(chunk(metaAt(10), 0, text('before the crash'), false));
+      await trial.reopen();
+      await trial.write(chunk(metaAt(10), 0, text('after '), false));
+      await trial.write(chunk(metaAt(10), 6, text('it'), true));
+      await trial.reopen();
+    },
+  ),
 
   storeRule(
     'parts of a snapshot and entries share writes, in the order of the parts',

@@ -195,7 +195,7 @@ const stories: readonly Story[] = [
     says: 'A asked for key k from offset 1 on, and what came begins at 2, past offset 1, which has b (B)',
   },
   {
-    shows: 'a client that begins anew may be shown a later message first',
+    shows: 'a client that is assigned a key again may be shown a later message first',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',

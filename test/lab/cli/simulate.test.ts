@@ -74,7 +74,7 @@ test('what makes no sense is an error of usage', async () => {
   }
 });
 
-test('whoever has seen enough may stop reading', () => {
+test('the reader of the output may close the pipe early', () => {
   const { status, stderr } = spawnSync(
     'sh',
     ['-c', `"${process.execPath}" "${repositoryFile('bin/raftwright')}" simulate --help | head -1`],

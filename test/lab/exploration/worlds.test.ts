@@ -63,4 +63,4 @@ function writeTable(): void {
   writeFileSync(guide, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
 }
 
-if (isUpdate) test('the table in the guide is written anew', writeTable);
+if (isUpdate) test('the table in the guide is regenerated', writeTable);

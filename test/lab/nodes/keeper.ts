@@ -25,7 +25,7 @@ const [manner = '', root = ''] = process.argv.slice(2);
 // No run finds what another has left.
 const directory = join(root, process.env['RAFTWRIGHT_RUN'] ?? 'no-run');
 const path = join(directory, 'values');
-/** Whoever is killed loses what was written in as long. */
+/** A killed node loses the writes of this last period. */
 const lazyMs = 300;
 /** Longer than messages take on a busy machine, or nobody would notice. */
 const staleMs = 100;

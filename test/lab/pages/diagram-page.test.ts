@@ -373,7 +373,7 @@ test('in a simulated run, one walks from campaign to campaign, and to an entry o
   );
 });
 
-test('the picture is drawn anew when the scheme changes', { skip: skip || deep.skip }, async () => {
+test('the picture is redrawn when the scheme changes', { skip: skip || deep.skip }, async () => {
   await visit('', desktop, async (page) => {
     const corner = `[...document.querySelector('#plot').getContext('2d').getImageData(2, 2, 1, 1).data]`;
     assert.deepEqual(await page.evaluate(corner), [255, 255, 255, 255]);

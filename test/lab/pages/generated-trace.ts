@@ -13,7 +13,7 @@ export const generatedHeader: TraceHeader = {
   about: { seed: '1' },
 };
 
-/** Another node leads after so many rounds of messages. */
+/** The rounds of messages after which another node leads. */
 const roundsOfTerm = 400;
 
 /**

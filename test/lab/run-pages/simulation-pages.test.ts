@@ -32,7 +32,7 @@ test('a run is the same when it is listened to, and what is counted is what it c
   assert.equal(run.checked?.verdict, 'valid');
   assert.equal(run.statistics.faults.kills, result.counts.crashes);
   const leaders = [...run.roles.values()].flat().filter(({ role }) => role === 'leader');
-  // A leader that learns of itself anew has another span in its term.
+  // One leader can have several spans in its term, so count the terms.
   assert.equal(new Set(leaders.map(({ term }) => term)).size, result.counts.elections);
   for (const spans of run.roles.values()) {
     for (const [at, { fromMs, toMs }] of spans.entries()) {

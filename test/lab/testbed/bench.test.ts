@@ -66,7 +66,7 @@ test('five nodes of ours under partitions: linearizable, with everything on reco
   assert.ok(existsSync(join(directory, 'diagram.html')));
   const again = await run(raftwright, ['report', directory]);
   assert.equal(again.status, 0, again.stderr);
-  assert.equal(readFileSync(join(directory, 'report.html'), 'utf8'), report, 'made anew, the same');
+  assert.equal(readFileSync(join(directory, 'report.html'), 'utf8'), report, 'the same page');
 
   const checked = await run(raftwright, ['check', '--strict', join(directory, 'history.jsonl')]);
   assert.equal(checked.status, 0, checked.stdout);
@@ -88,7 +88,7 @@ test('nodes are named n1 to n5 unless they are counted', async () => {
 const wrong: [what: string, program: string, flags: string[], args: string[]][] = [
   ['each node answers from its own map', 'keeper', [], ['own']],
   ['reads are 100 ms old', 'keeper', ['--concurrency', '2n'], ['stale']],
-  // Whoever does not lead learns at least one delay later what was answered.
+  // A follower learns of an acknowledged write at least one delay later.
   ['every node of a Raft reads locally', 'local-reads', ['--latency', '20'], ['--who', 'all']],
   [
     'a deposed leader reads locally',

@@ -227,7 +227,7 @@ test('who answers a client that has given up and left writes to somebody who is 
   await clock.advance(0);
   void write();
   assert.throws(() => answers[0]?.(), ReceiverGone);
-  assert.deepEqual(clients, ['c1', 'c2', 'c2'], 'whoever has an answer stays');
+  assert.deepEqual(clients, ['c1', 'c2', 'c2'], 'a client that got an answer stays');
   answers[1]?.();
 });
 

@@ -106,7 +106,7 @@ test('a partition has a direction, and clients are never cut off', async () => {
   assert.deepEqual(deliveries.map(({ type }) => type).sort(), ['client', 'heard']);
 });
 
-test('an unknown sender or receiver is a fault of whoever sends', () => {
+test('an unknown sender or receiver is a fault of the sending node', () => {
   const { send } = start();
   assert.throws(() => send('n0', 'n9'), /no such node in the network: n9/);
   assert.throws(() => send('n9', 'n0'), /no such node in the network: n9/);

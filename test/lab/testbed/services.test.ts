@@ -146,7 +146,7 @@ test('lww-kv: the older of two writes may win, and nothing is created by compare
   assert.ok(olderWon > 0 && olderWon < 100, `${olderWon} of 200`);
 });
 
-test('lin-tso: 0, 1, 2 and so on, whoever asks', () => {
+test('lin-tso: 0, 1, 2 and so on, across all nodes', () => {
   const ask = start();
   const stamps = ['n0', 'n1', 'n0'].map((node) => ask('lin-tso', { type: 'ts' }, node)['ts']);
   assert.deepEqual(stamps, [0, 1, 2]);

@@ -64,11 +64,7 @@ describe('correct nodes', { concurrency: 3 }, () => {
       const page = readFileSync(join(directory, 'report.html'), 'utf8');
       const again = await run(raftwright, ['report', directory]);
       assert.equal(again.status, 0, again.stderr);
-      assert.equal(
-        readFileSync(join(directory, 'report.html'), 'utf8'),
-        page,
-        'made anew, the same',
-      );
+      assert.equal(readFileSync(join(directory, 'report.html'), 'utf8'), page, 'the same page');
     });
   }
 });
@@ -174,7 +170,7 @@ test(
       statistics.all.invoked,
     );
     assert.equal(figures['final reads answered'], 4);
-    // Whoever keeps a set in memory alone may lose some of it when killed.
+    // A node that keeps its set only in memory may lose elements when it is killed.
     assert.equal(history, ended.status === 0 ? 'valid' : 'invalid');
   },
 );

@@ -1,5 +1,5 @@
 /**
- * The committed page is what the sources give. `UPDATE=1`, or `make theatre`, writes it anew.
+ * The committed page is what the sources give. `UPDATE=1`, or `make theatre`, regenerates it.
  */
 
 import assert from 'node:assert/strict';

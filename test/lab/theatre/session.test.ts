@@ -53,9 +53,9 @@ test('a step back shows what was seen, and a step on shows it again', () => {
   for (const [at, picture] of pictures.toReversed().entries()) {
     session.moveTo(at + 1);
     assert.equal(session.frame.picture, picture);
-    const anew = new Session(election);
-    anew.moveTo(at + 1);
-    assert.deepEqual(anew.frame.picture, picture, 'and whoever plays it anew sees the same');
+    const replay = new Session(election);
+    replay.moveTo(at + 1);
+    assert.deepEqual(replay.frame.picture, picture, 'a new session shows the same');
   }
 });
 

@@ -170,7 +170,7 @@ test('messages travel, and who goes on does not wait for them', { skip }, () =>
       await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
       await press(page, 'Enter');
       const envelopes = `document.querySelectorAll('.envelope').length`;
-      assert.equal(await page.evaluate(envelopes), 4, 'whoever looks elsewhere sees the end');
+      assert.equal(await page.evaluate(envelopes), 4, 'the page shows the end');
       await page.evaluate('document.activeElement.blur()');
       await press(page, ' ');
       await page.until(

@@ -26,7 +26,7 @@ interface Manner {
   readonly skipsCommitted?: true;
   /** Offsets begin at 1000, and have gaps. */
   readonly isSparse?: true;
-  /** After so many further requests a message can be polled. */
+  /** The number of further requests after which a message can be polled. */
   readonly lag?: number;
 }
 

@@ -85,7 +85,7 @@ test('a client polls from 0 and then from where it is, and commits what it has p
       }
     }
     if (f === 'list_committed_offsets') {
-      // What it is assigned anew it polls from 0, whatever was committed.
+      // It polls a newly assigned key from 0, and ignores the committed offset.
       const keys = operation.value as readonly string[];
       for (const key of next.keys()) if (!keys.includes(key)) next.delete(key);
     }
@@ -94,7 +94,7 @@ test('a client polls from 0 and then from where it is, and commits what it has p
   for (const f of kafka.functions) assert.ok((counts.get(f) ?? 0) > 50, `${f}: ${counts.get(f)}`);
 });
 
-test('who takes the place of a client that gave up begins anew', () => {
+test('the successor of a client that gave up does not inherit its state', () => {
   const { load } = afterSomeTime();
   load.replaceProcess(1);
   const asked = Array.from({ length: 20 }, () => load.next(1));

@@ -50,7 +50,7 @@ const cases: readonly Case[] = [
       const msgs = await read(cluster, { type: 'poll', offsets: { k: 0 } }, 'msgs');
       const { k } = msgs as { readonly k: readonly (readonly [number, number])[] };
       assert.deepEqual(numbers(k.map(([, msg]) => msg)), positions);
-      // Whoever was told an offset finds the message there.
+      // Each message is at the offset that its sender was told.
       for (const [position, { offset }] of replies.entries()) {
         assert.deepEqual(k[Number(offset)], [offset, position]);
       }

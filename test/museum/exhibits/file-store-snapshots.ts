@@ -110,7 +110,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'storage/file-store-conformance.test: ' +
-        'in segments of 64 KiB: offset 0 begins anew: the parts of an abandoned snapshot are gone',
+        'in segments of 64 KiB: offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
     },
   },
 ];

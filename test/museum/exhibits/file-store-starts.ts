@@ -211,7 +211,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'storage/file-store-refusals.test: ' +
-        'a store that has lost the file that says what it is, is not created anew',
+        'a store that has lost its identity file is not created again',
     },
   },
   {

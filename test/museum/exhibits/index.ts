@@ -20,7 +20,7 @@ import { snapshots } from './snapshots.ts';
 import { store } from './store.ts';
 import { storeState } from './store-state.ts';
 
-/** The list of well-known defects has so many lines. */
+/** The length of the list of well-known defects. */
 export const listedCount = 50;
 
 export const exhibits: readonly Exhibit[] = [
@@ -44,7 +44,7 @@ export const exhibits: readonly Exhibit[] = [
   ...floods,
 ].sort((a, b) => a.number - b.number);
 
-/** Changes nothing: whoever catches it is a broken net. */
+/** Changes nothing, so a net that catches it is broken. */
 export const control: Exhibit = {
   number: 0,
   title: "the museum's control: a comment is changed",

@@ -23,7 +23,7 @@ const program = `
 
 const timeout = hangMs;
 
-test('a process that serves metrics ends when its own work does, whoever is connected', {
+test('a process that serves metrics ends when its own work does, despite open connections', {
   timeout,
 }, async (t) => {
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {

@@ -176,7 +176,7 @@ test('with a connection too many, the one that was silent for longest makes way'
   assert.equal(first.closed, false, 'it has asked since');
 });
 
-test('who has asked nothing yet makes way for whoever has', async (t) => {
+test('a connection without a request is closed before one that has sent a request', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 3 } });
   const scraper = await connectTo(port);
   scraper.write(getLivez);
@@ -220,7 +220,7 @@ test('a client that says it is done, and waits, is answered and let go', async (
   assert.match(await readToEnd(halfway), /^(HTTP\/1\.1 400 |$)/);
 });
 
-test('a connection is good for so many requests, and cut off at the next', async (t) => {
+test('a connection is cut off when it exceeds its limit of requests', async (t) => {
   const { port } = await serve(t, { limits: { requestsPerConnectionMax: 2 } });
   const socket = await connectTo(port);
   socket.write(getLivez);

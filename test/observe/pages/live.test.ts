@@ -72,7 +72,7 @@ async function serveLive(
 
 const text = (selector: string): string => `document.querySelector('${selector}')?.textContent`;
 
-/** On a busy machine elections come by themselves: whoever leads now is what the page has to say. */
+/** A busy machine causes elections, so the page must name the current leader. */
 const saysWhoLeads = (node: string) => (): string => {
   const { leader } = cluster;
   return `${text('#head')}.includes('${leader === node ? 'this node' : leader} leads')`;
@@ -192,7 +192,7 @@ test('the page follows a change of leader', { skip, timeout }, async () => {
   cluster.isolate(old);
   await page.until(() => (cluster.leader === old ? 'false' : saysWhoLeads(follower)()));
   await page.close();
-  // Whoever is cut off says so on its own page.
+  // A node that is cut off says so on its own page.
   const lonely = await opened(old);
   await lonely.until(`${text('#head')}.includes('no leader')`);
   await lonely.until(`${text('#checks')}.includes('no leader is known')`);
@@ -237,7 +237,7 @@ test('a node that is killed is gone, and its next life follows the last', {
   await page.close();
 });
 
-test('whoever answers in the place of a node is not taken for one', {
+test('another server at the address of a node is not taken for a node', {
   skip,
   timeout,
 }, async (t) => {

@@ -181,7 +181,7 @@ async function askAndKill(child: Child): Promise<Child> {
 const startsIn = (path: string): number => count(readTrace(path), ({ kind }) => kind === 'start');
 
 test(
-  'a node that starts again in its run goes on in its file; in another run it begins anew',
+  'a node that starts again in its run goes on in its file; in another run it overwrites the file',
   deep,
   async () => {
     const base = mkdtempSync(join(store, 'alone-'));

@@ -46,7 +46,7 @@ function compareWithPlain(create: () => OrderedMap<number>): void {
       // It grows, shrinks to nothing, and grows again.
       const isDeletion = nextInteger(random, 0, 10) < (step % 10_000 < 6000 ? 3 : 9);
       const value = isDeletion ? undefined : step;
-      // Whoever has looked a key up writes it in a quicker way.
+      // A write takes a quicker path after a lookup of its key.
       if (step % 2 === 0) assert.equal(map.get(key), plain.get(key));
       map.write([[key, value]]);
       if (value === undefined) plain.delete(key);

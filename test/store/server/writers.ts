@@ -50,7 +50,7 @@ export class Writers {
     }
   }
 
-  /** Resolves when so many more writes were acknowledged. */
+  /** Resolves when `writes` more writes were acknowledged. */
   async grow(writes = 100): Promise<void> {
     const { size } = this.#acknowledged;
     while (this.#acknowledged.size < size + writes) await pause(5);

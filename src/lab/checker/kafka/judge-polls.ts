@@ -5,7 +5,7 @@
  * so a poll that shows a higher offset could have shown this one.
  *
  * As in Maelstrom, where a poll begins is judged only when its client continues after the last
- * offset that it was shown. A client that begins anew may be shown later messages at once, such as
+ * offset that it was shown. A newly assigned client may be shown later messages at once, such as
  * those after the committed offset. Linearizable logs show everything that is asked for.
  */
 

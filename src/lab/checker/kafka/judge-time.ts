@@ -2,7 +2,7 @@
  * What has to hold between operations, one of which had ended before the other began.
  *
  * Sends of one client to a key get increasing offsets. As in Maelstrom, a client that asks for the
- * committed offsets of other keys has been assigned those, and begins anew with the ones it had.
+ * committed offsets of other keys has been assigned those, and forgets its former positions.
  *
  * Where logs are linearizable, also:
  *

@@ -4,8 +4,8 @@
  * Of two writes to one key one came first. Where the one order would close a cycle that the model
  * rules out, the other holds, and is taken for known from there on; where each of them would, no
  * order is left, and the history contradicts the model. For instance, two transactions append to one
- * list, and each of them misses another write of the other: whoever appended second should have seen
- * the first.
+ * list, and each of them misses another write of the other. But the one that appended second should
+ * have seen the first.
  *
  * All that is concluded this way is sound. It is not complete: a history may rule out every order of
  * three writes, and no order of two of them. To decide that for good is NP-complete (Papadimitriou

@@ -6,7 +6,7 @@
 
 const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', '(': ')' };
 
-/** Parts up to so many characters are shown; -1: no data at all. */
+/** Limits for the length of a shown part, in characters. -1 shows no data at all. */
 const partLengths = [200, 100, 50, 25, 0, -1];
 
 /** At most `most` characters of a text. */

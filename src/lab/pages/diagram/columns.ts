@@ -43,7 +43,7 @@ export function encodeBounded(values: readonly number[]): string {
   );
 }
 
-/** The numbers of a column, which has exactly so many. @throws RangeError when it has not */
+/** The numbers of a column. @throws RangeError unless it has exactly `count` */
 export function decodeColumn(text: string, count: number): Float64Array {
   const values = new Float64Array(count);
   let at = 0;

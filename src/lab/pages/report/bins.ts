@@ -24,7 +24,7 @@ export interface Bins {
   readonly sent: readonly number[] | null;
 }
 
-/** About so many stretches show a run well: wide enough to count in, narrow enough to see. */
+/** The approximate number of stretches in a run: wide enough to count in, narrow enough to show changes. */
 const stretches = 60;
 
 export function binsOf({ durationMs, operations, bound, sends }: ReportInput): Bins {

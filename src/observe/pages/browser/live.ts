@@ -44,7 +44,7 @@ async function askStatus(): Promise<LiveStatus> {
   const { node, marks, members, peers, roleChanges, explanation, checks } = status;
   const lists = [members, peers, roleChanges, explanation, checks];
   const isOne = typeof node === 'string' && marks !== undefined && lists.every(Array.isArray);
-  if (!isOne) throw new Error('whoever answers is no node of raftwright');
+  if (!isOne) throw new Error('the answer is not from a node of raftwright');
   return status as LiveStatus;
 }
 
@@ -60,7 +60,7 @@ async function look(): Promise<void> {
   } else {
     const { startedMs, nowMs } = status.value;
     memory.noteAnswer(status.value, performance.now());
-    if (startedMs !== life) plots.add(new Map(), nowMs - 1); // counters begin anew
+    if (startedMs !== life) plots.add(new Map(), nowMs - 1); // a restart resets the counters
     life = startedMs;
     plots.add(metrics.status === 'fulfilled' ? parseMetrics(metrics.value) : new Map(), nowMs);
   }

@@ -15,7 +15,7 @@ type Asked = readonly MicroOperation<Read>[];
 
 const keyNames = ['x', 'y', 'z'];
 
-/** So many writes a key takes: all their orders are tried. */
+/** The most writes of one key. It is small because all their orders are tried. */
 const maxWrites = 3;
 
 export function drawnHistory(kind: Kind, random: () => number): readonly Transaction<never>[] {

@@ -102,7 +102,7 @@ function ordersOf(
     const values = order.map(({ value }) => value);
     if (kind === 'list')
       return reads.every((read) => (read as string[]).every((it, at) => values[at] === it));
-    // Whoever reads a value before writing another has replaced the one by the other.
+    // A transaction that reads a value and then writes the key replaces that value.
     return order.every(({ value, writer }) => {
       const first = history[writer]?.operations.find((it) => it.key === key);
       const read = history[writer]?.outcome === 'ok' && first?.kind === 'read' ? first.value : null;
@@ -184,7 +184,7 @@ function union(...relations: readonly Relation[]): Relation {
   return (relations[0] ?? []).map((_, at) => relations.reduce((set, it) => set | (it[at] ?? 0), 0));
 }
 
-/** Whoever the second leads to from where the first leads. */
+/** The composition of two relations: one step of `first`, then one of `second`. */
 function product(first: Relation, second: Relation): Relation {
   return first.map((set) => second.reduce((all, it, at) => ((set >> at) & 1 ? all | it : all), 0));
 }

@@ -86,7 +86,7 @@ test('a token that was changed, or names its own method, is not valid', () => {
   const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
   const [header, body, signature] = tokens.create(ann).split('.');
   const root = encode({ ...claims, username: 'root' });
-  // Whoever takes the method from the token uses the public key as a secret.
+  // A verifier that took the method from the token would use the public key as a secret.
   const forged = `${encode({ alg: 'HS256', typ: 'JWT' })}.${root}`;
   const hash = createHmac('sha256', readFileSync(shared));
   const wrong = [

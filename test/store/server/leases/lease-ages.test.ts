@@ -171,7 +171,7 @@ test('renewals of short leases are not written to the log, and those of long one
   assert.equal(cluster.commandCount, 2);
 });
 
-test('no lease ends early, whoever leads, restarts, or runs an earlier version', async () => {
+test('no lease ends early, despite elections, restarts and earlier versions', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);

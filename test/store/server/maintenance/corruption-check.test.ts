@@ -97,7 +97,7 @@ test('members that compare all the time while clients write find no difference',
   }
 });
 
-test('members compare soon after their start, and then once in each period, whoever leads', async () => {
+test('members compare soon after their start, and then once in each period, under any leader', async () => {
   const clock = new VirtualClock();
   const hourMs = 3_600_000;
   const names = ['a', 'b'];
@@ -138,7 +138,7 @@ test('members compare soon after their start, and then once in each period, whoe
   assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
 });
 
-test('damaged learners get no voter blamed, whoever answers first', () => {
+test('damaged learners get no voter blamed, in any order of the answers', () => {
   const hashes = new Map([['learner', 2]]);
   assert.deepEqual(differingFrom(hashes, ['voter']), []);
   assert.deepEqual(differingFrom(hashes.set('voter', 1), ['voter']), ['learner']);

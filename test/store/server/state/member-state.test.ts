@@ -292,7 +292,7 @@ test('a snapshot ends soon, however fast clients write', async () => {
 test('changes from before a snapshot of the leader are not written over it', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk, null, 1e9);
-  // So many that the snapshot is there before they are written.
+  // Enough keys that the snapshot is complete before they are written.
   const put = (value: string): Promise<unknown> => {
     const puts = Array.from({ length: 9000 }, (_, at) => putRequest.encode(putOf(`k${at}`, value)));
     return apply(
@@ -447,7 +447,7 @@ test('a large store that a whole snapshot has restored is the same on disk', dee
   const inMemory = new StoreMachine();
   const grant = leaseGrantRequest.encode({ ID: 7n, TTL: 60 });
   await apply(inMemory, [allAreNew, commandOf(commandKinds.leaseGrant, grant)]);
-  // So many that they are written and read in several parts. The first ones have two versions.
+  // Enough keys to be written and read in several parts. The first ones have two versions.
   for (let at = 0; at < 52_000; at++) {
     const put = putRequest.encode(putOf(`k${at % 51_000}`, `${at}`, { lease: 7n }));
     inMemory.apply(commandOf(commandKinds.put, put));

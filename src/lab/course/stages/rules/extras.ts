@@ -19,7 +19,7 @@ export const copyTheMap: StageRule = {
   name: 'copy-the-map',
   stage: 13,
   text: 'A snapshot is the map as it was at its index. Entries that are applied later do not change it.',
-  harm: 'Whoever begins at the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
+  harm: 'A node that starts from the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-one',
   hints: [

@@ -10,7 +10,7 @@ import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
 /** A client's request, and what has become of it. */
 export interface Call {
   readonly request: Message;
-  /** So many entries were acknowledged to some client when the call began. */
+  /** The number of entries that were acknowledged to some client when the call began. */
   readonly after: number;
   /** The copies that the node has sent to peers. */
   readonly forwards: Message[];
@@ -20,7 +20,7 @@ export interface Call {
 }
 
 export class ClientWatcher {
-  /** So many entries are acknowledged to some client, by any node. */
+  /** The number of entries that any node has acknowledged to some client. */
   acknowledged = 0;
   #calls: Call[] = [];
   readonly #judge: Judge;

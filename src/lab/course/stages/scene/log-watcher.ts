@@ -15,7 +15,7 @@ import {
 import { indexOf, show } from './store.ts';
 import type { Asked, TermWatcher } from './term-watcher.ts';
 
-/** A leader may append so many entries before it shows one. */
+/** The most entries that a leader may append before it shows one. */
 const maxUnseenEntries = 1000;
 
 /** An entry of the node. What it has appended as a leader is unknown until it sends it. */
@@ -56,7 +56,7 @@ export class LogWatcher {
     return at < 0 ? log.length : at;
   }
 
-  /** The last index that so many nodes are known to have, the leader included. */
+  /** The last index that `count` nodes are known to have, the leader included. */
   storedOn(count: number): number {
     if (this.#acknowledged.term !== this.#terms.shown) return 0;
     return [...this.#acknowledged.by.values()].sort((a, b) => b - a)[count - 2] ?? 0;

@@ -3,7 +3,7 @@
 import type { Message } from '../../program.ts';
 import type { Happening } from '../../stage.ts';
 
-/** A long story keeps so many messages of its beginning, and of its end. */
+/** How many messages a long story keeps of its beginning, and of its end. */
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;

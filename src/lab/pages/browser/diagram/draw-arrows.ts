@@ -9,13 +9,13 @@ import { sayMessage } from './words.ts';
 /** No frame has more arrows. */
 export const maxArrows = 2600;
 
-/** So many arrows for each pixel of width can be told apart; groups with more are shown as amounts. */
+/** The most arrows per pixel of width that can be told apart. Denser groups are shown as amounts. */
 const arrowsPerPixel = 0.7;
 
-/** What goes on all the time takes so many times as much room. */
+/** Routine messages count this much more, so they are shown as amounts sooner. */
 const routineWeight = 1.5;
 
-/** Of a bundle so many messages have lines of their own. */
+/** The most messages of a bundle that get their own lines. */
 const maxBeside = 6;
 
 /** Of arrows whose names would touch, these are named, in this order, and then all others. */

@@ -7,7 +7,7 @@ import { type Scene, xOf } from './scene.ts';
 /** Operations of a lane within what is seen are drawn one by one up to this number. */
 const maxSingle = 300;
 
-/** Of more, what matters most in each so many pixels is drawn. */
+/** With more operations, each cell of this width in pixels shows only its most important outcome. */
 const cell = 2;
 
 /** From what matters least to what matters most: later ones are drawn over earlier ones. */

@@ -40,7 +40,7 @@ export class Overview {
     return startMs + (x / Math.max(1, this.#width)) * (endMs - startMs);
   }
 
-  /** Draws the run anew: another size, other colours, or another filter. */
+  /** Redraws the run after a change of size, colours or filter. */
   renew(): void {
     const height = overviewHeight(this.#scene.model.nodes.length);
     sizeCanvas(this.canvas, this.#width, height);

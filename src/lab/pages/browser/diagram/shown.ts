@@ -81,7 +81,7 @@ export class TimeIndex {
     return this.firstSent(toMs) - this.firstSent(fromMs);
   }
 
-  /** Adds members that were on their way between these times, at most so many. */
+  /** Adds at most `limit` members that were on their way between these times. */
   collect(fromMs: number, toMs: number, into: number[], limit: number): void {
     const { endMs } = this.#messages;
     const end = this.firstSent(toMs);

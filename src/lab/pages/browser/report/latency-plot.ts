@@ -186,7 +186,7 @@ export class LatencyPlot implements Plot {
   }
 }
 
-/** The pixels of a mark, on a screen that has so many for each of the page. */
+/** The pixels of a mark, on a screen with `scale` device pixels for each CSS pixel. */
 function stampOf({ size: wanted, covers }: Mark, scale: number) {
   const size = Math.max(1, Math.round(wanted * scale));
   const across = (at: number): number => (2 * at + 1) / size - 1;

@@ -8,7 +8,7 @@ import type { Sample, Scrape } from './prometheus-text.ts';
 /** At one scrape a second, five minutes. */
 export const keptMax = 300;
 
-/** Quantiles are of what was observed in so many of the latest scrapes. */
+/** The number of latest scrapes from which quantiles are computed. */
 const windowScrapes = 10;
 
 /** The values of one line of a plot. */
@@ -29,7 +29,7 @@ export type Buckets = readonly (readonly [bound: number, count: number])[];
 
 export interface Point {
   readonly atMs: number;
-  /** Null where there is nothing to say: nothing was observed, or a counter has begun anew. */
+  /** Null where there is nothing to say: nothing was observed, or a counter was reset. */
   readonly value: number | null;
 }
 

@@ -31,7 +31,7 @@ const quickDisk = ['--unsafe-no-fsync'];
 test('the verdict and the exit status follow a cluster with users as its members die', async () => {
   const members = await Members.start(3, quickDisk);
   const { endpoints, ports } = members;
-  assert.equal(await untilShown(/^The cluster is well\./, `127.0.0.1:${ports[0]}`), 0);
+  assert.equal(await untilShown(/^The cluster is healthy\./, `127.0.0.1:${ports[0]}`), 0);
   assert.equal(((await post(ports[1], 'maintenance/doctor', {})).body['members'] as []).length, 3);
 
   await post(ports[0], 'auth/user/add', { name: 'root', password: 'pw' });

@@ -183,7 +183,7 @@ test('two pods without data make no cluster, and a backup brings it back', asRoo
     for (const { spec } of old) containers.loseVolume(spec);
     const empty = await startAll(containers, specs.slice(0, 2));
     containers.name(...empty);
-    for (const pod of empty) await logged(pod, /cannot join yet|takes no part yet/);
+    for (const pod of empty) await logged(pod, /cannot join yet|not admitted to a cluster yet/);
     for (const pod of empty) {
       assert.notEqual(await containers.statusOf(pod, probeOf('readiness')), 200);
     }

@@ -186,7 +186,7 @@ export class Machine {
     const isFailure = /has failed|cannot be read|malformed/.test(message) && !life.isTroubled();
     if (isFailure)
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
-    if (message === 'this member has replaced its former self')
+    if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its former self');
     if (level !== 'info' || /elected|the keys/.test(message))
       world.tell(`  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : ''}`);

@@ -238,7 +238,7 @@ export function logOf(
   let hasFailed = false;
   return async (line) => {
     // The default address is for the member's own client, which does not check the host.
-    if (!listen && /does not fit the advertised host.*--advertise-client-urls/.test(line)) return;
+    if (!listen && /does not match the advertised host.*--advertise-client-urls/.test(line)) return;
     if (!log) return isTemporary ? undefined : console.error('%s', line);
     try {
       await log({ ...JSON.parse(line), member });

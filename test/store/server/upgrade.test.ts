@@ -59,7 +59,7 @@ test('members are upgraded one after the other, and lose no write', withHistory,
   assert.ok(await haveLevel(members, earlierLevel));
   await change(members, writers, 2, program);
   while (!(await haveLevel(members, ownLevel)));
-  for (const at of [0, 1, 2]) await members.untilLogged(at, /belongs to its cluster/);
+  for (const at of [0, 1, 2]) await members.untilLogged(at, /is admitted to its cluster/);
   await writers.end();
   assert.deepEqual(await idsOf(members), ids, 'clients know the same IDs');
   // From now on, the earlier version is refused.

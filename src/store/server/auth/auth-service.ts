@@ -144,7 +144,7 @@ function withHash(
   if (hashedPassword !== '') {
     const hash = Buffer.from(hashedPassword, 'base64').toString('latin1');
     if (isBcrypt(hash)) return use(hash);
-    throw new GrpcError(codes.invalidArgument, 'hashedPassword is no hash by bcrypt in base64');
+    throw new GrpcError(codes.invalidArgument, 'hashedPassword is not a bcrypt hash in base64');
   }
   hashOf(password).then(
     (hash) => attempt(call, () => use(hash)),

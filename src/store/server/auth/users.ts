@@ -161,7 +161,7 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
 function checkLocalToken(call: UnaryCall): void {
   if (call.identity !== undefined || call.metadata('client-api-version') === undefined) return;
   if (!Tokens.isLocal(tokenOf(call) ?? '')) return;
-  throw new GrpcError(codes.unavailable, 'this token is only valid at the member that has made it');
+  throw new GrpcError(codes.unavailable, 'this token is only valid at the member that issued it');
 }
 
 /** Continues when this member has applied all earlier acknowledged writes. */

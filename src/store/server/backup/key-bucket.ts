@@ -138,7 +138,7 @@ class SortedPair implements LazyValue {
       return keyValue.encode(yield* pairOf(this.#state.values, version));
     }
     const kv = yield* versionAt(this.#state, this.key, this.revision);
-    if (kv === undefined) throw new Error('a version that was found is gone');
+    if (kv === undefined) throw new Error('a version of a key has disappeared during the backup');
     return keyValue.encode(kv);
   }
 }

@@ -109,13 +109,13 @@ async function checked(
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
   if (!reader.buckets.includes('key')) {
     throw new DataFault(
-      `${path} is a bbolt file, but no backup of etcd: it has no bucket named key`,
+      `${path} is a bbolt file, but not a backup of etcd: it has no bucket named key`,
     );
   }
   if (!hasHash && !skipHashCheck) {
     throw new DataFault(
       `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\`. If it is a ` +
-        "copy of etcd's database, restore it with --skip-hash-check, or rather restore etcd's whole directory",
+        "copy of etcd's database, restore it with --skip-hash-check, or, better, restore etcd's whole directory",
     );
   }
   return new Backup(file, reader, sha256.toString('hex'));
@@ -153,14 +153,16 @@ export class Backup {
     for (const entry of this.#reader.placedEntries('key')) {
       const parsed = parseRevisionKey(entry.key);
       if (parsed === null)
-        throw new BoltFault('its bucket named key has a key that is no revision');
+        throw new BoltFault('its bucket named key has a key that is not a revision');
       const { main: revision, isDeletion } = parsed;
       this.#lastRevision = revision;
       const kv = keyValue.decode(entry.value);
       // `etcdutl snapshot restore --bump-revision` marks the revision with a pair without a key.
       if (kv.key === '') continue;
       if (!isDeletion && kv.modRevision !== revision) {
-        throw new BoltFault(`a pair of revision ${kv.modRevision} stands at revision ${revision}`);
+        throw new BoltFault(
+          `a pair of revision ${kv.modRevision} is stored at revision ${revision}`,
+        );
       }
       readBytes += entryBytes(entry.key, entry.value.length);
       yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };
@@ -175,7 +177,7 @@ export class Backup {
     for (const [key, value] of this.#reader.entries('lease')) {
       const { ID, TTL } = storedLease.decode(value);
       // The keys differ. A member could not start with two leases of one id.
-      if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} stands under another id`);
+      if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} is stored under another id`);
       yield { id: ID, ttl: TTL };
     }
   }

@@ -239,7 +239,7 @@ export class AddressBook {
       cancel();
       this.#hasLeft = true;
       this.#save();
-      log('error', 'this member was removed from the cluster, and ends');
+      log('error', 'this member stops, because it was removed from the cluster');
       end();
     });
   }

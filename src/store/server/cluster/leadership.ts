@@ -95,7 +95,7 @@ export class Leadership {
     const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
     const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
     const { standing } = peers.guard;
-    const outside = { what: 'this member takes no part yet' };
+    const outside = { what: 'this member is not admitted to a cluster yet' };
     switch (standing.kind) {
       case 'founding':
         return {
@@ -113,7 +113,7 @@ export class Leadership {
         return {
           ...outside,
           cause: standing.reason,
-          remedy: `to rejoin, a majority of the members must run without this one, and its former self must be stopped. ${lostMajority}`,
+          remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. ${lostMajority}`,
         };
     }
     const hasMajority = voters.length - missing.length >= needed;
@@ -121,7 +121,7 @@ export class Leadership {
       what: 'there is no leader',
       cause: hasMajority ? `no election succeeds, although ${count}` : count,
       remedy: hasMajority
-        ? 'read the logs of the other members: they may take no part yet, their disks may stall, or they may not reach this one'
+        ? 'read the logs of the other members: they may not be admitted yet, their disks may stall, or they may not reach this one'
         : `start the missing members, or repair the connections with them. ${lostMajority}`,
     };
   }

@@ -71,7 +71,7 @@ const passing: Remedies = [
     () =>
       'add a new member by "etcdctl member add" before it starts. Stop one that does not belong here',
   ],
-  [/was removed from/, ({ holder }) => `stop ${holder}, because it is no member any more`],
+  [/was removed from/, ({ holder }) => `stop ${holder}, because it is no longer a member`],
   [
     /another process goes by/,
     () => 'stop the second process with this name, or correct the address that leads to it',

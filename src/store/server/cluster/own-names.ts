@@ -37,8 +37,8 @@ export async function awaitOwnNames(
     const key = `name:${host}`;
     for (let fault = await faultAt(host); lateCodes.includes(fault?.code); ) {
       problems.set(key, {
-        what: 'this member waits for its host name',
-        cause: `${host} does not lead to this machine (${messageOf(fault)})`,
+        what: 'this member waits for its host name to resolve',
+        cause: `${host} does not resolve to this machine (${messageOf(fault)})`,
         remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen at 0.0.0.0',
       });
       await wait(clock, pauseMs);

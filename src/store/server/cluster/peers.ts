@@ -276,14 +276,14 @@ export class Peers {
     this.#standing = standing.kind;
     switch (standing.kind) {
       case 'admitted':
-        return log('info', 'this member belongs to its cluster', { identity: cluster?.id });
+        return log('info', 'this member is admitted to its cluster', { identity: cluster?.id });
       case 'unidentified':
         return log('info', 'the cluster gets an identity when all members run 0.3.0 or newer');
       case 'lost':
         if (!flags.isRejoining || this.guard.leadsAlone) {
           return fail(`${standing.reason}. ${afterLoss(flags)}`);
         }
-        return log('info', 'this member asks the others to replace its former self', {
+        return log('info', 'this member asks the others to replace its previous incarnation', {
           reason: standing.reason,
         });
     }
@@ -291,7 +291,7 @@ export class Peers {
 }
 
 const unsaved = (cause: string): Problem => ({
-  what: 'what is known of the cluster cannot be saved',
+  what: 'the identity of the cluster cannot be saved',
   cause,
   remedy: systemRemedy(cause) ?? 'check the disk of the data directory',
 });

@@ -72,7 +72,7 @@ export class PreferredLeader {
   noteMoved(): void {
     if (!this.#isPreferred || this.#wish !== 'lead') return;
     this.#wish = 'moved';
-    this.#options.log('info', 'the preferred leader leaves leadership to the others', {
+    this.#options.log('info', 'the preferred leader stops asking for leadership', {
       until: 'it leads again, or restarts',
     });
   }
@@ -86,7 +86,7 @@ export class PreferredLeader {
       return problems.note('preferred-leaders', {
         what: 'two members are the preferred leader',
         peer,
-        cause: '--preferred-leader names this member here, and the peer there',
+        cause: 'this member and the peer each name themselves in --preferred-leader',
         remedy: 'give all members the same --preferred-leader',
       });
     }

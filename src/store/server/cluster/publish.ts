@@ -83,7 +83,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
       isBusy = false;
       addressBook.notePublished(now);
       if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
-      if (isReplaced) log('info', 'this member has replaced its former self');
+      if (isReplaced) log('info', 'this member has replaced its previous incarnation');
     });
   });
 }

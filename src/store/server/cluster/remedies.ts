@@ -35,7 +35,7 @@ export const replacement = (flags: MemberFlags): string =>
 
 /** For a member that has lost its votes or log entries. */
 export const afterLoss = (flags: MemberFlags): string =>
-  'It could vote twice. Start it on its present directory. If that is lost, start it with --rejoin ' +
+  'It could vote twice. Start it on its current data directory. If that is lost, start it with --rejoin ' +
   `while a majority of the members runs. Or ${replacement(flags)}`;
 
 export const lostData = (flags: MemberFlags): string =>

@@ -123,7 +123,7 @@ export function clusterOf(parts: readonly string[], isJoining: boolean): Map<str
     if (isJoining && part.startsWith('=')) continue;
     const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {
-      throw new FlagFault(`--initial-cluster is a list of NAME=URL, and ${part} is none`);
+      throw new FlagFault(`--initial-cluster is a list of NAME=URL, and not ${part}`);
     }
     found.set(name, unique([...(found.get(name) ?? []), checked('initial-cluster', url)]));
   }

@@ -31,7 +31,7 @@ export interface AuthFlags {
 /** @throws FlagFault */
 export function authOf(given: Given): AuthFlags {
   const bcryptCost = given.count('bcrypt-cost', 0, mostCost);
-  if (bcryptCost <= 10) given.ignore('bcrypt-cost', 'passwords get hashes by scrypt');
+  if (bcryptCost <= 10) given.ignore('bcrypt-cost', 'passwords are hashed with scrypt');
   return {
     tokenTtlMs: 1000 * (given.count('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),
     signing: signingOf(given.text('auth-token') || 'simple'),

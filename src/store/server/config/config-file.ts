@@ -78,7 +78,7 @@ function readSection(section: Mapping, prefix: string, file: string, reader: Fla
   for (const [key, { line, value }] of entries) {
     if (!/^[\w.-]+$/.test(key)) {
       const shown = JSON.stringify(key).replace(/[^ -~]/gu, encodeURIComponent);
-      throw new YamlFault(line, `${shown} is no name of a setting`);
+      throw new YamlFault(line, `${shown} is not the name of a setting`);
     }
     const path = prefix + key;
     const source = `${file}:${line}: ${path}`;

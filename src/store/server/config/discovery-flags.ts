@@ -44,7 +44,7 @@ export function discoveryOf(given: Given, isStated: boolean): Discovery | null {
     name === 'initial-cluster' ? isStated : given.list(name).length > 0,
   );
   if (other !== undefined) {
-    throw new FlagFault(`--${way} and --${other} both say who the members are: give one`);
+    throw new FlagFault(`--${way} and --${other} both define the members: use only one of them`);
   }
   if (way === 'discovery-endpoints') return serviceOf(given);
   if (given.text('discovery-token') !== '') {

@@ -43,7 +43,7 @@ export class FlagReader {
     if (name === 'feature-gates') return this.#takeGates(value, source);
     // A proxy of etcd would become a member with a keyspace of its own.
     if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {
-      throw new FlagFault(`${source} is not supported: the store is no proxy for etcd's v2 API`);
+      throw new FlagFault(`${source} is not supported: the store is not a proxy for etcd's v2 API`);
     }
     const reason = ignored.get(name);
     if (reason === undefined) return void this.settings.set(name, { value, source });

@@ -4,10 +4,10 @@ const engine = 'it is for the storage engine of etcd, and the store has another 
 const pace = 'elections and links adapt to the network by themselves';
 const log = 'the log is kept as long as a member needs it';
 const leases = 'leases of more than a minute always keep their age over elections';
-const versions = 'a new version starts to count when all members have it';
+const versions = 'the features of a new version turn on when all members run it';
 const tracing = 'the store has metrics, and no traces';
 const v2 = 'the store has no v2 API';
-const discovery = 'the client of the discovery service has its own times';
+const discovery = 'the client of the discovery service has fixed timeouts';
 const gateway = 'the gateway needs no connection to its own member';
 const retired = 'etcd has no such setting any more';
 
@@ -16,7 +16,7 @@ type Reasons = { readonly [name: string]: string };
 /** Flags that are on or off. */
 export const ignoredSwitches: Reasons = {
   'initial-election-tick-advance': pace,
-  'pre-vote': 'members always ask before they begin an election',
+  'pre-vote': 'pre-vote is always on',
   'memory-mlock': engine,
   'stop-grpc-service-on-defrag': engine,
   'txn-mode-write-with-shared-buffer': engine,

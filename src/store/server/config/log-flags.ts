@@ -15,7 +15,7 @@ export interface LogFlags extends LogOutputOptions {
 /** @throws FlagFault */
 export function logFlagsOf(given: Given): LogFlags {
   if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
-    given.ignore('logger', 'lines have the form of zap; --log-format console is for people');
+    given.ignore('logger', 'lines use the format of zap; --log-format console is easier to read');
   }
   const logOutputs = outputsOf(given);
   return {

@@ -58,9 +58,11 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<Stated
     if (at + 1 === args.length && /^(?:--|\r)$/.test(arg)) return;
     const [, asGiven, given] = /^--?([^-=][^=]*?)\r?(?:=(.*))?$/s.exec(arg) ?? [];
     if (at === 0 && (arg === 'gateway' || arg === 'grpc-proxy')) {
-      throw new FlagFault(`the store has no ${arg} command: that of etcd works with it`);
+      throw new FlagFault(
+        `the store has no ${arg} command: use that of etcd, which works with the store`,
+      );
     }
-    if (asGiven === undefined) throw new FlagFault(`${arg} is no flag`);
+    if (asGiven === undefined) throw new FlagFault(`${arg} is not a flag`);
     const [name, source] = [stableName(asGiven), `--${asGiven}`];
     if (!isFlag(name)) {
       const meant = meantBy(name);

@@ -178,7 +178,7 @@ function undoneCheck(
       : [`there is no --${ca}`, `give --${ca}`];
   const flags = asked.map((name) => `--${name}`).join(', ');
   return {
-    what: 'callers need no certificate, although flags ask for one',
+    what: 'certificates are not checked, although flags ask for it',
     cause: `everyone who reaches the ${side} port can connect in spite of ${flags}, because ${reason}`,
     remedy: `${remedy}. If the port is meant to be open, leave out ${flags}`,
   };

@@ -101,7 +101,7 @@ function retentionOf(given: Given): Retention | null {
   if (mode !== 'revision') return ms > 0 ? { mode: 'periodic', ms } : null;
   if (number !== null) return { mode, revisions: number };
   // etcd keeps as many revisions as the time has nanoseconds.
-  const reason = `${text} is no number of revisions, so nothing is compacted`;
+  const reason = `${text} is not a number of revisions, so nothing is compacted`;
   given.remarks.push(withoutEffect(`--${name}`, reason, 'warn'));
   return null;
 }

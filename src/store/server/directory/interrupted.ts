@@ -16,6 +16,6 @@ export function checkNotInterrupted(path: string): void {
     ? "take etcd's data over again"
     : 'empty the directory, and restore again';
   throw new DataFault(
-    `${path} holds a restore that is not complete. Unless that still runs, ${remedy}`,
+    `${path} holds a restore that is not complete. If it is not running any more, ${remedy}`,
   );
 }

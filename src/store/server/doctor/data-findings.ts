@@ -63,7 +63,7 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
           : 'The quota is nearly used up',
       cause: `the state takes ${usageOf(fullest)}`,
       remedy:
-        `forget the history by "raftwright ctl compaction ${picture.main.revision}", or raise ` +
+        `compact the history with "raftwright ctl compaction ${picture.main.revision}", or raise ` +
         '--quota-backend-bytes on all members. Keys that you no longer need take space until they are deleted and compacted',
     });
   }
@@ -158,6 +158,8 @@ export function factsOf(picture: Picture): string[] {
   return [
     size,
     `The history has ${counted(lengthOfHistory(main), 'revision')}, and ${compaction}.`,
-    ...(first ? [`The certificate that ends first, of ${first.name}, is valid until ${day}.`] : []),
+    ...(first
+      ? [`The certificate that expires first, of ${first.name}, is valid until ${day}.`]
+      : []),
   ];
 }

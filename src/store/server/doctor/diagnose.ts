@@ -38,7 +38,7 @@ const fromOutside: readonly string[] = [
 ];
 
 const verdictTexts: { readonly [verdict in Verdict]: string } = {
-  well: 'The cluster is well.',
+  well: 'The cluster is healthy.',
   attention: 'The cluster works, but needs attention.',
   broken: 'The cluster does not take writes.',
 };
@@ -90,7 +90,7 @@ function quorumText({ members, leader, voters, spareVoters }: Picture): string {
   const working = voters.filter(({ works }) => works).length;
   const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
   const witnesses = namesOf(members.filter(({ report }) => report !== undefined));
-  if (spareVoters < 0) return `As far as ${witnesses} can see, ${count}, which is no quorum.`;
+  if (spareVoters < 0) return `As far as ${witnesses} can see, ${count}, which is not a quorum.`;
   if (leader === undefined) return `${count}, but none leads.`;
   const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
   return `${leader.name} leads, and ${count}. It survives ${reserve}.`;

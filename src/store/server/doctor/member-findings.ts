@@ -31,7 +31,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     const usual = {
       cause:
         'an election is under way, or the voters cannot reach each other or write to their disks',
-      remedy: 'ask again in some seconds. If it lasts, repair the links and disks of the voters',
+      remedy: 'ask again in a few seconds. If it lasts, repair the links and disks of the voters',
     };
     const complaints = take(({ kind }) => kind === 'leader');
     const what = 'Enough voters run, but none leads';
@@ -41,7 +41,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
   return [
     {
       severity,
-      what: `${leader.name} leads, but has not committed a write for some seconds`,
+      what: `${leader.name} leads, but has not committed a write for several seconds`,
       cause: 'no majority of the voters gets the write to its disks',
       remedy: 'check the disks of the voters, and the network between them',
     },
@@ -161,7 +161,7 @@ export function progressFindings(picture: Picture, take: Take): Finding[] {
     }
     if (report?.takesPart === false && !isExplained) {
       return {
-        what: `${name} runs, but takes no part yet`,
+        what: `${name} runs, but is not admitted yet`,
         cause: 'a majority of the members has not admitted it, or it has lost data',
         remedy: 'let a majority of the members run. Its log says what it waits for',
         ...logged,

@@ -113,7 +113,7 @@ function clientErrorOf(error: unknown): GrpcError {
 /** Streams the current leader of an election, and each change of leader. */
 function observe(member: Member, locks: Locks, call: StreamCall): MessageReceiver {
   const controller = new AbortController();
-  call.onCancel = () => controller.abort(new Error('the client waits no longer'));
+  call.onCancel = () => controller.abort(new Error('the client has stopped waiting'));
   const follow = async (name: string): Promise<void> => {
     let told: KeyValue | undefined;
     while (!call.isOver) {

@@ -135,7 +135,7 @@ export class LineFile {
 
   #look(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
-    const cause = this.#failure ?? (isStalled ? 'the file takes no data' : null);
+    const cause = this.#failure ?? (isStalled ? 'the file does not accept data' : null);
     this.#report(cause);
     this.#isSyncDue = !this.#isSynced;
     if (this.#isSyncDue || this.#failure !== null) void this.#write();

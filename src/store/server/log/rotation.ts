@@ -62,7 +62,8 @@ export class Rotator {
     this.tidied = this.tidied.then(async () => {
       this.fault = await this.#tidy().then(
         () => null,
-        (error: unknown) => `its earlier files cannot be tidied: ${messageOf(error)}`,
+        (error: unknown) =>
+          `its rotated files cannot be compressed or deleted: ${messageOf(error)}`,
       );
     });
   }

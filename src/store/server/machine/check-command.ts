@@ -46,6 +46,6 @@ function checkWrite(command: Uint8Array): void {
 
 function checkUserCommand(request: Uint8Array): void {
   const { command } = decodeUserCommand(request);
-  if (!clientKinds.includes(command[0] ?? 0)) throw new Error('this is no command of a client');
+  if (!clientKinds.includes(command[0] ?? 0)) throw new Error('this is not a command of a client');
   checkWrite(command);
 }

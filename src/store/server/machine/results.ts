@@ -50,7 +50,7 @@ export const encodeRefusal = (refusal: Refusal, revision: number): Uint8Array =>
 export function decodeResult(bytes: Uint8Array): StoreResult {
   const status = bytes[0] ?? 0;
   if (bytes.length < headBytes || status > refusals.length)
-    throw new TypeError('this is no result');
+    throw new TypeError('this is not the result of a command');
   const head = bytes instanceof Buffer ? bytes : Buffer.from(bytes.subarray(0, headBytes));
   const refusal = status === 0 ? null : (refusals[status - 1] ?? null);
   return { refusal, revision: head.readDoubleBE(1), body: bytes.subarray(headBytes) };

@@ -203,14 +203,14 @@ export function parseRenewal(bytes: Uint8Array): Renewal {
   const { node, peerURLs } = value;
   const hasURLs = peerURLs === null || (Array.isArray(peerURLs) && peerURLs.every(isPeerUrl));
   if (typeof node === 'string' && hasURLs) return value as Renewal;
-  throw new Error('this is no renewal of a member');
+  throw new Error('this is not a renewal of a member');
 }
 
 /** @throws Error when the bytes are not such a value */
 export function parseLevelRise(bytes: Uint8Array): LevelRise {
   const value: Partial<LevelRise> = JSON.parse(Buffer.from(bytes).toString());
   if (Number.isSafeInteger(value.level) && Array.isArray(value.members)) return value as LevelRise;
-  throw new Error('this is no level of members');
+  throw new Error('this is not a level of members');
 }
 
 /** @throws Error when the bytes are not such a value */
@@ -221,5 +221,5 @@ export function parseMemberChange(bytes: Uint8Array): MemberChange {
     !['add', 'update'].includes(value.kind ?? '') ||
     ('peerURLs' in value && Array.isArray(value.peerURLs));
   if (isKnown && hasURLs && typeof value.node === 'string') return value as MemberChange;
-  throw new Error('this is no change of members');
+  throw new Error('this is not a change of members');
 }

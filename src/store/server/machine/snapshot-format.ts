@@ -212,7 +212,7 @@ export class SnapshotReader {
       const found = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
       if (!forms.some((form) => form === found))
-        throw new Error('this is no snapshot of a store, or one of a newer version');
+        throw new Error('this is not a snapshot of a store, or a newer version has written it');
       this.#hasBegun = true;
       return this.#keyspace.restore(revision, compactRevision);
     }

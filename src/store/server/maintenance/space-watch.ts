@@ -61,7 +61,7 @@ function corruption({ machine: { roster } }: Member): Problem | null {
   if (roster.corrupt.size === 0) return null;
   const peer = Array.from(roster.corrupt, (node) => roster.get(node)?.name || node).join(', ');
   return {
-    what: 'alarm CORRUPT: a member has other keys than the majority',
+    what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
     peer,
     cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
     remedy: `check the disk and the memory of ${peer}, and replace it: "etcdctl member remove", then "etcdctl member add"`,

@@ -86,7 +86,7 @@ export class Clients {
     const isOfFiles = limit === descriptors();
     problems.note('connections', {
       what: 'clients have too many connections',
-      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle ones are closed, and further ones are refused`,
+      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones are refused`,
       remedy: `find the client that leaks connections, or raise ${isOfFiles ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
       details: { address: remoteHostOf(socket) },
     });

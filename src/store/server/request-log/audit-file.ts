@@ -38,7 +38,7 @@ function problemOf(cause: string, file: string): Problem {
   return {
     what: 'the audit log cannot be written',
     cause,
-    remedy: `${remedy}. The member serves on, and keeps ${maxWaitingBytes >> 20} MiB of lines until then`,
+    remedy: `${remedy}. The member keeps serving, and buffers ${maxWaitingBytes >> 20} MiB of lines until then`,
     details: { file },
   };
 }

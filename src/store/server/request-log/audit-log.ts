@@ -228,7 +228,7 @@ export class AuditLog {
   #noteLoss(): void {
     this.#options.problems.note('audit-log-gap', {
       what: 'the audit log loses lines',
-      cause: 'its file has failed, or takes lines more slowly than they come',
+      cause: 'its file has failed, or is written more slowly than lines arrive',
       remedy: 'put it on a disk that is quick and has room. Lines with LinesLost mark the gaps',
     });
   }

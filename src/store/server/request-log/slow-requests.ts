@@ -59,7 +59,7 @@ const causes = {
     remedy: 'let clients keep their connection and token, and not log in for each request',
   },
   everything: {
-    cause: 'it works through the whole history',
+    cause: 'it reads the whole history',
     remedy: 'compact the history more often, for example by --auto-compaction-retention',
   },
   load: {

@@ -40,7 +40,7 @@ const mark = 'force-new-cluster-was-set';
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, forcesNewCluster } = flags;
   if (forcesNewCluster === existsSync(join(dataDir, mark))) {
-    const remedy = 'remove the flag. It acts again after a start without it';
+    const remedy = 'remove the flag. To use it again, first start once without it';
     if (forcesNewCluster) log('warn', '--force-new-cluster acts only once', { remedy });
     return;
   }

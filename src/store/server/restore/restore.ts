@@ -82,7 +82,9 @@ export async function restore(options: RestoreOptions, given: MemberFlags): Prom
 /** Otherwise each member would become a cluster of its own. */
 function checkHasMembers({ discovery }: MemberFlags): void {
   if (discovery === null) return;
-  throw new DataFault('a restore discovers no members: name them in --initial-cluster');
+  throw new DataFault(
+    'a restore cannot use discovery for its members: name them in --initial-cluster',
+  );
 }
 
 /**

@@ -141,8 +141,8 @@ export class Running {
         log(
           'info',
           isOnDisk
-            ? 'the keys have become many, and are on disk from now on'
-            : 'the keys have become few, and are in memory again',
+            ? 'the keys have outgrown their memory limit, and are read from disk'
+            : 'the keys fit into memory again, and are read from there',
         ),
     });
     this.#machine = this.#state.createMachine();
@@ -169,7 +169,9 @@ export class Running {
         this.#replica?.stop();
       },
       startOver: (url) => {
-        log('warn', 'this member has started in the wrong place, and starts again', { url });
+        log('warn', 'this member resets its unused data directory to join the existing cluster', {
+          url,
+        });
         this.wrongCluster = { callers: url === null ? [] : [url] };
         this.#replica?.stop();
       },
@@ -350,7 +352,10 @@ export class Running {
 
   /** Clients go to other members. This one goes on with its part in Raft. */
   async #drain(): Promise<void> {
-    this.#setup.log('info', 'leadership and clients are moved away');
+    this.#setup.log(
+      'info',
+      'this member is drained: it hands over leadership, and disconnects its clients',
+    );
     this.#isDrained = true;
     await this.#handOver();
     // The call that has asked for this is open, too, and ends first.

@@ -86,7 +86,7 @@ function opened(
   const id = log.owner.member.toString(16);
   if (!members.has(id)) {
     throw new DataFault(
-      `etcd's log belongs to ${id}, which is no member: it was removed, or log and database are of ` +
+      `etcd's log belongs to ${id}, which is not a member: it was removed, or log and database are of ` +
         `different clusters. ${otherSource}`,
     );
   }

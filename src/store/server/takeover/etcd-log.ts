@@ -194,7 +194,7 @@ export class EtcdLog {
 
 /** The remedy for a directory that cannot be taken over. */
 export const otherSource: string =
-  'You can also use the directory of another member, or a backup. To do without the last writes, restore ' +
+  'You can also use the directory of another member, or a backup. If you can accept the loss of the last writes, restore ' +
   'member/snap/db with --skip-hash-check';
 
 const damaged = (path: string, offset: number): DataFault =>

@@ -104,6 +104,6 @@ export function continuedCluster(
   const list = voters.map((it) => `${it.name}=${it.peerURLs.join()}`).join(', ');
   throw new DataFault(
     `etcd's voters are ${list}, and this member is ${name}. Each needs a name of its own, and ` +
-      '--name must be one of them. Add other members afterwards. To go on alone, use --force-new-cluster',
+      '--name must be one of them. Add other members afterwards. To continue as a single member, use --force-new-cluster',
   );
 }

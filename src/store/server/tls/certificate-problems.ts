@@ -144,7 +144,7 @@ function purposeProblems(use: CertificateUse, own: X509Certificate): Finding[] {
   const lacking = needed.filter((purpose) => allowed?.includes(purposes[purpose]) === false);
   if (lacking.length === 0) return [];
   const problem = {
-    what: 'a certificate does not allow its use',
+    what: 'a certificate lacks an extended key usage',
     cause: `${cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
     remedy: replace(use, cert, `one whose extended key usage has ${needed.join(' and ')}`),
   };
@@ -163,7 +163,7 @@ function hostProblems(use: CertificateUse, own: X509Certificate): Finding[] {
   const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
   const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
-    what: 'a certificate does not fit the advertised host',
+    what: 'a certificate does not match the advertised host',
     cause: `${cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
     remedy: `correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
   };

@@ -108,7 +108,7 @@ class Side {
       const cause = messageOf(error);
       const remedy =
         systemRemedy(cause) ??
-        'put complete PEM files there, and the key that fits the certificate';
+        'put complete PEM files there, and the key that matches the certificate';
       return { what: 'the earlier certificate stays in use', cause, remedy };
     }
   }

@@ -35,7 +35,7 @@ export class RevocationList {
 export const serialOf = (hex: string): string => hex.toLowerCase().replace(/(?<=^-?)0+(?=.)/, '');
 
 class ListFault extends Error {
-  override readonly message: string = 'it is no complete revocation list, as DER or PEM';
+  override readonly message: string = 'it is not a complete revocation list, as DER or PEM';
 }
 
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const;

@@ -247,7 +247,7 @@ export class WatchHub {
       this.#dropUnneeded();
     }
     this.#isCatchingUp = false;
-    if (this.#failures > 1) log('info', 'no watch waits for the disk any more');
+    if (this.#failures > 1) log('info', 'the disk can be read again, so watches continue');
     this.#failures = 0;
   }
 

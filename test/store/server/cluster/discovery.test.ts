@@ -81,7 +81,7 @@ test('empty flags and the options of discovery ask for nothing, and two ways are
   assert.equal(parse(...idle.map((flag) => `--${flag}`)).discovery, null);
   const srv = '--discovery-srv=x';
   assert.ok(parse(srv, '--initial-cluster=default=http://localhost:2380').discovery);
-  assert.throws(() => parse(srv, '--initial-cluster=default=http://h:1'), /give one/);
+  assert.throws(() => parse(srv, '--initial-cluster=default=http://h:1'), /use only one/);
   assert.throws(() => parse('--discovery-token=t'), /needs --discovery-endpoints/);
   assert.throws(() => parse('--discovery-endpoints=h:1'), /needs --discovery-token/);
 });
@@ -101,7 +101,7 @@ test('a configuration file says how to reach the service', () => {
 
 test('a restore needs the members by name', async () => {
   const options = { source: empty, skipHashCheck: false, bumpRevision: 0, onProgress: () => {} };
-  await assert.rejects(restore(options, parse('--discovery-srv=x')), /discovers no members/);
+  await assert.rejects(restore(options, parse('--discovery-srv=x')), /cannot use discovery/);
 });
 
 test('flags that cannot found a cluster do no harm once there is data', async () => {

@@ -62,7 +62,7 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   rmSync(members.dataOf(2), { recursive: true });
   const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   members.setFlags(2, '--listen-peer-urls', url, '--initial-advertise-peer-urls', url);
-  await members.restart(2, /has replaced its former self/);
+  await members.restart(2, /has replaced its previous incarnation/);
   await untilVoters(members.ports[0], 3);
   const after = await headerAt(members.ports[2]);
   assert.equal(after.cluster_id, before.cluster_id);
@@ -86,7 +86,7 @@ test('a wiped founder whose flags name only itself gives way to its cluster, and
   await Promise.all([members.restart(1), members.restart(2)]);
   assert.match(await members.untilEnded(0), /n0 has been a member of this cluster.*--rejoin/);
   members.setFlags(0, '--rejoin');
-  await members.restart(0, /has replaced its former self/);
+  await members.restart(0, /has replaced its previous incarnation/);
   await untilVoters(members.ports[1], 3);
   assert.deepEqual(await keysAt(members.ports[0]), ['x']);
 });

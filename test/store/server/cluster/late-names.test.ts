@@ -29,7 +29,7 @@ test('a member waits until its own name leads to its machine', async () => {
     },
   );
   await clock.advance(3 * minuteMs - 1);
-  assert.deepEqual(lines, ['this member waits for its host name']);
+  assert.deepEqual(lines, ['this member waits for its host name to resolve']);
   await clock.advance(1000);
   await waiting;
   assert.deepEqual(lines.slice(1), ['a problem has ended']);

@@ -48,7 +48,7 @@ test('a long time without a leader is one warning, however many campaigns fail',
 test('a member that waits for the founding says that', async () => {
   const { clock, textOf } = alone({ kind: 'founding' });
   await clock.advance(10_000);
-  assert.match(textOf('leader'), /takes no part yet.*not founded/);
+  assert.match(textOf('leader'), /not admitted to a cluster yet.*not founded/);
 });
 
 test('frequent elections are reported until they stop, and rare ones are not', async () => {

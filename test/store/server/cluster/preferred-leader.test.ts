@@ -124,5 +124,5 @@ test('leadership returns to the preferred member after its restart, and move-lea
   do {
     while ((await leader()) !== own) await setTimeout(20);
   } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
-  await members.untilLogged(2, /leaves leadership to the others/);
+  await members.untilLogged(2, /stops asking for leadership/);
 });

@@ -26,7 +26,7 @@ test('a member can join before another one that was added has started', () => {
   const flags = ['--name=n3', '--initial-cluster=n1=http://h:1,=http://h:2,n3=http://h:3'];
   const joining = parseMemberFlags([...flags, '--initial-cluster-state=existing'], {});
   assert.deepEqual([...joining.initialCluster.keys()], ['n1', 'n3']);
-  assert.throws(() => parseMemberFlags(flags, {}), /=http:\/\/h:2 is none/);
+  assert.throws(() => parseMemberFlags(flags, {}), /and not \S*=http:\/\/h:2$/);
 });
 
 test('an address for HTTP is one more for clients, of which gRPC clients are not told', () => {
@@ -139,7 +139,7 @@ test('what is not supported or not right is refused by name', () => {
     [['--listen-peer-urls=http://h:1,https://h:1'], {}, /a port for http and another for https$/],
     [['grpc-proxy', 'start'], {}, /^the store has no grpc-proxy command/],
     [['--name'], {}, /^--name needs a value$/],
-    [['n1'], {}, /^n1 is no flag$/],
+    [['n1'], {}, /^n1 is not a flag$/],
     [
       ['--initial-cluster-state', 'old'],
       {},

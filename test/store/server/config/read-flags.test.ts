@@ -68,7 +68,7 @@ test('0 stands for the default', () => {
   assert.deepEqual(parse(...names.map((name) => `--${name}=0`)), parse());
 });
 
-test('a retention may be long, and a time is no number of revisions', () => {
+test('a retention may be long, and a time is not a number of revisions', () => {
   const flag = '--auto-compaction-retention=720h';
   const expected = { mode: 'periodic', ms: 720 * 3_600_000 };
   assert.deepEqual(parse(flag, '--auto-compaction-mode=').retention, expected);

@@ -29,7 +29,7 @@ test('a cluster that is well says how many failures it survives', () => {
   const { summary, findings } = diagnose(three());
   assert.equal(
     summary,
-    'The cluster is well. n1 leads, and 3 of 3 voters work. It survives 1 more failure.',
+    'The cluster is healthy. n1 leads, and 3 of 3 voters work. It survives 1 more failure.',
   );
   assert.deepEqual(findings, []);
   const sized = (size: number): unknown[] =>
@@ -101,7 +101,7 @@ test('a cluster does not work without a leader, or if its leader commits nothing
   assert.deepEqual(outline(three({ isStuck: true })), [
     'broken',
     1,
-    'n1 leads, but has not committed a write for some seconds',
+    'n1 leads, but has not committed a write for several seconds',
   ]);
 });
 
@@ -238,6 +238,6 @@ test('the facts name the certificate that ends first', () => {
   assert.deepEqual(diagnose(reports).facts, [
     'The state takes 1.0 kB, 0 % of the quota of 1.0 MB.',
     'The history has 49 revisions, and was never compacted.',
-    'The certificate that ends first, of n2, is valid until 2030-03-17.',
+    'The certificate that expires first, of n2, is valid until 2030-03-17.',
   ]);
 });

@@ -48,7 +48,7 @@ for (const [place, keysBytes] of [
     assert.equal((await post(port, 'kv/compaction', { revision })).status, 200);
     while (tableBytes(members) > 10_000) await setTimeout(10);
     await store.put('later', 'value');
-    if (place === 'on disk') await members.untilLogged(0, /in memory again/);
+    if (place === 'on disk') await members.untilLogged(0, /into memory again/);
     await members.kill(0);
     await members.restart(0);
     assert.deepEqual([await store.get('kept'), await store.count({ prefix: '' })], ['value', 2]);

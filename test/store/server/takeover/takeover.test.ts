@@ -216,7 +216,7 @@ test('a torn last write is dropped. Other damage and gaps are refused, and nothi
     [continued(entry(term, next, encoded([77, 'new']))), /unknown kind 77/],
     [continued(entry(term, next, encoded([10, encoded([1, 1], [3, 2])]))), /alarm CORRUPT/],
     [continued(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
-    [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is no member/],
+    [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is not a member/],
     [continued(noSpace, nested), /only some releases of etcd refuse/],
     [withoutLog, /If etcd has a --wal-dir, name it/],
   ] as const) {

@@ -57,7 +57,7 @@ for (const [pair, problem] of [
   [valid(1, 400), /not valid yet/],
   [valid(-340, 25), /expires soon.*in 25.0 days/],
   [valid(-1, 2, ['elsewhere']), /expires soon/],
-  [valid(-1, 400, ['db.example']), /not fit.*not for ::1\./],
+  [valid(-1, 400, ['db.example']), /not match.*not for ::1\./],
   [serverOnly, /lacks clientAuth/],
 ] as const) {
   test(`one warning until the certificate is replaced: ${problem.source}`, async (t) => {

@@ -128,7 +128,10 @@ test('a list that is cut off, or is no list, revokes everything and is reported'
   const wrong = [root.cert, derOf(String(root.cert)), listsBad.slice(0, -60)];
   for (let length = 0; length < der.length; length += 7) wrong.push(der.subarray(0, length));
   for (const contents of wrong) {
-    assert.match(String(new RevocationList(written('cut.crl', contents)).serials), /no complete/);
+    assert.match(
+      String(new RevocationList(written('cut.crl', contents)).serials),
+      /not a complete/,
+    );
   }
   const world = told();
   const file = join(directory, 'cut.crl');

@@ -258,7 +258,7 @@ test('a watch goes on when the disk can be read again, and the log has both once
   assert.equal(failures, 6);
   assert.deepEqual(messages, [
     'error: watches wait, because the disk cannot be read',
-    'info: no watch waits for the disk any more',
+    'info: the disk can be read again, so watches continue',
   ]);
 });
 

@@ -1,5 +1,8 @@
-# Everything here needs Node.js (20.19 or newer), git and make; npm brings the compiler and the linter.
-# `make integration` and `make deep` also need Go, which builds etcd and bbolt.
+# `make run` and `make test` need Node.js 20.19 or newer, git and make. npm brings the compiler and the linter.
+# `make integration` and `make deep` also need Go, and the programs that `make tools` installs.
+
+# npm keeps its downloads and logs in the clone.
+export npm_config_cache ?= $(CURDIR)/.npm
 
 # With their folders, whose times change when a file is removed. Without a slash, test/ would be the target.
 SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -prune -o \( -name '*.ts' -o -type d \) -print)
@@ -19,21 +22,25 @@ run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
 maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)
 
-test: tools check unit ## install, build, check types, lint, format and import rules, and run the usual tests
+test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in two minutes; ONLY=raft runs a folder or a file
 
-tools: ## as root, install the Debian packages that some tests need: chromium, prometheus, etcdctl, openssl, gcc
-	@sh test/tools.sh
+unit: build ## the quick tests without the linter
+	node dist/test/run.js test $(ONLY)
+
+integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in a quarter of an hour; ONLY=store
+	@sh test/tools.sh check
+	node dist/test/run.js integration $(ONLY)
+
+deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds, in an hour; ONLY=lsm
+	@sh test/tools.sh check
+	node dist/test/run.js deep $(ONLY)
+
+tools: ## install the Debian packages that `make integration` needs; run it as root
+	@sh test/tools.sh install
 
 check: build ## run the linter, and check the format and the types of pages
 	$(BIN)/tsc -p tsconfig.browser.json
 	$(BIN)/biome ci .
-
-unit: build ## run the usual tests, nothing else
-	node dist/test/run.js unit
-
-integration: build $(ETCD_TOOLS) ## two versions in one cluster, restore, failover, install from git, real etcd and bbolt
-	@sh test/tools.sh --demand openssl
-	node dist/test/run.js integration
 
 $(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
 	sh test/etcd/build.sh
@@ -57,13 +64,13 @@ node_modules/.package-lock.json: package.json package-lock.json
 format: node_modules/.package-lock.json ## format and apply safe lint fixes
 	$(BIN)/biome check --write .
 
-scenarios: build ## write the traces of test/scenarios anew; read the diff before you commit it
+scenarios: build ## regenerate the traces in test/scenarios; read the diff before you commit it
 	UPDATE=1 node --test dist/test/scenarios/scenarios.test.js
 
-rules: build ## write test/scenarios/rules.md anew: which function follows each rule, which scenario shows it
+rules: build ## regenerate test/scenarios/rules.md: which function follows each rule, which scenario shows it
 	UPDATE=1 node --test dist/test/scenarios/rules.test.js
 
-guide: build ## write the generated blocks of docs/learn/guide anew: traces, quoted code, what commands print
+guide: build ## regenerate the blocks of docs/learn/guide: traces, quoted code, what commands print
 	UPDATE=1 node --test dist/test/guide/guide.test.js
 
 api: docs/api/README.md ## write docs/api, which git ignores: what the package exports, from its doc comments
@@ -76,24 +83,20 @@ $(API_TOOLS): test/api-reference/package.json test/api-reference/package-lock.js
 	cd test/api-reference && npm ci --no-audit --no-fund
 	@touch $@
 
-metrics: build ## write the tables of docs/maelstrom/metrics.md anew: every family that a node shows
+metrics: build ## regenerate the tables of docs/maelstrom/metrics.md: every family that a node shows
 	UPDATE=1 node --test dist/test/maelstrom/metrics-page.test.js
 
-theatre: build ## write docs/learn/theatre/index.html anew: the core in a page, to be played by hand
+theatre: build ## regenerate docs/learn/theatre/index.html: the core in a page, to be played by hand
 	UPDATE=1 node --test dist/test/lab/theatre/page.test.js
 
 soak: build ## simulate many seeds of the core and of the store, on all cores: make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
 	bin/raftwright simulate --store --seeds $(or $(SEEDS),1..1000)
 
-deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds; half an hour
-	@sh test/tools.sh --demand
-	node dist/test/run.js deep
-
 explore: build ## visit every state of all small worlds, some minutes; see docs/testing/simulation.md
 	bin/raftwright explore
 
-exploration: build ## write the table of docs/testing/simulation.md anew: how many states each world has
+exploration: build ## regenerate the table in docs/testing/simulation.md: how many states each world has
 	UPDATE=1 node --test dist/test/lab/exploration/worlds.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000
@@ -108,11 +111,11 @@ bench: build ## measure everything, half an hour, and write docs/benchmarks.md; 
 profile: build ## where a loaded cluster spends its time; ARGS='dist/bench/core-child.js core 64' for a script
 	node dist/bench/profile.js $(ARGS)
 
-bench-storage: build ## what the file store makes of a disk, beside the disk alone; ARGS='--dir DIR'
+bench-storage: build ## compare the file store's speed with that of the disk alone; ARGS='--dir DIR'
 	node dist/bench/storage.js $(ARGS)
 
 torture: build ## minutes of kills and failing system calls on real processes: make torture SECONDS=300
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/storage/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
-	rm -rf dist node_modules store test/api-reference/node_modules test/etcd/bin
+	rm -rf dist node_modules .npm store test/api-reference/node_modules test/etcd/bin

@@ -1,17 +1,12 @@
 #!/bin/sh
-# Installs the Debian packages that some tests need, if it runs as root. Without a package, its tests
-# are skipped.
+# The programs that `make integration` and `make deep` need, apart from Go.
 #
-#   tools.sh [--demand] [PROGRAM...]
-#
-# --demand fails instead if a program stays missing. Without PROGRAM, all of them are meant.
+#   tools.sh check     fails if one is missing
+#   tools.sh install   installs the missing ones from Debian's packages, as root
 set -eu
-demand=false
-if [ "${1:-}" = --demand ]; then demand=true && shift; fi
-[ $# -gt 0 ] || set -- chromium prometheus promtool etcdctl openssl gcc
 
 missing=
-for program in "$@"; do
+for program in chromium prometheus promtool etcdctl openssl curl gcc python3 perl; do
   command -v "$program" >/dev/null && continue
   case $program in
     promtool) missing="$missing prometheus" ;;
@@ -22,14 +17,12 @@ for program in "$@"; do
 done
 [ -n "$missing" ] || exit 0
 
-install() {
-  export DEBIAN_FRONTEND=noninteractive
-  # shellcheck disable=SC2086
-  apt-get update -qq && apt-get install -y -qq --no-install-recommends $missing >/dev/null
-}
-if command -v apt-get >/dev/null && [ "$(id -u)" = 0 ] && install; then exit 0; fi
-if $demand; then
-  echo "These tests need the programs of these Debian packages. Install them first:$missing" >&2
+if [ "${1:-}" != install ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
+  echo "These tests need the programs of these Debian packages:$missing" >&2
+  echo "Install them first. On Debian, \`make tools\` does that when root runs it." >&2
   exit 1
 fi
-echo "Not installed, so the tests that need it are skipped:$missing" >&2
+export DEBIAN_FRONTEND=noninteractive
+apt-get update -qq
+# shellcheck disable=SC2086
+apt-get install -y -qq --no-install-recommends $missing >/dev/null

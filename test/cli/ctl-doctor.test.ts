@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultOf, screenOf } from '../../src/cli/ctl/doctor.ts';
-import { deep } from '../deep.ts';
 import { run } from '../process.ts';
 import { gone, listing, three } from '../store/server/doctor/reports.ts';
 import { earlierVersion } from '../store/server/earlier-version.ts';
 import { Members, post, program } from '../store/server/members.ts';
+import { deepTest } from '../tiers.ts';
 
 const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof run> =>
   run(program, ['ctl', ...args, '--endpoints', endpoints, '--command-timeout', '1000']);
@@ -51,13 +51,13 @@ test('the verdict and the exit status follow a cluster with users as its members
   assert.equal(await untilShown(/No member answers/, endpoints, ...root), 2);
 });
 
-test('an endpoint of another cluster is named, and not mixed in', deep, async () => {
+deepTest('an endpoint of another cluster is named, and not mixed in', async () => {
   const [ours, other] = await Promise.all([Members.start(3, quickDisk), Members.start(1)]);
   const sign = new RegExp(`3 of 3 voters.*${other.endpoints} belongs to another cluster`, 's');
   assert.equal(await untilShown(sign, `${other.endpoints},${ours.endpoints}`), 1);
 });
 
-test('members of 0.2.0 are asked for their status', deep, async () => {
+deepTest('members of 0.2.0 are asked for their status', async () => {
   const earlier = await earlierVersion();
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   const first = `127.0.0.1:${members.ports[0]}`;

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
 import { workloads } from '../../src/maelstrom/workloads/index.ts';
-import { deepUnless } from '../deep.ts';
 import { Child, patience, repositoryFile, run } from '../process.ts';
+import { deepUnless } from '../tiers.ts';
 
 const bin = repositoryFile('bin/raft-node');
 const names = workloads.map(({ name }) => name);
@@ -97,10 +97,9 @@ test('help lists the machines and all flags; lin-kv has the same flags, but for 
 });
 
 for (const { name, requests } of workloads) {
-  const depth = deepUnless(['kafka', 'g-set'].includes(name));
-  test(
+  const register = deepUnless(['kafka', 'g-set'].includes(name));
+  register(
     `${name}: a node of it is ready, has a page, and counts requests by its own names`,
-    depth,
     async () => {
       const { child } = await start(['--machine', name, '--metrics-port', '0']);
       await child.until(

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { type Ended, hangMs, repositoryFile, run } from '../process.ts';
 import { shownIn } from './shown.ts';
 

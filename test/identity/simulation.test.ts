@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateIdentity } from '../../src/lab/identity/run.ts';
-import { isDeep } from '../deep.ts';
+import { isDeep } from '../tiers.ts';
 import { repositoryFile, run } from '../process.ts';
 
 test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {

@@ -17,7 +17,7 @@ import {
   type Snapshot,
 } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { isDeep } from '../deep.ts';
+import { isDeep } from '../tiers.ts';
 import { disksAfter } from '../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../storage/recorded-disk.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toTexts } from './plain-engine.ts';

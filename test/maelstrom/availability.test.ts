@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Grudge } from '../../src/lab/testbed/maelstrom-network.ts';
 import { drawPartition } from '../../src/lab/testbed/partitions.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';
 
 /** Writes at every node every 20 ms, and reads between, for so long; waits for all answers. */
@@ -36,9 +36,8 @@ function longestMs(answers: readonly Answer[]): number {
 }
 
 for (const size of [3, 5]) {
-  test(
+  deepUnless(size === 3)(
     `${size} nodes in a majorities ring serve everybody, and no term ends`,
-    deepUnless(size === 3),
     async () => {
       const cluster = await VirtualCluster.start(size);
       await serve(cluster, 500);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Latency } from '../../src/lab/testbed/latency.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 const networks: readonly Latency[] = [
@@ -44,9 +44,8 @@ for (const [at, latency] of networks.entries()) {
   const name = `${meanMs} ms, ${distribution}`;
   const isUsual = at === 0 || at === 3;
 
-  test(
+  deepUnless(isUsual)(
     `${name}: the others answer writes again within 300 ms or eight round trips`,
-    deepUnless(isUsual),
     async () => {
       const times: number[] = [];
       for (let seed = 1; seed <= 20; seed++) times.push(await failoverMs(latency, seed));
@@ -58,7 +57,7 @@ for (const [at, latency] of networks.entries()) {
     },
   );
 
-  test(`${name}: no other election in ten minutes`, deepUnless(isUsual), async () => {
+  deepUnless(isUsual)(`${name}: no other election in ten minutes`, async () => {
     const cluster = await VirtualCluster.start(3, latency);
     await cluster.clock.advance(5000);
     const { terms } = cluster;

@@ -6,7 +6,7 @@ import type { Latency } from '../../src/lab/testbed/latency.ts';
 import { drawPartition, partitionShapes } from '../../src/lab/testbed/partitions.ts';
 import { broadcast } from '../../src/maelstrom/workloads/sets.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 /** What a node may send in a second without a client's request: see docs/internals/protocol/network.md. */
@@ -68,9 +68,8 @@ for (const size of [3, 9, 25]) {
 }
 
 for (const size of [3, 7, 9, 25, 60]) {
-  test(
+  deepUnless(size === 7 || size === 25)(
     `each of ${size} nodes keeps its budget, in any partition and with any delay`,
-    deepUnless(size === 7 || size === 25),
     async () => {
       for (const latencyMs of [0.5, 100, 3000]) {
         const cluster = await start(size, latencyMs);

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { deep } from '../deep.ts';
 import { repositoryFile } from '../process.ts';
+import { deepTest, integrationTest } from '../tiers.ts';
 import { familyOf, metricNamesOf } from './families.ts';
 import { promtool, withoutPrometheus } from './tools.ts';
 
@@ -32,22 +32,34 @@ function field(text: string, name: string): string {
   return value;
 }
 
-test('configuration and rules are what Prometheus accepts', { skip: withoutPrometheus }, () => {
-  for (const args of [
-    ['config', repositoryFile('monitoring/prometheus.yml')],
-    ['rules', repositoryFile('monitoring/alerts.yml')],
-  ]) {
-    const { isGood, said } = promtool('check', ...args);
-    assert.ok(isGood, said);
-  }
-});
+integrationTest(
+  'configuration and rules are what Prometheus accepts',
+  { skip: withoutPrometheus },
+  () => {
+    for (const args of [
+      ['config', repositoryFile('monitoring/prometheus.yml')],
+      ['rules', repositoryFile('monitoring/alerts.yml')],
+    ]) {
+      const { isGood, said } = promtool('check', ...args);
+      assert.ok(isGood, said);
+    }
+  },
+);
 
-test('each alert fires when it should and is silent when it should not', {
-  skip: withoutPrometheus || deep.skip,
-}, () => {
-  const { isGood, said } = promtool('test', 'rules', repositoryFile('monitoring/alerts.test.yml'));
-  assert.ok(isGood, said);
-});
+deepTest(
+  'each alert fires when it should and is silent when it should not',
+  {
+    skip: withoutPrometheus,
+  },
+  () => {
+    const { isGood, said } = promtool(
+      'test',
+      'rules',
+      repositoryFile('monitoring/alerts.test.yml'),
+    );
+    assert.ok(isGood, said);
+  },
+);
 
 test('no alert is without a test that it fires, and one that it is silent before', () => {
   assert.ok(alerts.length >= 15);

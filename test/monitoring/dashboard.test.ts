@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { integrationTest } from '../tiers.ts';
 import { dashboard, expressions, type Panel } from './dashboard.ts';
 import { familyOf, metricNamesOf } from './families.ts';
 import { promtool, withoutPrometheus } from './tools.ts';
@@ -63,7 +64,7 @@ test('every expression reads only what a node shows', () => {
   }
 });
 
-test('Prometheus can read every expression', { skip: withoutPrometheus }, () => {
+integrationTest('Prometheus can read every expression', { skip: withoutPrometheus }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-dashboard-'));
   const file = join(directory, 'rules.json'); // JSON is YAML
   const rules = expressions().map((expr, position) => ({ record: `panel:${position}`, expr }));

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { deep } from '../deep.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
 import { hangMs, patience } from '../process.ts';
+import { deepTest } from '../tiers.ts';
 import '../lab/testbed/patient-client.ts';
 import { expressions } from './dashboard.ts';
 import { families } from './families.ts';
@@ -126,29 +126,33 @@ test('every alert can be evaluated, and a healthy cluster raises none', {
   assert.deepEqual(await prometheus.query('ALERTS{alertstate="firing"}'), []);
 });
 
-test('a node that is killed is missed, and found again at its new port', {
-  skip: skip || deep.skip,
-  timeout,
-}, async () => {
-  const follower = cluster.nodes.find((node) => node !== cluster.leader) ?? '';
-  const where = async (value: number): Promise<string | false> => {
-    const [series] = await prometheus.query(`up{node="${follower}"} == ${value}`);
-    return series?.metric['instance'] ?? false;
-  };
-  const before = await prometheus.until('it is up', () => where(1));
-  cluster.processes.kill([follower]);
-  assert.equal(await prometheus.until('it is down', () => where(0)), before);
-  await prometheus.until('the alert waits', async () => {
-    const alert = `ALERTS{alertname="RaftwrightMemberDown",node="${follower}"}`;
-    return (await prometheus.query(alert)).length === 1;
-  });
-  cluster.processes.startAll();
-  const after = await prometheus.until('it is up again', async () => {
-    const instance = await where(1);
-    return instance !== before && instance;
-  });
-  assert.notEqual(after, before);
-  await prometheus.until('the old port is forgotten', async () => {
-    return (await prometheus.query('up{job="raftwright"}')).length === 3;
-  });
-});
+deepTest(
+  'a node that is killed is missed, and found again at its new port',
+  {
+    skip,
+    timeout,
+  },
+  async () => {
+    const follower = cluster.nodes.find((node) => node !== cluster.leader) ?? '';
+    const where = async (value: number): Promise<string | false> => {
+      const [series] = await prometheus.query(`up{node="${follower}"} == ${value}`);
+      return series?.metric['instance'] ?? false;
+    };
+    const before = await prometheus.until('it is up', () => where(1));
+    cluster.processes.kill([follower]);
+    assert.equal(await prometheus.until('it is down', () => where(0)), before);
+    await prometheus.until('the alert waits', async () => {
+      const alert = `ALERTS{alertname="RaftwrightMemberDown",node="${follower}"}`;
+      return (await prometheus.query(alert)).length === 1;
+    });
+    cluster.processes.startAll();
+    const after = await prometheus.until('it is up again', async () => {
+      const instance = await where(1);
+      return instance !== before && instance;
+    });
+    assert.notEqual(after, before);
+    await prometheus.until('the old port is forgotten', async () => {
+      return (await prometheus.query('up{job="raftwright"}')).length === 3;
+    });
+  },
+);

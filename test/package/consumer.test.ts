@@ -12,8 +12,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deep, deepUnless, isDeep } from '../deep.ts';
 import { repositoryFile } from '../process.ts';
+import { deepTest, deepUnless, isDeep } from '../tiers.ts';
 import { installInto, pack, runInstalledBench, temporaryDirectory } from './packed.ts';
 
 const directory = temporaryDirectory();
@@ -78,9 +78,9 @@ function compile({ name, files, types, module }: Project): void {
 }
 
 for (const module of ['nodenext', 'bundler'] as const) {
-  const depth = deepUnless(module === 'nodenext');
+  const register = deepUnless(module === 'nodenext');
 
-  test(`what is pure compiles without the types of Node.js (${module})`, depth, () => {
+  register(`what is pure compiles without the types of Node.js (${module})`, () => {
     const files = pureEntries.map((entry) => {
       const file = `all-of-${entry.replace('/', '-')}.ts`;
       writeFileSync(join(directory, file), `export * from '${entry}';\n`);
@@ -89,7 +89,7 @@ for (const module of ['nodenext', 'bundler'] as const) {
     compile({ name: `pure-${module}`, files: ['pure.ts', ...files], types: [], module });
   });
 
-  test(`a program compiles against every entry (${module})`, depth, () => {
+  register(`a program compiles against every entry (${module})`, () => {
     const text = entries.map((entry, at) => `export * as entry${at} from '${entry}';\n`).join('');
     writeFileSync(join(directory, 'all.ts'), text);
     const files = ['program.ts', 'all.ts'];
@@ -100,7 +100,7 @@ for (const module of ['nodenext', 'bundler'] as const) {
 const isReferenceWritten = existsSync(repositoryFile('docs/api'));
 const reference = { skip: isReferenceWritten ? false : '`make api` has not been run' };
 
-test('what the reference shows compiles', { skip: deep.skip || reference.skip }, () => {
+deepTest('what the reference shows compiles', reference, () => {
   const pages = readdirSync(repositoryFile('docs/api'));
   const examples = pages.flatMap((page) => {
     const text = readFileSync(repositoryFile(`docs/api/${page}`), 'utf8');
@@ -158,7 +158,7 @@ test('there is no way past the entries', () => {
   }
 });
 
-test('the commands run from where they are installed, and do their main job', deep, () => {
+deepTest('the commands run from where they are installed, and do their main job', () => {
   const bin = (name: string): string => join('node_modules', '.bin', name);
   mkdirSync(join(directory, 'run'), { recursive: true });
   assert.match(runNode(bin('raftwright'), '--version'), /^raftwright \d+\.\d+\.\d+$/m);

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 import { repositoryFile } from '../process.ts';
+import { deepTest } from '../tiers.ts';
 import { pack } from './packed.ts';
 
 interface Manifest {
@@ -86,7 +87,7 @@ test('every command is packed, and so is every page of docs that commands name',
 const isReferenceWritten = existsSync(repositoryFile('docs/api'));
 const reference = { skip: isReferenceWritten ? false : '`make api` has not been run' };
 
-test('the API reference is packed, though git ignores it', reference, () => {
+deepTest('the API reference is packed, though git ignores it', reference, () => {
   for (const path of Object.keys(manifest.exports)) {
     const name = path === '.' ? 'raftwright' : path.slice(2);
     if (!name.endsWith('.json')) assert.ok(packed.has(`docs/api/${name}.md`), name);

@@ -2,9 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { test } from 'node:test';
-import { deep } from '../deep.ts';
 import { repositoryFile } from '../process.ts';
+import { deepTest } from '../tiers.ts';
 import { pack } from './packed.ts';
 
 const tarball = pack();
@@ -18,11 +17,11 @@ function run(tool: string, ...args: readonly string[]): void {
   assert.equal(status, 0, stdout + stderr);
 }
 
-test('publint finds nothing', deep, () => {
+deepTest('publint finds nothing', () => {
   run('publint/src/cli.js', 'run', tarball.path, '--strict');
 });
 
-test('Are the types wrong? finds nothing for users of ES modules', deep, () => {
+deepTest('Are the types wrong? finds nothing for users of ES modules', () => {
   const profile = ['--profile', 'esm-only', '--no-emoji', '--no-color'];
   run('@arethetypeswrong/cli/dist/index.js', tarball.path, ...profile);
 });

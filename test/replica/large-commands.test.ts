@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { type RaftNode, startNode } from '../../src/embedding/index.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless, integrationTest } from '../tiers.ts';
 import { LonelyFollower } from './lonely-follower.ts';
 import { NarrowNetwork } from './narrow-network.ts';
 import {
@@ -86,9 +86,8 @@ for (const [bytesPerMs, slowestMs] of [
   [100_000, 100],
   [10_000, 1000],
 ] as const) {
-  test(
+  deepUnless(bytesPerMs === 100_000)(
     `at ${bytesPerMs / 1000} MB/s a burst through a follower is sent once, and small commands pass it`,
-    deepUnless(bytesPerMs === 100_000),
     async () => {
       const cluster = await startCounts(bytesPerMs);
       const [follower] = cluster.followers;
@@ -104,7 +103,7 @@ for (const [bytesPerMs, slowestMs] of [
 
 // A node adds a few bytes to each command.
 for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
-  test(`a command of ${bytes} bytes passes a burst of large ones`, async () => {
+  integrationTest(`a command of ${bytes} bytes passes a burst of large ones`, async () => {
     const cluster = await startCounts(100_000);
     const [follower] = cluster.followers;
     assert.ok(follower !== undefined);
@@ -115,7 +114,7 @@ for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
   });
 }
 
-test('after a break only what was lost is sent again', async () => {
+integrationTest('after a break only what was lost is sent again', async () => {
   const cluster = await startCounts(10_000);
   const { network, clock, followers } = cluster;
   const [follower, other] = followers;

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextFraction, type RoleChange } from '../../src/raft/index.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { add, followersOf, isolate, leaderOf, start, type World, watch } from './world.ts';
 
 interface Trial {
@@ -55,7 +55,7 @@ async function failoverMs(world: World): Promise<number> {
 
 for (const mostMs of [100, 300]) {
   const name = `processes are held up for up to ${mostMs} ms: no false alarm in ten minutes`;
-  test(name, deepUnless(mostMs === 300), async () => {
+  deepUnless(mostMs === 300)(name, async () => {
     const { world, changes } = await startTrial();
     await holdUp(world, 20, mostMs);
     changes.length = 0;

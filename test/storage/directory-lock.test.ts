@@ -20,6 +20,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { DirectoryLock } from '../../src/storage/directory-lock.ts';
+import { integrationTest } from '../tiers.ts';
 
 /** The claims in a lock's file, one a line. */
 function claimsIn(path: string): string[] {
@@ -148,24 +149,28 @@ test('an earlier version finds the claim that it looks for', async (t) => {
   await lock.release();
 });
 
-test('processes that cannot see each other keep each other out', {
-  skip: canUnshare ? false : 'only root can make namespaces, and only on Linux',
-}, async (t) => {
-  const path = lockFile(t);
-  const first = await holdInNamespace(t, path);
-  assert.equal(first.said, 'holds it\n');
-  const message = /it is in use by process 1 of another container\./;
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
-  // Both are process 1, in namespaces of their own.
-  assert.match((await holdInNamespace(t, path)).said, /^here: it is in use by process 1/);
-  process.kill(-(first.child.pid ?? 0), 'SIGKILL');
-  await once(first.child, 'close');
-  const lock = await DirectoryLock.acquire(path, 'here');
-  const second = await holdInNamespace(t, path);
-  assert.match(second.said, new RegExp(`in use by process ${process.pid} of another container`));
-  await lock.release();
-  assert.deepEqual(readdirSync(dirname(path)), [], 'nothing is left');
-});
+integrationTest(
+  'processes that cannot see each other keep each other out',
+  {
+    skip: canUnshare ? false : 'it needs root, to make namespaces',
+  },
+  async (t) => {
+    const path = lockFile(t);
+    const first = await holdInNamespace(t, path);
+    assert.equal(first.said, 'holds it\n');
+    const message = /it is in use by process 1 of another container\./;
+    await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+    // Both are process 1, in namespaces of their own.
+    assert.match((await holdInNamespace(t, path)).said, /^here: it is in use by process 1/);
+    process.kill(-(first.child.pid ?? 0), 'SIGKILL');
+    await once(first.child, 'close');
+    const lock = await DirectoryLock.acquire(path, 'here');
+    const second = await holdInNamespace(t, path);
+    assert.match(second.said, new RegExp(`in use by process ${process.pid} of another container`));
+    await lock.release();
+    assert.deepEqual(readdirSync(dirname(path)), [], 'nothing is left');
+  },
+);
 
 test('threads of one process keep each other out', async (t) => {
   const path = lockFile(t);

@@ -11,7 +11,7 @@ import {
   storeConformance,
 } from '../../src/storage/index.ts';
 import { nodeDisk } from '../../src/storage/node-disk.ts';
-import { deepUnless } from '../deep.ts';
+import { deepUnless } from '../tiers.ts';
 import { type KillableDisk, killableDisk } from './killable-disk.ts';
 import { textFormat } from './text-commands.ts';
 
@@ -49,8 +49,8 @@ function fileHarness(segmentBytes: number): FailingStoreHarness {
 
 for (const { rule, run } of storeConformance) {
   // Small segments show more. With large ones, a walk or two are enough.
-  const depth = deepUnless(!/random walk [3-9]/.test(rule));
-  test(`in segments of 64 KiB: ${rule}`, depth, () => run(fileHarness(64 * 1024)));
+  const register = deepUnless(!/random walk [3-9]/.test(rule));
+  register(`in segments of 64 KiB: ${rule}`, () => run(fileHarness(64 * 1024)));
   test(`in segments of 600 bytes: ${rule}`, () => run(fileHarness(600)));
 }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { FileStore } from '../../src/storage/file-store.ts';
-import { isDeep } from '../deep.ts';
+import { isDeep } from '../tiers.ts';
 import {
   crashAtEveryByte,
   type DamageOutcome,

@@ -9,7 +9,7 @@ import { RecordBatch } from '../../src/storage/record.ts';
 import { repairStore } from '../../src/storage/repair.ts';
 import { planRepair } from '../../src/storage/repair-plan.ts';
 import type { StoredState } from '../../src/storage/store.ts';
-import { deepUnless } from '../deep.ts';
+import { deepTest, integrationTest } from '../tiers.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import {
   afterSnapshot,
@@ -153,7 +153,8 @@ const stores = [
 
 for (const { name: store, story, bytes, step } of stores) {
   const name = `${store}: verify and a start agree on each damage, and no repair invents a thing`;
-  test(name, deepUnless(store === 'a snapshot of a leader, and segments'), async () => {
+  const register = store === 'a snapshot of a leader, and segments' ? integrationTest : deepTest;
+  register(name, async () => {
     const store = await written(story, bytes);
     const outcomes = new Set<string>();
     for (const [what, damaged] of damagesOf(store.disk, step)) {

@@ -5,7 +5,7 @@ import {
   checkHistory,
   readJsonlHistory,
 } from '../../../src/lab/checker/index.ts';
-import { deep, deepUnless } from '../../deep.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import { type Load, randomHistory } from './random.ts';
 import { Recorder } from './recorder.ts';
 import { type Simulated, simulatedHistory } from './simulated.ts';
@@ -30,13 +30,13 @@ for (const [at, variation] of loads.entries()) {
   const name = `20,000 operations on one key ${JSON.stringify(variation)}`;
   const lines = randomHistory(at, { ...load, ...variation });
 
-  const depth = deepUnless(at === 0);
+  const register = deepUnless(at === 0);
 
-  test(`${name}: valid`, depth, () => {
+  register(`${name}: valid`, () => {
     assert.equal(checkHistory(readJsonlHistory(lines), { strict: true }).verdict, 'valid');
   });
 
-  test(`${name}, and near the end a read of what nobody wrote: invalid, and named`, depth, () => {
+  register(`${name}, and near the end a read of what nobody wrote: invalid, and named`, () => {
     const line = lastOkRead(lines, lines.length - 300);
     const result = checkHistory(readJsonlHistory(replaceValue(lines, line, -1)));
     assert.equal(result.verdict, 'invalid');
@@ -110,7 +110,7 @@ test('100 concurrent writes, each seen by a read that ends after them all', () =
 
 const crowd: Simulated = { seed: 1, operations: 2000, clients: 100, values: 5 };
 
-test('2,000 operations of 100 clients, most of them cas of 5 values: valid', deep, () => {
+deepTest('2,000 operations of 100 clients, most of them cas of 5 values: valid', () => {
   for (let seed = 1; seed <= 3; seed += 1) {
     const lines = simulatedHistory({ ...crowd, seed, reads: 0.3, cas: 0.68 });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'valid', `seed ${seed}`);

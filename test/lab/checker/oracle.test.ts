@@ -11,7 +11,7 @@ import {
 import { registerOf } from '../../../src/lab/checker/register.ts';
 import { search, type Tuning } from '../../../src/lab/checker/search.ts';
 import { scheduleOf } from '../../../src/lab/checker/turns.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import { apply, endOf, isLinearizable, mustHappen, upTo } from './oracle.ts';
 import { randomHistory, seeded } from './random.ts';
 
@@ -66,9 +66,8 @@ for (const strict of [false, true]) {
   });
 }
 
-test(
+deepTest(
   'a search that can hardly keep anything finds what one finds that leaves nothing out',
-  deep,
   () => {
     const exhaustive: Tuning = {
       levels: 0,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkHistory, readJsonlHistory } from '../../../src/lab/checker/index.ts';
-import { isDeep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 import { isLinearizable } from './oracle.ts';
 import { plainSearch } from './plain-search.ts';
 import { randomHistory } from './random.ts';

@@ -6,9 +6,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { launchOf } from '../../../src/lab/course/launch.ts';
-import { deep, deepUnless } from '../../deep.ts';
 import { temporaryDirectory } from '../../package/packed.ts';
 import { Child, hangMs, repositoryFile, run } from '../../process.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 
 const bin = repositoryFile('bin/raftwright');
 const patient = ['--hang-timeout', `${hangMs / 1000}`];
@@ -21,8 +21,9 @@ for (const [language, tool] of [
   ['go', 'go'],
 ] as const) {
   const isMissing = spawnSync(tool, ['--version']).error !== undefined;
-  const options = isMissing ? { skip: `${tool} is missing` } : deepUnless(language !== 'go');
-  test(`the skeleton for ${language} passes stage 0, and fails the next`, options, async () => {
+  const options = { skip: isMissing && `${tool} is missing` };
+  const register = deepUnless(language !== 'go');
+  register(`the skeleton for ${language} passes stage 0, and fails the next`, options, async () => {
     const root = temporaryDirectory();
     writeFileSync(join(root, 'package.json'), '{"type":"commonjs"}');
     const [directory, diagram] = [join(root, 'my raft'), join(root, 'diagram.html')];
@@ -86,7 +87,7 @@ test('a file that cannot be started is explained', () => {
   assert.throws(() => launchOf([join(directory, 'missing.py')], directory), /does not exist/);
 });
 
-test('the short Raft passes all stages as real processes', deep, async () => {
+deepTest('the short Raft passes all stages as real processes', async () => {
   const raft = repositoryFile('bin/short-raft');
   const { status, stdout } = await course('check', raft, '--seeds', '21..22', ...patient);
   assert.match(stdout, /Stages 0 to 12 pass/);

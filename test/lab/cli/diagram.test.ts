@@ -8,15 +8,14 @@ import { diagramCommand } from '../../../src/lab/cli/diagram-command.ts';
 import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
 import { Model } from '../../../src/lab/pages/browser/diagram/model.ts';
 import { runHere } from '../../cli/run-here.ts';
-import { deep } from '../../deep.ts';
 import { directory, fileOf, simulatedTrace } from '../../observe/trace/simulated.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 
 const inside = (name: string): string => join(directory, name);
 
-test(
+deepTest(
   'a simulated run becomes one page, with its elections, crashes, faults and operations',
-  deep,
   async () => {
     const trace = fileOf((await simulatedTrace(17, {})).lines);
     const page = inside('page.html');

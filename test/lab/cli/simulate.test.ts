@@ -13,8 +13,8 @@ import { simulateCommand } from '../../../src/lab/cli/simulate-command.ts';
 import { writeSoakPages } from '../../../src/lab/cli/simulation-pages.ts';
 import { SimulationSummary } from '../../../src/lab/cli/simulation-summary.ts';
 import { allNets } from '../../../src/lab/simulation/violation.ts';
-import { deep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 
 const store = mkdtempSync(join(tmpdir(), 'raftwright-simulate-'));
 after(() => rmSync(store, { recursive: true }));
@@ -40,7 +40,7 @@ test('a seed without a broken rule ends with 0, and has the same trace hash each
   assert.notEqual(hashOf(run('--seed', '6', ...short).out), hashOf(first.out));
 });
 
-test('--json says all in one line, the same in one thread and in two', deep, () => {
+deepTest('--json says all in one line, the same in one thread and in two', () => {
   const read = (jobs: string) => {
     const { status, out } = run('--seeds', '4', '--jobs', jobs, '--json', ...short);
     assert.equal(status, 0);

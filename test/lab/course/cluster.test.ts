@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wholeCluster } from '../../../src/lab/course/cluster/stage.ts';
-import { deepUnless } from '../../deep.ts';
+import { deepUnless } from '../../tiers.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 
 const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
@@ -26,16 +26,12 @@ const wrong: [rule: string, mistake: Replacement][] = [
 
 for (const [rule, mistake] of wrong) {
   const isSlow = !/^(log-matching|linearizability|keep-running)$/.test(rule);
-  test(
-    `a program that breaks ${rule} gets a short story that repeats`,
-    deepUnless(!isSlow),
-    async () => {
-      const failure = await wholeCluster().check(shortRaft([mistake]));
-      assert.equal(failure?.mistake.rule.name, rule);
-      assert.match(failure.situation, /--seed \d+ repeats it/);
-      assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
-    },
-  );
+  deepUnless(!isSlow)(`a program that breaks ${rule} gets a short story that repeats`, async () => {
+    const failure = await wholeCluster().check(shortRaft([mistake]));
+    assert.equal(failure?.mistake.rule.name, rule);
+    assert.match(failure.situation, /--seed \d+ repeats it/);
+    assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
+  });
 }
 
 test('a program whose chance ignores the seed is told that its run does not repeat', async () => {

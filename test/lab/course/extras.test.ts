@@ -6,7 +6,7 @@ import { wholeCluster } from '../../../src/lab/course/cluster/stage.ts';
 import { snapshots } from '../../../src/lab/course/stages/13-snapshots.ts';
 import { preVote } from '../../../src/lab/course/stages/14-pre-vote.ts';
 import { stages } from '../../../src/lab/course/stages.ts';
-import { isDeep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 import { withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 

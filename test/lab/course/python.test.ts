@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deep } from '../../deep.ts';
 import { temporaryDirectory } from '../../package/packed.ts';
 import { hangMs, repositoryFile, run } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 
 const missing = spawnSync('python3', ['--version']).error && { skip: 'python3 is missing' };
 
@@ -25,6 +25,6 @@ test('the solution in Python passes stages 0 to 11', missing ?? {}, async () => 
   assert.match(await check('--up-to', '11'), /^Stage 11 .* passed/m);
 });
 
-test('the solution in Python passes all stages and the extras', missing ?? deep, async () => {
+deepTest('the solution in Python passes all stages and the extras', missing ?? {}, async () => {
   assert.match(await check('--extras'), /^\w+ 14 .* passed/m);
 });

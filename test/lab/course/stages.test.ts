@@ -7,7 +7,7 @@ import type { Program } from '../../../src/lab/course/program.ts';
 import type { Stage } from '../../../src/lab/course/stage.ts';
 import * as rules from '../../../src/lab/course/stages/rules/index.ts';
 import { stages } from '../../../src/lab/course/stages.ts';
-import { deep, deepUnless, isDeep } from '../../deep.ts';
+import { deepTest, deepUnless, isDeep } from '../../tiers.ts';
 import { byThePages } from './by-the-pages.ts';
 import { mistakes } from './mistakes/index.ts';
 import { reseeded, shortRaft } from './short-raft.ts';
@@ -43,11 +43,11 @@ test('the short Raft passes stages 0 to 12', async () => {
 
 for (const [name, replacements] of Object.entries(variants)) {
   const isUsual = /^(pipelining|reads by|pre-vote,|a candidate repeats|forwarding)/.test(name);
-  test(`a correct Raft passes stages 0 to 11: ${name}`, deepUnless(isUsual), async () => {
+  deepUnless(isUsual)(`a correct Raft passes stages 0 to 11: ${name}`, async () => {
     await assertVerdict(shortRaft(replacements), ofOneNode, 'passes');
   });
 
-  test(`a correct Raft passes stage 12: ${name}`, deep, async () => {
+  deepTest(`a correct Raft passes stage 12: ${name}`, async () => {
     assert.equal(await verdict(shortRaft(replacements), [wholeCluster()]), 'passes');
   });
 }
@@ -59,7 +59,7 @@ for (const { number } of ofOneNode) {
   });
 }
 
-test('pages 0 to 11 are enough for stage 12', deep, async () => {
+deepTest('pages 0 to 11 are enough for stage 12', async () => {
   assert.equal(await verdict(byThePages(11), [wholeCluster()]), 'passes');
 });
 

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { explore, type World, worlds } from '../../../src/lab/exploration/index.ts';
-import { deepUnless } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
+import { deepUnless } from '../../tiers.ts';
 
 const guide = repositoryFile('docs/testing/simulation.md');
 const isUpdate = process.env['UPDATE'] === '1';
@@ -44,8 +44,8 @@ for (const world of worlds) {
   const expected = documented().get(world.name);
   // A fault of the core can make a world far larger than it is.
   const most = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
-  const depth = deepUnless((expected?.states ?? 0) <= largest);
-  test(`no state of ${world.name} breaks a rule: ${world.aim}`, depth, () => {
+  const register = deepUnless((expected?.states ?? 0) <= largest);
+  register(`no state of ${world.name} breaks a rule: ${world.aim}`, () => {
     const { verdict, figures } = explore(world, { maxStates: most });
     const tale = verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
     assert.equal(verdict.kind, 'complete', tale.join('\n'));

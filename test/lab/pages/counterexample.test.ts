@@ -13,7 +13,7 @@ import { counterexampleInput } from '../../../src/lab/run-pages/counterexample-i
 import { asCheckerHistory } from '../../../src/lab/testbed/checker-history.ts';
 import type { HistoryEvent } from '../../../src/lab/testbed/history.ts';
 import { Chromium, withoutChromium } from '../../browser/chromium.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 
 const browser = withoutChromium === false ? Chromium.launch() : null;
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-counterexample-'));
@@ -146,36 +146,43 @@ test('the page says why in words, numbers the order, and leads to the diagram', 
   assert.match(html, /<a href="report.html">report<\/a>/);
 });
 
-test('in a browser: bars with tips and links, the fragment leads to a key, nothing sticks out', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const file = join(directory, 'counterexample.html');
-  const long = events.map((it) => (it.value === 3 ? { ...it, value: 'w'.repeat(300) } : it));
-  writeFileSync(file, renderCounterexample(inputOf(long)));
-  for (const [width, scheme] of [
-    [1280, 'light'],
-    [390, 'dark'],
-  ] as const) {
-    const url = `${pathToFileURL(file).href}#key=1`;
-    const page = await browser?.open(url, { width, height: 500, scheme });
-    assert.ok(page !== undefined);
-    assert.equal(await page.overflow(), 0);
-    await page.until(
-      'Math.abs(document.getElementById("key=1").getBoundingClientRect().top) < 400',
-    );
-    assert.ok((await page.evaluate<number>('scrollY')) > 0, 'the key is shown');
-    const box = await page.evaluate<{ x: number; y: number }>(`(() => {
+deepTest(
+  'in a browser: bars with tips and links, the fragment leads to a key, nothing sticks out',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const file = join(directory, 'counterexample.html');
+    const long = events.map((it) => (it.value === 3 ? { ...it, value: 'w'.repeat(300) } : it));
+    writeFileSync(file, renderCounterexample(inputOf(long)));
+    for (const [width, scheme] of [
+      [1280, 'light'],
+      [390, 'dark'],
+    ] as const) {
+      const url = `${pathToFileURL(file).href}#key=1`;
+      const page = await browser?.open(url, { width, height: 500, scheme });
+      assert.ok(page !== undefined);
+      assert.equal(await page.overflow(), 0);
+      await page.until(
+        'Math.abs(document.getElementById("key=1").getBoundingClientRect().top) < 400',
+      );
+      assert.ok((await page.evaluate<number>('scrollY')) > 0, 'the key is shown');
+      const box = await page.evaluate<{ x: number; y: number }>(`(() => {
       const bar = document.querySelector('.bar.impossible');
       bar.scrollIntoView({ block: 'center', inline: 'center' });
       const { left, top, width, height } = bar.getBoundingClientRect();
       return { x: left + width / 2, y: top + height / 2 };
     })()`);
-    await page.mouse('mouseMoved', box.x, box.y);
-    const tip = await page.evaluate<string>('document.querySelector(".tip").textContent');
-    assert.match(tip, /^process 2 asks n2: read 1\nfrom 0.008 s to 0.009 s\ncannot have happened$/);
-    assert.equal(await page.evaluate('document.querySelectorAll(".bar.impossible").length'), 2);
-    assert.equal(await page.evaluate('document.querySelectorAll("section .place").length'), 3);
-    assert.deepEqual(page.errors, []);
-    await page.close();
-  }
-});
+      await page.mouse('mouseMoved', box.x, box.y);
+      const tip = await page.evaluate<string>('document.querySelector(".tip").textContent');
+      assert.match(
+        tip,
+        /^process 2 asks n2: read 1\nfrom 0.008 s to 0.009 s\ncannot have happened$/,
+      );
+      assert.equal(await page.evaluate('document.querySelectorAll(".bar.impossible").length'), 2);
+      assert.equal(await page.evaluate('document.querySelectorAll("section .place").length'), 3);
+      assert.deepEqual(page.errors, []);
+      await page.close();
+    }
+  },
+);

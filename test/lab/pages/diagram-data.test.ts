@@ -18,7 +18,7 @@ import { countColumn, decodeColumn, encodeColumn } from '../../../src/lab/pages/
 import { type DiagramLimits, diagramData } from '../../../src/lab/pages/diagram-data.ts';
 import type { TraceEvent, TraceHeader } from '../../../src/observe/trace/format.ts';
 import type { Effect, Input } from '../../../src/raft/index.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import { generatedEvents, generatedHeader, state } from './generated-trace.ts';
 
 const header: TraceHeader = { ...generatedHeader, nodes: ['n1', 'n2', 'n3'] };
@@ -544,7 +544,7 @@ test('an address names a moment, an operation, a node, and comes back the same',
   assert.equal(readFragment('#operation=-1').operation, null);
 });
 
-test('a hundred thousand messages take some bytes each', deep, () => {
+deepTest('a hundred thousand messages take some bytes each', () => {
   const data = diagramData(generatedHeader, generatedEvents(100_000));
   assert.ok(data.messages.count >= 100_000);
   const bytes = JSON.stringify(data).length / data.messages.count;

@@ -9,8 +9,8 @@ import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { renderDiagram } from '../../../src/lab/pages/diagram.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
-import { deep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 import { generatedEvents, generatedHeader } from './generated-trace.ts';
 
 const messages = 100_000;
@@ -92,25 +92,29 @@ const middleOf = (message: number): string => `(() => {
   return at < 0 ? null : { x: left + (x1 + x2) / 2, y: top + y1 + (y2 - y1) * 0.5 };
 })()`;
 
-test('a page of 100,000 messages is some megabytes, loads and draws all of them', {
-  skip: skip || deep.skip,
-}, async () => {
-  assert.ok(bytes < 6e6, `${bytes} bytes`);
-  await visit('', desktop, async (page) => {
-    const { drawnArrows, dense, all } = await page.evaluate<{
-      drawnArrows: number;
-      dense: number;
-      all: number;
-    }>(
-      `({ drawnArrows: ${scene}.drawn.count, dense: ${scene}.drawn.denseCount,
+deepTest(
+  'a page of 100,000 messages is some megabytes, loads and draws all of them',
+  {
+    skip,
+  },
+  async () => {
+    assert.ok(bytes < 6e6, `${bytes} bytes`);
+    await visit('', desktop, async (page) => {
+      const { drawnArrows, dense, all } = await page.evaluate<{
+        drawnArrows: number;
+        dense: number;
+        all: number;
+      }>(
+        `({ drawnArrows: ${scene}.drawn.count, dense: ${scene}.drawn.denseCount,
           all: ${scene}.model.messages.count })`,
-    );
-    assert.equal(drawnArrows + dense, all, 'each message is an arrow or counted');
-    assert.ok(drawnArrows > 0 && drawnArrows < 3000 && dense > 90_000, `${drawnArrows} ${dense}`);
-    assert.ok((await page.evaluate<number>(inkedPixels)) > 0.2, 'the canvas is not blank');
-    assert.equal(await page.overflow(), 0);
-  });
-});
+      );
+      assert.equal(drawnArrows + dense, all, 'each message is an arrow or counted');
+      assert.ok(drawnArrows > 0 && drawnArrows < 3000 && dense > 90_000, `${drawnArrows} ${dense}`);
+      assert.ok((await page.evaluate<number>(inkedPixels)) > 0.2, 'the canvas is not blank');
+      assert.equal(await page.overflow(), 0);
+    });
+  },
+);
 
 test('near enough, each message is an arrow that can be pointed at, clicked and read', {
   skip,
@@ -164,101 +168,109 @@ test('an address selects an operation and brings it into the middle', { skip }, 
   });
 });
 
-test('what the legend, the terms, the nodes and the search leave out is gone', {
-  skip: skip || deep.skip,
-}, async () => {
-  await visit('', desktop, async (page) => {
-    const shown = `${scene}.shown.reduce((sum, { members }) => sum + members.length, 0)`;
-    const all = await page.evaluate<number>(shown);
-    await page.click('[data-kind=heartbeat]');
-    const without = await page.evaluate<number>(shown);
-    assert.ok(without < all * 0.6 && without > all * 0.4, `${without} of ${all}`);
-    await page.click('[data-kind=heartbeat]');
-    assert.equal(await page.evaluate(shown), all);
-    await page.click('[data-node=n3]');
-    assert.ok((await page.evaluate<number>(shown)) < all * 0.8);
-    await page.click('[data-node=n3]');
-    await page.click('#lost');
-    const lost = await page.evaluate<number>(shown);
-    assert.ok(lost > 0 && lost < all / 50, `${lost} lost`);
-    await page.click('#lost');
-    await page.evaluate(`(() => { const term = document.querySelector('#term');
+deepTest(
+  'what the legend, the terms, the nodes and the search leave out is gone',
+  {
+    skip,
+  },
+  async () => {
+    await visit('', desktop, async (page) => {
+      const shown = `${scene}.shown.reduce((sum, { members }) => sum + members.length, 0)`;
+      const all = await page.evaluate<number>(shown);
+      await page.click('[data-kind=heartbeat]');
+      const without = await page.evaluate<number>(shown);
+      assert.ok(without < all * 0.6 && without > all * 0.4, `${without} of ${all}`);
+      await page.click('[data-kind=heartbeat]');
+      assert.equal(await page.evaluate(shown), all);
+      await page.click('[data-node=n3]');
+      assert.ok((await page.evaluate<number>(shown)) < all * 0.8);
+      await page.click('[data-node=n3]');
+      await page.click('#lost');
+      const lost = await page.evaluate<number>(shown);
+      assert.ok(lost > 0 && lost < all / 50, `${lost} lost`);
+      await page.click('#lost');
+      await page.evaluate(`(() => { const term = document.querySelector('#term');
       term.value = '3'; term.dispatchEvent(new Event('change')); })()`);
-    const ofTerm = await page.evaluate<number>(shown);
-    assert.ok(ofTerm > 0 && ofTerm < all / 10);
-    await page.evaluate(`(() => { const term = document.querySelector('#term');
+      const ofTerm = await page.evaluate<number>(shown);
+      assert.ok(ofTerm > 0 && ofTerm < all / 10);
+      await page.evaluate(`(() => { const term = document.querySelector('#term');
       term.value = ''; term.dispatchEvent(new Event('change')); })()`);
-    await page.evaluate(`(() => { const input = document.querySelector('#search');
+      await page.evaluate(`(() => { const input = document.querySelector('#search');
       input.value = 'appendRequest "value 1234"'; input.dispatchEvent(new Event('input')); })()`);
-    await page.until('document.querySelector("#found").textContent === "4 found"');
-    assert.equal(await page.evaluate(shown), 4, 'one for each follower');
-  });
-});
+      await page.until('document.querySelector("#found").textContent === "4 found"');
+      assert.equal(await page.evaluate(shown), 4, 'one for each follower');
+    });
+  },
+);
 
-test('wheel, drag, double click and keys move what is seen', {
-  skip: skip || deep.skip,
-}, async () => {
-  await visit('', desktop, async (page) => {
-    const span = `${scene}.view.spanMs`;
-    const all = await page.evaluate<number>(span);
-    const { x, y } = await page.evaluate<{ x: number; y: number }>(`(() => {
+deepTest(
+  'wheel, drag, double click and keys move what is seen',
+  {
+    skip,
+  },
+  async () => {
+    await visit('', desktop, async (page) => {
+      const span = `${scene}.view.spanMs`;
+      const all = await page.evaluate<number>(span);
+      const { x, y } = await page.evaluate<{ x: number; y: number }>(`(() => {
       const canvas = document.querySelector('#plot');
       canvas.scrollIntoView({ block: 'center' });
       const { left, top, width, height } = canvas.getBoundingClientRect();
       return { x: left + width / 2, y: top + height - 40 };
     })()`);
-    const under = `diagram.probe.msAt(${x} - document.querySelector('#plot').getBoundingClientRect().left)`;
-    const before = await page.evaluate<number>(under);
-    for (let turn = 0; turn < 8; turn++) {
-      await page.mouse('mouseWheel', x, y, { deltaX: 0, deltaY: -240 });
-    }
-    await page.until(`${span} < ${all / 10}`);
-    const now = await page.evaluate<number>(under);
-    assert.ok(Math.abs(now - before) < 1, 'what is under the pointer stays there');
-    const from = await page.evaluate<number>(`${scene}.view.fromMs`);
-    await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
-    await page.mouse('mouseMoved', x - 100, y, { button: 'left', buttons: 1 });
-    await page.mouse('mouseReleased', x - 100, y, { button: 'left', clickCount: 1 });
-    assert.ok((await page.evaluate<number>(`${scene}.view.fromMs`)) > from);
-    assert.equal(await page.evaluate(`${scene}.selection`), null, 'a drag is no click');
-    const press = async (key: string): Promise<void> => {
-      await page.send('Input.dispatchKeyEvent', {
-        type: 'keyDown',
-        key,
-        text: key.length === 1 ? key : '',
-      });
-      await page.send('Input.dispatchKeyEvent', { type: 'keyUp', key });
-    };
-    await page.evaluate('document.querySelector("#plot").focus()');
-    const nearer = await page.evaluate<number>(span);
-    await press('+');
-    assert.ok((await page.evaluate<number>(span)) < nearer);
-    await press('Home');
-    assert.ok((await page.evaluate<number>(`${scene}.view.fromMs`)) < 1);
-    await page.evaluate('document.querySelector("#jump").value = "leader"');
-    await press('N');
-    assert.match(
-      await page.evaluate('document.querySelector("#status").textContent'),
-      /n2: leader, term 1/,
-    );
-    await press('n');
-    assert.match(
-      await page.evaluate('document.querySelector("#status").textContent'),
-      /n3: leader, term 2/,
-    );
-    await press('p');
-    assert.match(
-      await page.evaluate('document.querySelector("#status").textContent'),
-      /n2: leader, term 1/,
-    );
-    await press('Escape');
-    assert.equal(await page.evaluate('location.hash'), '');
-    await press('0');
-    assert.ok(Math.abs((await page.evaluate<number>(span)) - all) < 1);
-  });
-});
+      const under = `diagram.probe.msAt(${x} - document.querySelector('#plot').getBoundingClientRect().left)`;
+      const before = await page.evaluate<number>(under);
+      for (let turn = 0; turn < 8; turn++) {
+        await page.mouse('mouseWheel', x, y, { deltaX: 0, deltaY: -240 });
+      }
+      await page.until(`${span} < ${all / 10}`);
+      const now = await page.evaluate<number>(under);
+      assert.ok(Math.abs(now - before) < 1, 'what is under the pointer stays there');
+      const from = await page.evaluate<number>(`${scene}.view.fromMs`);
+      await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
+      await page.mouse('mouseMoved', x - 100, y, { button: 'left', buttons: 1 });
+      await page.mouse('mouseReleased', x - 100, y, { button: 'left', clickCount: 1 });
+      assert.ok((await page.evaluate<number>(`${scene}.view.fromMs`)) > from);
+      assert.equal(await page.evaluate(`${scene}.selection`), null, 'a drag is no click');
+      const press = async (key: string): Promise<void> => {
+        await page.send('Input.dispatchKeyEvent', {
+          type: 'keyDown',
+          key,
+          text: key.length === 1 ? key : '',
+        });
+        await page.send('Input.dispatchKeyEvent', { type: 'keyUp', key });
+      };
+      await page.evaluate('document.querySelector("#plot").focus()');
+      const nearer = await page.evaluate<number>(span);
+      await press('+');
+      assert.ok((await page.evaluate<number>(span)) < nearer);
+      await press('Home');
+      assert.ok((await page.evaluate<number>(`${scene}.view.fromMs`)) < 1);
+      await page.evaluate('document.querySelector("#jump").value = "leader"');
+      await press('N');
+      assert.match(
+        await page.evaluate('document.querySelector("#status").textContent'),
+        /n2: leader, term 1/,
+      );
+      await press('n');
+      assert.match(
+        await page.evaluate('document.querySelector("#status").textContent'),
+        /n3: leader, term 2/,
+      );
+      await press('p');
+      assert.match(
+        await page.evaluate('document.querySelector("#status").textContent'),
+        /n2: leader, term 1/,
+      );
+      await press('Escape');
+      assert.equal(await page.evaluate('location.hash'), '');
+      await press('0');
+      assert.ok(Math.abs((await page.evaluate<number>(span)) - all) < 1);
+    });
+  },
+);
 
-test('the window on the overview is dragged', { skip: skip || deep.skip }, async () => {
+deepTest('the window on the overview is dragged', { skip }, async () => {
   await visit('#ms=1000&span=1000', desktop, async (page) => {
     await page.evaluate('document.querySelector("#overview").scrollIntoView()');
     const box = await page.evaluate<{ x: number; y: number; width: number }>(`(() => {
@@ -277,33 +289,37 @@ test('the window on the overview is dragged', { skip: skip || deep.skip }, async
   });
 });
 
-test('fingers pan and pinch on a telephone, and nothing sticks out', {
-  skip: skip || deep.skip,
-}, async () => {
-  for (const scheme of ['light', 'dark'] as const) {
-    await visit('#ms=10000&span=100', { width: 390, height: 844, scheme }, async (page) => {
-      assert.equal(await page.overflow(), 0);
-      assert.ok((await page.evaluate<number>(inkedPixels)) > 0.1);
-      const { x, y } = await page.evaluate<{ x: number; y: number }>(`(() => {
+deepTest(
+  'fingers pan and pinch on a telephone, and nothing sticks out',
+  {
+    skip,
+  },
+  async () => {
+    for (const scheme of ['light', 'dark'] as const) {
+      await visit('#ms=10000&span=100', { width: 390, height: 844, scheme }, async (page) => {
+        assert.equal(await page.overflow(), 0);
+        assert.ok((await page.evaluate<number>(inkedPixels)) > 0.1);
+        const { x, y } = await page.evaluate<{ x: number; y: number }>(`(() => {
         const canvas = document.querySelector('#plot');
         canvas.scrollIntoView({ block: 'center' });
         const { left, top, width, height } = canvas.getBoundingClientRect();
         return { x: left + width / 2, y: top + height / 2 };
       })()`);
-      const touch = (type: string, points: readonly number[]) =>
-        page.send('Input.dispatchTouchEvent', {
-          type,
-          touchPoints: points.map((at, id) => ({ x: x + at, y, id })),
-        });
-      await page.send('Emulation.setTouchEmulationEnabled', { enabled: true, maxTouchPoints: 2 });
-      await touch('touchStart', [-30, 30]);
-      for (const apart of [40, 60, 80, 100]) await touch('touchMove', [-apart, apart]);
-      await touch('touchEnd', []);
-      const span = await page.evaluate<number>(`${scene}.view.spanMs`);
-      assert.ok(span < 60, `a pinch comes closer: ${span}`);
-    });
-  }
-});
+        const touch = (type: string, points: readonly number[]) =>
+          page.send('Input.dispatchTouchEvent', {
+            type,
+            touchPoints: points.map((at, id) => ({ x: x + at, y, id })),
+          });
+        await page.send('Emulation.setTouchEmulationEnabled', { enabled: true, maxTouchPoints: 2 });
+        await touch('touchStart', [-30, 30]);
+        for (const apart of [40, 60, 80, 100]) await touch('touchMove', [-apart, apart]);
+        await touch('touchEnd', []);
+        const span = await page.evaluate<number>(`${scene}.view.spanMs`);
+        assert.ok(span < 60, `a pinch comes closer: ${span}`);
+      });
+    }
+  },
+);
 
 /** The diagram of a simulated run. */
 function simulatedRun(): string {
@@ -350,30 +366,37 @@ test('it opens at the first election, close enough for arrows', { skip }, async 
   );
 });
 
-test('in a simulated run, one walks from campaign to campaign, and to an entry of the log', {
-  skip: skip || deep.skip,
-}, async () => {
-  await visit(
-    '',
-    desktop,
-    async (page) => {
-      const said = () => page.evaluate<string>('document.querySelector("#detail").innerText');
-      await page.evaluate('document.querySelector("#jump").value = "election"');
-      await page.click('#first');
-      assert.match(await said(), /n\d: pre-candidate, term 0; .*no leader was heard/s);
-      await page.click('#next');
-      assert.match(await said(), /n\d: (pre-)?candidate, term [01]/);
-      await page.evaluate(`document.querySelector('#go-kind').value = 'index';
+deepTest(
+  'in a simulated run, one walks from campaign to campaign, and to an entry of the log',
+  {
+    skip,
+  },
+  async () => {
+    await visit(
+      '',
+      desktop,
+      async (page) => {
+        const said = () => page.evaluate<string>('document.querySelector("#detail").innerText');
+        await page.evaluate('document.querySelector("#jump").value = "election"');
+        await page.click('#first');
+        assert.match(await said(), /n\d: pre-candidate, term 0; .*no leader was heard/s);
+        await page.click('#next');
+        assert.match(await said(), /n\d: (pre-)?candidate, term [01]/);
+        await page.evaluate(`document.querySelector('#go-kind').value = 'index';
       document.querySelector('#go-value').value = '20'`);
-      await page.click('#go button');
-      assert.match(await said(), /entry 20 of the log.*n1.*appended.*durable.*committed.*applied/s);
-      assert.match(await page.evaluate('location.hash'), /index=20/);
-    },
-    simulatedRun(),
-  );
-});
+        await page.click('#go button');
+        assert.match(
+          await said(),
+          /entry 20 of the log.*n1.*appended.*durable.*committed.*applied/s,
+        );
+        assert.match(await page.evaluate('location.hash'), /index=20/);
+      },
+      simulatedRun(),
+    );
+  },
+);
 
-test('the picture is redrawn when the scheme changes', { skip: skip || deep.skip }, async () => {
+deepTest('the picture is redrawn when the scheme changes', { skip }, async () => {
   await visit('', desktop, async (page) => {
     const corner = `[...document.querySelector('#plot').getContext('2d').getImageData(2, 2, 1, 1).data]`;
     assert.deepEqual(await page.evaluate(corner), [255, 255, 255, 255]);

@@ -16,8 +16,8 @@ import {
 import { renderReport } from '../../../src/lab/pages/report/report.ts';
 import { renderSoak } from '../../../src/lab/pages/soak/soak.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
-import { deep } from '../../deep.ts';
 import { colourOf } from '../../observe/pages/colours.ts';
+import { deepTest } from '../../tiers.ts';
 import { largeReport, manyOperations, reportOf, someLanes } from './report-inputs.ts';
 
 const browser = withoutChromium === false ? Chromium.launch() : null;
@@ -387,39 +387,47 @@ test('under the pointer: an operation, a node, a stretch of time, and a line thr
   await page.close();
 });
 
-test('a drag over a time comes closer, keys do too, and a double click shows the whole run', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const page = await open(write('few.html', few));
-  const range = 'document.querySelector("#range").textContent';
-  assert.equal(await page.evaluate(range), '0 – 2 s');
-  const { x, y } = await placeOf(page, 'rate', 0.25);
-  const { x: toX } = await placeOf(page, 'rate', 0.75);
-  await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
-  await page.mouse('mouseMoved', toX, y, { button: 'left' });
-  assert.equal(await page.evaluate('document.querySelector(".selection").hidden'), false);
-  await page.mouse('mouseReleased', toX, y, { button: 'left', clickCount: 1 });
-  await page.until(`${range} === '0.500 – 1.500 s'`);
-  // What was in the middle still is; what was at the edges is gone.
-  await seek(page, 'latency', 0.5, /write key 0/);
-  for (const clickCount of [1, 2]) {
-    await page.mouse('mousePressed', x, y, { button: 'left', clickCount });
-    await page.mouse('mouseReleased', x, y, { button: 'left', clickCount });
-  }
-  await page.until(`${range} === '0 – 2 s'`);
-  await page.evaluate('document.querySelector("#plots").focus()');
-  for (const key of ['+', 'ArrowLeft']) {
-    await page.send('Input.dispatchKeyEvent', { type: 'keyDown', key, text: key.at(1) ? '' : key });
-  }
-  await page.until(`${range} === '0.250 – 1.250 s'`);
-  await page.click('#whole');
-  await page.until(`${range} === '0 – 2 s'`);
-  await page.evaluate('location.hash = "#ms=1000"');
-  await page.until(`${range} === '0.750 – 1.250 s'`);
-  assert.equal(await page.evaluate('document.querySelector(".moment").hidden'), false);
-  assert.deepEqual(page.errors, []);
-  await page.close();
-});
+deepTest(
+  'a drag over a time comes closer, keys do too, and a double click shows the whole run',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const page = await open(write('few.html', few));
+    const range = 'document.querySelector("#range").textContent';
+    assert.equal(await page.evaluate(range), '0 – 2 s');
+    const { x, y } = await placeOf(page, 'rate', 0.25);
+    const { x: toX } = await placeOf(page, 'rate', 0.75);
+    await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
+    await page.mouse('mouseMoved', toX, y, { button: 'left' });
+    assert.equal(await page.evaluate('document.querySelector(".selection").hidden'), false);
+    await page.mouse('mouseReleased', toX, y, { button: 'left', clickCount: 1 });
+    await page.until(`${range} === '0.500 – 1.500 s'`);
+    // What was in the middle still is; what was at the edges is gone.
+    await seek(page, 'latency', 0.5, /write key 0/);
+    for (const clickCount of [1, 2]) {
+      await page.mouse('mousePressed', x, y, { button: 'left', clickCount });
+      await page.mouse('mouseReleased', x, y, { button: 'left', clickCount });
+    }
+    await page.until(`${range} === '0 – 2 s'`);
+    await page.evaluate('document.querySelector("#plots").focus()');
+    for (const key of ['+', 'ArrowLeft']) {
+      await page.send('Input.dispatchKeyEvent', {
+        type: 'keyDown',
+        key,
+        text: key.at(1) ? '' : key,
+      });
+    }
+    await page.until(`${range} === '0.250 – 1.250 s'`);
+    await page.click('#whole');
+    await page.until(`${range} === '0 – 2 s'`);
+    await page.evaluate('location.hash = "#ms=1000"');
+    await page.until(`${range} === '0.750 – 1.250 s'`);
+    assert.equal(await page.evaluate('document.querySelector(".moment").hidden'), false);
+    assert.deepEqual(page.errors, []);
+    await page.close();
+  },
+);
 
 test('a click on a dot leads to its moment in the diagram', {
   skip: withoutChromium,
@@ -433,16 +441,19 @@ test('a click on a dot leads to its moment in the diagram', {
   await page.close();
 });
 
-test('100,000 operations: all have a dot, and what is under the pointer is said', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const page = await open(write('large.html', largeReport(100_000)));
-  const count = 'JSON.parse(document.getElementById("data").textContent).operations.id.length';
-  assert.equal(await page.evaluate(count), 100_000);
-  // Not one element each.
-  assert.ok((await page.evaluate<number>('document.querySelectorAll("*").length')) < 3000);
-  await seek(page, 'latency', 0.5, /process \d+ asks n\d at \d+\.\d+ s/);
-  const ink = await page.evaluate<number>(`(() => {
+deepTest(
+  '100,000 operations: all have a dot, and what is under the pointer is said',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const page = await open(write('large.html', largeReport(100_000)));
+    const count = 'JSON.parse(document.getElementById("data").textContent).operations.id.length';
+    assert.equal(await page.evaluate(count), 100_000);
+    // Not one element each.
+    assert.ok((await page.evaluate<number>('document.querySelectorAll("*").length')) < 3000);
+    await seek(page, 'latency', 0.5, /process \d+ asks n\d at \d+\.\d+ s/);
+    const ink = await page.evaluate<number>(`(() => {
     const canvas = document.querySelector('[data-plot=latency]');
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
     const ok = ${JSON.stringify(colourOf('ok', 'light'))};
@@ -452,86 +463,107 @@ test('100,000 operations: all have a dot, and what is under the pointer is said'
     }
     return count;
   })()`);
-  assert.ok(ink > 10_000, `${ink} pixels have the colour of ok`);
-  assert.deepEqual(page.errors, []);
-  await page.close();
-});
+    assert.ok(ink > 10_000, `${ink} pixels have the colour of ok`);
+    assert.deepEqual(page.errors, []);
+    await page.close();
+  },
+);
 
-test('on a telephone and in the dark: nothing sticks out, and colours follow the theme', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const url = write('large.html', largeReport(2000));
-  for (const scheme of ['light', 'dark'] as const) {
-    const page = await open(url, 390, scheme);
-    assert.equal(await page.overflow(), 0);
-    const panel = await page.evaluate<number[]>(`(() => {
+deepTest(
+  'on a telephone and in the dark: nothing sticks out, and colours follow the theme',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const url = write('large.html', largeReport(2000));
+    for (const scheme of ['light', 'dark'] as const) {
+      const page = await open(url, 390, scheme);
+      assert.equal(await page.overflow(), 0);
+      const panel = await page.evaluate<number[]>(`(() => {
       const canvas = document.querySelector('[data-plot=lanes]');
       return [...canvas.getContext('2d').getImageData(120, 18, 1, 1).data.slice(0, 3)];
     })()`);
-    // n0 leads in the beginning.
-    assert.deepEqual(panel, colourOf('leader', scheme));
-    assert.deepEqual(page.errors, []);
+      // n0 leads in the beginning.
+      assert.deepEqual(panel, colourOf('leader', scheme));
+      assert.deepEqual(page.errors, []);
+      await page.close();
+    }
+  },
+);
+
+deepTest(
+  'on a telephone, the page of many simulations sticks out as little',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const failure = {
+      seed: 7,
+      net: 'invariant',
+      node: 'n1',
+      timeMs: 5,
+      detail: 'x'.repeat(99),
+      links: [],
+      rule: 'what is committed is durable on a quorum, and never changes',
+    };
+    const soak = renderSoak({
+      verdict: 'invalid',
+      from: 1,
+      to: 9,
+      seeds: 9,
+      failures: [failure],
+      undecided: [8],
+      counts: [['fail', 123_456]],
+      simulatedSeconds: 60,
+      seconds: 3,
+      cpuSeconds: 3,
+      traceHash: 'e8770b43f62a8dbc',
+      command: 'raftwright simulate --seeds 1..9',
+    });
+    const file = join(directory, 'soak.html');
+    writeFileSync(file, soak);
+    const page = await open(pathToFileURL(file).href, 390);
+    assert.equal(await page.overflow(), 0);
     await page.close();
-  }
-});
+  },
+);
 
-test('on a telephone, the page of many simulations sticks out as little', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const failure = {
-    seed: 7,
-    net: 'invariant',
-    node: 'n1',
-    timeMs: 5,
-    detail: 'x'.repeat(99),
-    links: [],
-    rule: 'what is committed is durable on a quorum, and never changes',
-  };
-  const soak = renderSoak({
-    verdict: 'invalid',
-    from: 1,
-    to: 9,
-    seeds: 9,
-    failures: [failure],
-    undecided: [8],
-    counts: [['fail', 123_456]],
-    simulatedSeconds: 60,
-    seconds: 3,
-    cpuSeconds: 3,
-    traceHash: 'e8770b43f62a8dbc',
-    command: 'raftwright simulate --seeds 1..9',
-  });
-  const file = join(directory, 'soak.html');
-  writeFileSync(file, soak);
-  const page = await open(pathToFileURL(file).href, 390);
-  assert.equal(await page.overflow(), 0);
-  await page.close();
-});
-
-test('on a telephone, a shadow at its edge says where a table goes on', {
-  skip: withoutChromium || deep.skip,
-}, async () => {
-  const page = await open(write('large.html', largeReport(2000)), 390);
-  const table = 'document.querySelector(".scroll:has(table.figures)")';
-  // What the table itself looks like at its edges is left out.
-  const box = await page.evaluate<{ x: number; y: number; width: number; height: number }>(`(() => {
+deepTest(
+  'on a telephone, a shadow at its edge says where a table goes on',
+  {
+    skip: withoutChromium,
+  },
+  async () => {
+    const page = await open(write('large.html', largeReport(2000)), 390);
+    const table = 'document.querySelector(".scroll:has(table.figures)")';
+    // What the table itself looks like at its edges is left out.
+    const box = await page.evaluate<{
+      x: number;
+      y: number;
+      width: number;
+      height: number;
+    }>(`(() => {
     ${table}.firstElementChild.style.visibility = 'hidden';
     const { x, y, width, height } = ${table}.getBoundingClientRect();
     return { x, y, width, height };
   })()`);
-  const edge = async (x: number): Promise<unknown> => {
-    const clip = { ...box, x, width: 4, scale: 1 };
-    return (await page.send('Page.captureScreenshot', { clip }))['data'];
-  };
-  const edges = async () => ({ left: await edge(box.x), right: await edge(box.x + box.width - 4) });
-  const plain = await edge(box.x + box.width / 2);
-  const begin = await edges();
-  assert.ok(begin.left === plain && begin.right !== plain, 'it goes on to the right');
-  await page.evaluate(`void (${table}.scrollLeft = 1e6)`);
-  const end = await edges();
-  assert.ok(end.left !== plain && end.right === plain, 'it goes on to the left');
-  await page.close();
-});
+    const edge = async (x: number): Promise<unknown> => {
+      const clip = { ...box, x, width: 4, scale: 1 };
+      return (await page.send('Page.captureScreenshot', { clip }))['data'];
+    };
+    const edges = async () => ({
+      left: await edge(box.x),
+      right: await edge(box.x + box.width - 4),
+    });
+    const plain = await edge(box.x + box.width / 2);
+    const begin = await edges();
+    assert.ok(begin.left === plain && begin.right !== plain, 'it goes on to the right');
+    await page.evaluate(`void (${table}.scrollLeft = 1e6)`);
+    const end = await edges();
+    assert.ok(end.left !== plain && end.right === plain, 'it goes on to the left');
+    await page.close();
+  },
+);
 
 test('without script the page still has verdict, figures and tables, and says what is missing', {
   skip: withoutChromium,

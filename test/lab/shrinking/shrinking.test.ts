@@ -11,7 +11,7 @@ import { attemptScript, shrinkScript } from '../../../src/lab/shrinking/shrink-s
 import { drawPlan, type Plan } from '../../../src/lab/simulation/plan.ts';
 import { listChanges, parseChanges } from '../../../src/lab/simulation/plan-changes.ts';
 import { runPlan, simulate } from '../../../src/lab/simulation/simulate.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import { withHastyCore } from './broken-core.ts';
 
 const limits = { maxRuns: 60, seedsPerPlan: 2, maxScriptLines: 20_000 };
@@ -99,9 +99,8 @@ const runCounter: RunPlan = ({ seed, faults, ...plan }, options) =>
     ...options,
   });
 
-test(
+deepTest(
   "a broken machine is no matter for the cores: a small plan, and the run's last events",
-  deep,
   async () => {
     const settings = { snapshotEntries: 6, trailingEntries: 0 };
     const plan = drawPlan(4, {

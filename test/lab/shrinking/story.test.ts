@@ -9,7 +9,7 @@ import { type Story, tellStory } from '../../../src/lab/shrinking/story.ts';
 import { drawPlan, type Plan, type PlanChanges } from '../../../src/lab/simulation/plan.ts';
 import { runPlan } from '../../../src/lab/simulation/simulate.ts';
 import type { StateSummary } from '../../../src/lab/simulation/trace.ts';
-import { isDeep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 
 const withoutSnapshots = { snapshotEntries: 100_000, snapshotBytes: 2 ** 40 };
 

@@ -10,7 +10,7 @@ import type { Violation } from '../../../src/lab/simulation/violation.ts';
 import type { LoggedCommand } from '../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import type { Store, StoreWrite } from '../../../src/storage/store.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 
 type Context = NodeContext<LoggedCommand, Body>;
 type System = typeof linKvSystem;
@@ -54,7 +54,7 @@ function withMessages(change: (body: Body, src: string) => Body): System {
   };
 }
 
-test('nothing is broken: nobody complains', deep, async () => {
+deepTest('nothing is broken: nobody complains', async () => {
   await assert.rejects(findFault(withWrites((write) => write)), /nobody has noticed/);
 });
 
@@ -96,7 +96,7 @@ test('a disk that forgets the term', async () => {
   assert.match(rule, /durable before/);
 });
 
-test('a disk that does not truncate', deep, async () => {
+deepTest('a disk that does not truncate', async () => {
   const { net } = await findFault(
     withWrites((write) => ({ ...write, truncateFrom: null })),
     // Without deposed leaders nothing is truncated.
@@ -201,9 +201,8 @@ test('a node that stops for no reason', async () => {
   assert.deepEqual([net, detail], ['node', 'tired']);
 });
 
-test(
+deepTest(
   'a disk that takes no snapshot is no fault: it is asked again later, and not at once',
-  deep,
   async () => {
     const full = withStore((store) => ({
       ...store,

@@ -11,7 +11,7 @@ import {
 } from '../../../src/lab/simulator.ts';
 import type { StateMachine } from '../../../src/machine/machine.ts';
 import type { Operation } from '../../../src/replica/index.ts';
-import { deep, isDeep } from '../../deep.ts';
+import { deepTest, isDeep } from '../../tiers.ts';
 
 interface Deposit {
   readonly account: string;
@@ -163,7 +163,7 @@ test('a machine that changes the command that it was given is found', async () =
   assert.match(fault?.detail ?? '', /read only property 'amount'/);
 });
 
-test('a run of a machine that fails is made small', deep, async () => {
+deepTest('a run of a machine that fails is made small', async () => {
   class Forgetful extends Bank {
     override snapshot(): Accounts {
       return {};

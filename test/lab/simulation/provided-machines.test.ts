@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../src/lab/simulator.ts';
-import { isDeep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 import { drawnMachines } from '../../machine/drawn-operations.ts';
 
 for (const { name, kit, draw } of drawnMachines) {

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import type { SeedResult } from '../../../src/lab/simulation/run-seed.ts';
 import { soak } from '../../../src/lab/simulation/soak.ts';
-import { deep, isDeep } from '../../deep.ts';
+import { deepTest, isDeep } from '../../tiers.ts';
 
 const [from = 1, to = from] = (process.env['SIMULATION_SEEDS'] ?? (isDeep ? '1..500' : '1..4'))
   .split('..')
@@ -35,7 +35,7 @@ test(`seeds ${from} to ${to} keep every promise`, async () => {
   assert.ok(sum('ok') > 100 * results.length, `${sum('ok')} operations ok`);
 });
 
-test('a seed gives the same run in whichever thread', deep, async () => {
+deepTest('a seed gives the same run in whichever thread', async () => {
   const hashes = async (jobs: number): Promise<string[]> => {
     const results: SeedResult[] = [];
     await soak({

@@ -6,7 +6,7 @@ import { drawPlan } from '../../../src/lab/simulation/plan.ts';
 import { runPlan, simulate } from '../../../src/lab/simulation/simulate.ts';
 import type { SimulationResult } from '../../../src/lab/simulation/simulation.ts';
 import type { TraceEvent } from '../../../src/lab/simulation/trace.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 
 const short = { faultyMs: 1500 };
 
@@ -119,7 +119,7 @@ test('every fault happens in some of the first hundred seeds, and in some it is 
   );
 });
 
-test('every kind of event is seen somewhere', deep, async () => {
+deepTest('every kind of event is seen somewhere', async () => {
   const kinds = new Set<string>();
   for (let seed = 1; seed <= 20; seed++) {
     const onEvent = (event: TraceEvent): void => {

@@ -14,7 +14,7 @@ import {
 import type { EffectView, InputView } from '../../../src/lab/specification/step-view.ts';
 import type { NodeView } from '../../../src/lab/specification/view.ts';
 import type { Message } from '../../../src/raft/index.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import type { Command } from './watched-node.ts';
 import { World, type WorldOptions } from './world.ts';
 
@@ -341,7 +341,7 @@ test('a disk that brings back what was truncated is noticed', () => {
   assert.equal(brokenRule({}, revive), restart);
 });
 
-test('a snapshot that could not be taken may be on disk all the same', deep, () => {
+deepTest('a snapshot that could not be taken may be on disk all the same', () => {
   let failures = 0;
   const fail = (world: World): void => {
     for (const node of world.nodes.filter(({ isSaving }) => isSaving)) {

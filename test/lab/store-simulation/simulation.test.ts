@@ -8,13 +8,17 @@ import { simulateStore } from '../../../src/lab/store-simulation/run.ts';
 import { drawThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { allModes } from '../../../src/lab/store-simulation/world.ts';
 import { Sizes } from '../../../src/store/mvcc/sizes.ts';
-import { isDeep } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { integrationTest, isDeep } from '../../tiers.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
 
-test('every answer is that of the model, and every mode is reached', async () => {
+test('the store answers as the model does, through the faults of a seed', async () => {
+  assert.equal((await simulateStore(1)).violation, null);
+});
+
+integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
   // Any change of the store changes what a seed reaches. So the search goes on until the rarest mode has come.
   for (let seed = 1; seed <= (isDeep ? 300 : 20) || (missed.size > 0 && seed <= 1000); seed++) {
@@ -25,7 +29,7 @@ test('every answer is that of the model, and every mode is reached', async () =>
   assert.deepEqual([...missed], []);
 });
 
-test('a seed repeats exactly, also in another process', async () => {
+integrationTest('a seed repeats exactly, also in another process', async () => {
   for (const seed of [2, 3]) {
     const { story } = await simulateStore(seed);
     const { status, stdout } = await simulate('--seed', String(seed));
@@ -57,13 +61,13 @@ test('a defect is found, and its run is reduced to a few steps that repeat it', 
   assert.deepEqual(await simulateStore(failed.seed, selection), result);
 });
 
-test('the command runs seeds in threads, and tells the modes', async () => {
+integrationTest('the command runs seeds in threads, and tells the modes', async () => {
   const { status, stdout } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
   const { runs, failures, modes } = JSON.parse(stdout);
   assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
 });
 
-test('wrong flags are named', async () => {
+integrationTest('wrong flags are named', async () => {
   for (const [flags, message] of [
     [['--seeds', '3', '--steps', '1'], /for one --seed/],
     [['--seed', '1', '--steps', 'x'], /--steps/],

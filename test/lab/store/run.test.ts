@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { happens } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
-import { isDeep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 import { repositoryFile, run } from '../../process.ts';
 
 test('the store stands all faults together', async () => {

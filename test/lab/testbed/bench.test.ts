@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
 import { readTrace } from '../../../src/observe/trace/index.ts';
-import { deep, deepUnless } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import {
   bench,
   found,
@@ -72,7 +72,7 @@ test('five nodes of ours under partitions: linearizable, with everything on reco
   assert.equal(checked.status, 0, checked.stdout);
 });
 
-test('three nodes on a slow network with exponential latency', deep, async () => {
+deepTest('three nodes on a slow network with exponential latency', async () => {
   const ended = await bench(linKv, [
     ...['--node-count', '3', '--time-limit', '5', '--rate', '100', '--latency', '20'],
     ...['--latency-dist', 'exponential', '--seed', '3', '--concurrency', '4n'],
@@ -100,7 +100,7 @@ const wrong: [what: string, program: string, flags: string[], args: string[]][] 
 ];
 
 for (const [what, program, flags, args] of wrong) {
-  test(`a broken node is caught: ${what}`, deepUnless(args.includes('own')), async () => {
+  deepUnless(args.includes('own'))(`a broken node is caught: ${what}`, async () => {
     const base = ['--node-count', '3', '--time-limit', '4', '--rate', '200'];
     const isCaught = found(/INVALID/);
     const ended = await bench(nodeProgram(program), [...base, ...flags], args, isCaught);
@@ -122,7 +122,7 @@ const badLines: [manner: string, fault: RegExp][] = [
 
 for (const [manner, fault] of badLines) {
   const name = `one bad line on stdout is reported as what it is: ${manner}`;
-  test(name, deepUnless(manner === 'garbage'), async () => {
+  deepUnless(manner === 'garbage')(name, async () => {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
     const ended = await bench(nodeProgram('misbehaved'), flags, [manner], found(fault));
     assert.equal(ended.status, 1, ended.stdout);
@@ -131,7 +131,7 @@ for (const [manner, fault] of badLines) {
   });
 }
 
-test('a reply with more than its type allows makes the run invalid', deep, async () => {
+deepTest('a reply with more than its type allows makes the run invalid', async () => {
   for (const [manner, fault] of [
     ['extra-reply', /read_ok must not have "term"/],
     ['wrong-reply', /expected write_ok, got wrote/],

@@ -7,8 +7,8 @@ import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readTrace } from '../../../src/observe/trace/index.ts';
-import { deep, deepUnless } from '../../deep.ts';
 import { Child, hangMs, run } from '../../process.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import {
   bench,
   found,
@@ -28,9 +28,8 @@ const kills: readonly string[] = [
   ...['--nemesis', 'kill', '--nemesis-interval', '0.6'],
 ];
 
-test(
+deepTest(
   'who syncs before it answers may be killed, and finds nothing of an earlier run',
-  deep,
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
     let runs = 0;
@@ -58,7 +57,7 @@ for (const [what, manner] of [
   ['everything', 'forgetful'],
 ] as const) {
   const name = `a broken node is caught: it loses ${what} when it is killed`;
-  test(name, deepUnless(manner === 'lazy'), async () => {
+  deepUnless(manner === 'lazy')(name, async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const ended = await bench(nodeProgram('keeper'), kills, [manner, data], found(/INVALID/));
     assert.equal(ended.status, 1, ended.stdout);
@@ -76,7 +75,7 @@ test('a node that cannot start again breaks off the run', async () => {
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
 
-test('a lease that is measured in ticks outlives a pause, and is caught', deep, async () => {
+deepTest('a lease that is measured in ticks outlives a pause, and is caught', async () => {
   const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '300', '--seed', '4'];
   // Writes wait for leases to end. It takes many clients for some compare-and-set to succeed.
   const many = [...flags, '--concurrency', '16n'];

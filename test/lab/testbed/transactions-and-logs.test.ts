@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { deep, deepUnless } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import {
   bench as benchOf,
   found,
@@ -35,7 +35,7 @@ const sound: [workload: string, claim: RegExp][] = [
 
 for (const [workload, claim] of sound) {
   const name = `nodes that are right are not condemned, under partitions: ${workload}`;
-  test(name, deepUnless(workload === 'txn-list-append'), async () => {
+  deepUnless(workload === 'txn-list-append')(name, async () => {
     const flags = ['--time-limit', '2.5', '--rate', '300', '--seed', '4'];
     const models = workload === 'kafka' ? ['linearizable,contiguous-offsets'] : [];
     const ended = await bench(
@@ -75,7 +75,7 @@ const broken: [what: string, workload: string, manner: string, finds: RegExp][] 
 describe('what is broken', { concurrency: 3 }, () => {
   for (const [what, workload, manner, finds] of broken) {
     const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${manner}`);
-    test(`${workload}: it is found that ${what}`, deepUnless(isUsual), async () => {
+    deepUnless(isUsual)(`${workload}: it is found that ${what}`, async () => {
       const latency = manner === 'local-reads' ? ['--latency', '20'] : [];
       const ended = await bench(
         workload,
@@ -93,7 +93,7 @@ describe('what is broken', { concurrency: 3 }, () => {
   }
 });
 
-test('kafka: it is found that a snapshot is restored without the last messages', deep, async () => {
+deepTest('kafka: it is found that a snapshot is restored without the last messages', async () => {
   const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
   const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
   const ended = await bench(
@@ -107,7 +107,7 @@ test('kafka: it is found that a snapshot is restored without the last messages',
   assert.match(ended.stdout, /inconsistent-offsets/);
 });
 
-test('kafka: a commit may go back, unless logs are to be linearizable', deep, async () => {
+deepTest('kafka: a commit may go back, unless logs are to be linearizable', async () => {
   const flags = ['--time-limit', '2', '--rate', '400', '--seed', '4'];
   const lax = await bench('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
   assert.equal(lax.status, 0, lax.stdout);
@@ -119,7 +119,7 @@ test('kafka: a commit may go back, unless logs are to be linearizable', deep, as
   assert.match(ended.stdout, finds);
 });
 
-test('weaker models allow more: reads outside the log are serializable', deep, async () => {
+deepTest('weaker models allow more: reads outside the log are serializable', async () => {
   const ended = await bench(
     'txn-list-append',
     nodeProgram('broken-transactions'),

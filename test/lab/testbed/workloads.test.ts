@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
 import { readTrace } from '../../../src/observe/trace/index.ts';
-import { deep, deepUnless } from '../../deep.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import { bench, found, nodeProgram, raftwright, resultsOf, type Shows } from './benching.ts';
 
 /** The workloads whose own nodes and planted faults `make test` runs. */
@@ -32,7 +32,7 @@ const correct: [workload: string, program: string, flags: string[], args: string
 
 describe('our own node passes, held to more than is asked', { concurrency: 3 }, () => {
   for (const workload of ['echo', 'unique-ids', 'g-set', 'broadcast', 'g-counter', 'pn-counter']) {
-    test(workload, deepUnless(usual.includes(workload)), async () => {
+    deepUnless(usual.includes(workload))(workload, async () => {
       const isSum = !['echo', 'unique-ids'].includes(workload);
       const models = isSum ? ['--consistency-models', 'linearizable'] : [];
       const flags = [...base, '--time-limit', '2', ...partitions, '-w', workload, ...models];
@@ -52,7 +52,7 @@ const agrees: Shows = ({ status, stdout }) => status !== 2 && !/(Lost|Wrong sum)
 describe('correct nodes', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args] of correct) {
     const name = `${workload}: ${[program, ...args].join(' ')} passes with ${flags.join(' ')}`;
-    test(name, deepUnless(program === 'gossip-set' && args.length === 0), async () => {
+    deepUnless(program === 'gossip-set' && args.length === 0)(name, async () => {
       const all = [...base, '-w', workload, ...flags];
       const isHeardOf = program.startsWith('gossip') || args.includes('local');
       const ended = await bench(nodeProgram(program), all, args, isHeardOf ? agrees : undefined);
@@ -125,7 +125,7 @@ describe('planted faults', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args, why] of wrong) {
     const isFirst = wrong.find(([other]) => other === workload)?.[3] === args;
     const name = `${workload}: ${[program, ...args].join(' ')} is caught ${flags.join(' ')}`;
-    test(name, deepUnless(isFirst && usual.includes(workload)), async () => {
+    deepUnless(isFirst && usual.includes(workload))(name, async () => {
       const all = [...base, '-w', workload, ...flags];
       const ended = await bench(nodeProgram(program), all, args, found(why));
       assert.equal(ended.status, 1, ended.stdout);
@@ -137,9 +137,8 @@ describe('planted faults', { concurrency: 3 }, () => {
   }
 });
 
-test(
+deepTest(
   'the final phase: faults are over, who was killed is there again, every client reads',
-  deep,
   async () => {
     const ended = await bench(nodeProgram('gossip-set'), [
       ...['-w', 'g-set', '--node-count', '3', '--time-limit', '2', '--rate', '50', '--seed', '5'],
@@ -175,14 +174,14 @@ test(
   },
 );
 
-test('a node that does not want to know a topology breaks off the run', deep, async () => {
+deepTest('a node that does not want to know a topology breaks off the run', async () => {
   const flags = ['-w', 'broadcast', '--node-count', '2'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['no-topology', 'broadcast']);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n[01] did not answer topology as it must: expected topology_ok/);
 });
 
-test('a node that answers no final read is named', deep, async () => {
+deepTest('a node that answers no final read is named', async () => {
   const isNamed: Shows = ({ stdout }) => stdout.includes('No final read was answered by n1');
   const flags = [...base, '-w', 'g-set'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['silent'], isNamed);

@@ -7,8 +7,8 @@ import { playScenario } from '../../../src/lab/scenario/run.ts';
 import { parseScript } from '../../../src/lab/scenario/script.ts';
 import { guides } from '../../../src/lab/theatre/programme.ts';
 import { Chromium, type Page, type Viewport, withoutChromium } from '../../browser/chromium.ts';
-import { deep, deepUnless } from '../../deep.ts';
 import { readScenario } from '../../scenarios/collection.ts';
+import { deepTest, deepUnless } from '../../tiers.ts';
 import { theatreFile } from './page.ts';
 
 const skip = withoutChromium;
@@ -106,9 +106,9 @@ test('it opens on the first scenario, and asks to begin', { skip }, () =>
 );
 
 for (const [at, { path, title }] of guides.entries()) {
-  test(
+  deepUnless(at < 2)(
     `${title}: plays to its end with the trace of its file, and says what it has shown`,
-    { skip: skip || deepUnless(at < 2).skip },
+    { skip },
     () =>
       visit(`scenario=${path}`, async (page) => {
         const { rule, text } = readScenario(path);
@@ -127,27 +127,24 @@ for (const [at, { path, title }] of guides.entries()) {
   );
 }
 
-test(
-  'a step back shows what was before it, and a step on the same again',
-  { skip: skip || deep.skip },
-  () =>
-    visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
-      const seen: string[] = [await shownState(page)];
-      for (let step = 1; step < 12; step++) {
-        await press(page, 'ArrowRight');
-        seen.push(await shownState(page));
-      }
-      assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
-      for (let step = 10; step >= 0; step--) {
-        await press(page, 'ArrowLeft');
-        assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
-      }
-      await press(page, 'End');
-      await press(page, 'Home');
-      assert.equal(await shownState(page), seen[0]);
-      for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
-      assert.equal(await shownState(page), seen[11], 'and forward once more');
-    }),
+deepTest('a step back shows what was before it, and a step on the same again', { skip }, () =>
+  visit('scenario=guided/figure-8-d.txt&step=1', async (page) => {
+    const seen: string[] = [await shownState(page)];
+    for (let step = 1; step < 12; step++) {
+      await press(page, 'ArrowRight');
+      seen.push(await shownState(page));
+    }
+    assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
+    for (let step = 10; step >= 0; step--) {
+      await press(page, 'ArrowLeft');
+      assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
+    }
+    await press(page, 'End');
+    await press(page, 'Home');
+    assert.equal(await shownState(page), seen[0]);
+    for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
+    assert.equal(await shownState(page), seen[11], 'and forward once more');
+  }),
 );
 
 test('messages travel, and who goes on does not wait for them', { skip }, () =>
@@ -315,34 +312,31 @@ test('a click on an entry says why it is not committed, and so does a key', { sk
   }),
 );
 
-test(
-  'without a mouse: a message is dropped, a link cut, and the network split',
-  { skip: skip || deep.skip },
-  () =>
-    visit('script=cluster n1 n2 n3\ntimeout n1', async (page) => {
-      await page.evaluate(`document.querySelector('.envelope').focus()`);
-      await press(page, 'Enter');
-      await page.until(`document.activeElement.textContent === 'Deliver'`);
-      await press(page, 'Escape');
-      assert.match(
-        await page.evaluate(`document.activeElement.getAttribute('data-key')`),
-        /^message /,
-      );
-      await press(page, 'Enter');
-      await page.evaluate(
-        `[...document.querySelectorAll('.menu button')].find((it) => it.textContent === 'Drop').focus()`,
-      );
-      await press(page, 'Enter');
-      await page.until(`document.querySelectorAll('#stage .envelope').length === 1`);
-      await page.click('#do-split');
-      await page.evaluate(`[...document.querySelectorAll('dialog button')].at(-1).focus()`);
-      await press(page, 'Enter');
-      await page.until(`document.querySelectorAll('.link.cut').length === 2`);
-      await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
-      await press(page, 'Enter');
-      await page.click(buttonOf('link n1'));
-      assert.match(await exported(page), /drop .*\npartition n1 n2 \| n3\ncut n2 n1\n$/);
-    }),
+deepTest('without a mouse: a message is dropped, a link cut, and the network split', { skip }, () =>
+  visit('script=cluster n1 n2 n3\ntimeout n1', async (page) => {
+    await page.evaluate(`document.querySelector('.envelope').focus()`);
+    await press(page, 'Enter');
+    await page.until(`document.activeElement.textContent === 'Deliver'`);
+    await press(page, 'Escape');
+    assert.match(
+      await page.evaluate(`document.activeElement.getAttribute('data-key')`),
+      /^message /,
+    );
+    await press(page, 'Enter');
+    await page.evaluate(
+      `[...document.querySelectorAll('.menu button')].find((it) => it.textContent === 'Drop').focus()`,
+    );
+    await press(page, 'Enter');
+    await page.until(`document.querySelectorAll('#stage .envelope').length === 1`);
+    await page.click('#do-split');
+    await page.evaluate(`[...document.querySelectorAll('dialog button')].at(-1).focus()`);
+    await press(page, 'Enter');
+    await page.until(`document.querySelectorAll('.link.cut').length === 2`);
+    await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
+    await press(page, 'Enter');
+    await page.click(buttonOf('link n1'));
+    assert.match(await exported(page), /drop .*\npartition n1 n2 \| n3\ncut n2 n1\n$/);
+  }),
 );
 
 test('a pasted script with a fault says which line, and plays up to it', { skip }, () =>
@@ -360,23 +354,17 @@ test('a pasted script with a fault says which line, and plays up to it', { skip 
   }),
 );
 
-test(
-  'a link carries a situation; what one does there can be taken back',
-  { skip: skip || deep.skip },
-  () =>
-    visit('scenario=guided/partition.txt&step=5', async (page) => {
-      assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
-      await page.click('#do-tick');
-      assert.match(
-        await page.evaluate(`document.querySelector('#card').textContent`),
-        /taken over/,
-      );
-      await page.click(buttonOf('back'));
-      assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
-    }),
+deepTest('a link carries a situation; what one does there can be taken back', { skip }, () =>
+  visit('scenario=guided/partition.txt&step=5', async (page) => {
+    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
+    await page.click('#do-tick');
+    assert.match(await page.evaluate(`document.querySelector('#card').textContent`), /taken over/);
+    await page.click(buttonOf('back'));
+    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
+  }),
 );
 
-test('any scenario of the collection is found by its words', { skip: skip || deep.skip }, () =>
+deepTest('any scenario of the collection is found by its words', { skip }, () =>
   visit('', async (page) => {
     await page.click('#do-choose');
     await page.evaluate(`(() => {
@@ -391,7 +379,7 @@ test('any scenario of the collection is found by its words', { skip: skip || dee
   }),
 );
 
-test('on a phone nothing is cut off, in any scenario', { skip: skip || deep.skip }, () =>
+deepTest('on a phone nothing is cut off, in any scenario', { skip }, () =>
   visit(
     '',
     async (page) => {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
-import { deep } from '../../deep.ts';
 import { hangMs } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 import { connectTo, exchange, parse, readToEnd, request } from './raw-http.ts';
 import { serve } from './serving.ts';
 
@@ -195,20 +195,23 @@ test('clients that hold all connections keep nobody out', async (t) => {
   for (const socket of held) socket.destroy();
 });
 
-test('thousands of connections one after the other leave nothing behind', {
-  ...deep,
-  timeout: hangMs,
-}, async (t) => {
-  const { port, logged } = await serve(t);
-  for (let count = 0; count < 2_000; count++) {
-    const socket = await connectTo(port);
-    if (count % 4 === 0) socket.write(getLivez);
-    if (count % 2 === 0) socket.resetAndDestroy();
-    else socket.end();
-  }
-  await untilServed(port);
-  assert.deepEqual(logged, []);
-});
+deepTest(
+  'thousands of connections one after the other leave nothing behind',
+  {
+    timeout: hangMs,
+  },
+  async (t) => {
+    const { port, logged } = await serve(t);
+    for (let count = 0; count < 2_000; count++) {
+      const socket = await connectTo(port);
+      if (count % 4 === 0) socket.write(getLivez);
+      if (count % 2 === 0) socket.resetAndDestroy();
+      else socket.end();
+    }
+    await untilServed(port);
+    assert.deepEqual(logged, []);
+  },
+);
 
 test('a client that says it is done, and waits, is answered and let go', async (t) => {
   const { port } = await serve(t);

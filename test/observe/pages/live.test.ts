@@ -10,8 +10,8 @@ import { serveMetrics } from '../../../src/observe/metrics/server.ts';
 import { renderLivePage } from '../../../src/observe/pages/live.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { Chromium, type Page, withoutChromium } from '../../browser/chromium.ts';
-import { deep } from '../../deep.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
+import { deepTest } from '../../tiers.ts';
 import '../../lab/testbed/patient-client.ts';
 import { hangMs, patience } from '../../process.ts';
 
@@ -202,21 +202,25 @@ test('the page follows a change of leader', { skip, timeout }, async () => {
   await lonely.close();
 });
 
-test('a node that is paused has not answered since, and is there again', {
-  skip: skip || deep.skip,
-  timeout,
-}, async () => {
-  const node = someFollower();
-  const page = await opened(node);
-  cluster.processes.pause([node]);
-  await page.until(`/No answer since/.test(${text('#silence')})`);
-  assert.equal(await page.evaluate(`document.querySelector('#silence').hidden`), false);
-  assert.equal(await page.evaluate(text('h1')), node, 'what it said last is still there');
-  cluster.processes.resumeAll();
-  await page.until(`document.querySelector('#silence').hidden`);
-  await page.until(`document.querySelector('#timeline .silence') !== null`);
-  await page.close();
-});
+deepTest(
+  'a node that is paused has not answered since, and is there again',
+  {
+    skip,
+    timeout,
+  },
+  async () => {
+    const node = someFollower();
+    const page = await opened(node);
+    cluster.processes.pause([node]);
+    await page.until(`/No answer since/.test(${text('#silence')})`);
+    assert.equal(await page.evaluate(`document.querySelector('#silence').hidden`), false);
+    assert.equal(await page.evaluate(text('h1')), node, 'what it said last is still there');
+    cluster.processes.resumeAll();
+    await page.until(`document.querySelector('#silence').hidden`);
+    await page.until(`document.querySelector('#timeline .silence') !== null`);
+    await page.close();
+  },
+);
 
 test('a node that is killed is gone, and its next life follows the last', {
   skip,
@@ -315,7 +319,7 @@ const odd: Omit<LiveStatus, 'checks'> = {
   roleChangesForgotten: 1000,
 };
 
-test('nothing that has not changed is touched', { skip: skip || deep.skip, timeout }, async (t) => {
+deepTest('nothing that has not changed is touched', { skip, timeout }, async (t) => {
   const url = await serveLive(t, {
     status: () => odd,
   });
@@ -333,7 +337,7 @@ test('nothing that has not changed is touched', { skip: skip || deep.skip, timeo
   await page.close();
 });
 
-test('whatever a node says is text, and fits', { skip: skip || deep.skip, timeout }, async (t) => {
+deepTest('whatever a node says is text, and fits', { skip, timeout }, async (t) => {
   const registry = new Registry();
   const labels = ['op', 'code'] as const;
   registry.counter({ name: 'kv_requests_total', help: 'x', labels }).labels(hostile, hostile).inc();

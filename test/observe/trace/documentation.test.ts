@@ -17,8 +17,8 @@ import {
   type TraceEvent,
   traceVersion,
 } from '../../../src/observe/trace/index.ts';
-import { deep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 import { directory, fileOf, simulatedTrace } from './simulated.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/reports.md'), 'utf8');
@@ -103,9 +103,8 @@ async function benchEvents(): Promise<readonly TraceEvent[]> {
   return [...readTrace(run.file('trace.jsonl')).events];
 }
 
-test(
+deepTest(
   'what is really written has the members of the examples, and no kind of fault is left out',
-  deep,
   async () => {
     const often = { crashEveryMs: 200, downMs: 50, partitionEveryMs: 200, pauseEveryMs: 200 };
     const faults = { ...often, membershipEveryMs: 200, transferEveryMs: 200, rot: 1, loss: 0.1 };

@@ -15,7 +15,6 @@ import {
   type TraceEvent,
   tracesAt,
 } from '../../../src/observe/trace/index.ts';
-import { deep } from '../../deep.ts';
 import {
   bench,
   linKv,
@@ -27,6 +26,7 @@ import {
   store,
 } from '../../lab/testbed/benching.ts';
 import { Child, type Ended, patience, run } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
 
 function count({ events }: Trace, isMeant: (event: TraceEvent) => boolean): number {
   let found = 0;
@@ -38,9 +38,8 @@ const nodes = ['n0', 'n1', 'n2'];
 
 const restarts = sound(/nodes started again: [1-9]/);
 
-test(
+deepTest(
   'nodes that are killed and cut off leave traces that merge, and that keep every rule',
-  deep,
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const whole = join(data, 'whole.jsonl');
@@ -95,9 +94,8 @@ test(
   },
 );
 
-test(
+deepTest(
   'without --trace a run has the roles of its nodes, and which they had when they were killed',
-  deep,
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const flags = ['--node-count', '3', '--time-limit', '3', '--rate', '100', '--seed', '4'];
@@ -126,9 +124,8 @@ test(
   },
 );
 
-test(
+deepTest(
   'nodes that forget what they have promised are caught by what they wrote down',
-  deep,
   async () => {
     const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
     const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
@@ -180,9 +177,8 @@ async function askAndKill(child: Child): Promise<Child> {
 
 const startsIn = (path: string): number => count(readTrace(path), ({ kind }) => kind === 'start');
 
-test(
+deepTest(
   'a node that starts again in its run goes on in its file; in another run it overwrites the file',
-  deep,
   async () => {
     const base = mkdtempSync(join(store, 'alone-'));
     const path = join(base, 'trace.jsonl');

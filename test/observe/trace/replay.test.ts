@@ -18,15 +18,14 @@ import {
   summaryOf,
   type TraceEvent,
 } from '../../../src/observe/trace/index.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
 const judge = (lines: readonly string[]): TraceJudgement =>
   checkTrace(readPlacedTrace(fileOf(lines)));
 
-test(
+deepTest(
   'the cores of simulated runs do the same again, and keep every rule, crashes and all',
-  deep,
   async () => {
     let starts = 0;
     // With 327 a core is asked for effects, has none, and is another for it.

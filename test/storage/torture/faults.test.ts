@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { deepUnless } from '../../deep.ts';
+import { deepUnless } from '../../tiers.ts';
 import { buildLibrary, type Ordeal, ordeal, scratchFolder } from './faults.ts';
 
 const isTorture = process.env['TORTURE'] !== undefined;
@@ -78,8 +78,8 @@ const reports = (outcome: Ordeal): string => `${outcome.ended.stderr} ${outcome.
 
 for (const action of ['kill', 'torn', 'after']) {
   // A torn write is the hardest of the three.
-  const isSkipped = skip || deepUnless(action === 'torn').skip;
-  test(`killed at a system call (${action}): what was reported is there`, { skip: isSkipped }, () =>
+  const register = deepUnless(action === 'torn');
+  register(`killed at a system call (${action}): what was reported is there`, { skip }, () =>
     eachCall('any', action, 31, (outcome, what) => {
       assert.equal(outcome.ended.signal, 'SIGKILL', what);
       assertKept(outcome, what);
@@ -99,12 +99,14 @@ for (const [call, action, step] of [
   ['read', 'EIO', 2],
 ] as const) {
   const isUsual = call === 'sync' || action === 'ENOSPC';
-  const depth = { skip: skip || deepUnless(isUsual).skip };
-  test(`${call} fails once with ${action}: nothing is reported after that`, depth, () =>
-    eachCall(call, action, step, (outcome, what) => {
-      assert.ok([0, 3, 4].includes(outcome.ended.status ?? -1), `${what}: ${reports(outcome)}`);
-      assertKept(outcome, what);
-    }),
+  deepUnless(isUsual)(
+    `${call} fails once with ${action}: nothing is reported after that`,
+    { skip },
+    () =>
+      eachCall(call, action, step, (outcome, what) => {
+        assert.ok([0, 3, 4].includes(outcome.ended.status ?? -1), `${what}: ${reports(outcome)}`);
+        assertKept(outcome, what);
+      }),
   );
 }
 

@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect, json, type StoreClient, StoreError } from '../../../src/store/client/index.ts';
-import { deep } from '../../deep.ts';
+import { isDeep } from '../../tiers.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
-const rounds = Number(process.env['CHAOS_ROUNDS'] ?? 24);
+/** With twelve rounds, each kind of fault meets each member once. */
+const rounds = Number(process.env['CHAOS_ROUNDS'] ?? (isDeep ? 24 : 12));
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -21,7 +22,7 @@ const isDone = (write: Promise<unknown>): Promise<boolean> =>
     },
   );
 
-test('nothing is lost, done twice, or held by two, whatever fails', deep, async () => {
+test('nothing is lost, done twice, or held by two, whatever fails', async () => {
   const members = await Members.start(3);
   const relays = await Promise.all(members.ports.map((port) => Relay.start(port)));
   const endpoints = relays.map(({ endpoint }) => endpoint);

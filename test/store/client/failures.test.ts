@@ -7,7 +7,6 @@ import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
 import { Watching } from '../../../src/store/client/watching.ts';
-import { deep } from '../../deep.ts';
 import { Members } from '../server/members.ts';
 import { Relay } from './relays.ts';
 
@@ -28,7 +27,7 @@ async function start(): Promise<{ members: Members; relays: readonly Relay[] }> 
 
 const endpointsOf = (relays: readonly Relay[]): string[] => relays.map(({ endpoint }) => endpoint);
 
-test('watches, locks and reads go on when a server falls silent', deep, async () => {
+test('watches, locks and reads go on when a server falls silent', async () => {
   const { relays } = await start();
   const store = connectTo(endpointsOf(relays));
   const lock = await store.lock('work', { ttlSeconds: 600 });
@@ -71,7 +70,7 @@ test('reads do not notice that connections are cut', async () => {
   await Promise.all(reading);
 });
 
-test('no write fails when all servers are restarted in turn', deep, async () => {
+test('no write fails when all servers are restarted in turn', async () => {
   const { members } = await start();
   const endpoints = members.ports.map((port) => `127.0.0.1:${port}`);
   const store = connectTo(endpoints);

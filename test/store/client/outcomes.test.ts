@@ -11,6 +11,7 @@ import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
 import { Connection } from '../../../src/rpc/http2/connection.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
+import { integrationTest } from '../../tiers.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 /** A server that fails each write and each grant of a lease. Returns its address. */
@@ -88,18 +89,22 @@ test('a write may have happened, unless its error comes before any change', asyn
   }
 });
 
-test('a put that etcd stores although it is full may have happened', needsEtcd, async () => {
-  const endpoints = [await startEtcd({ flags: ['--quota-backend-bytes', '1000000'] })];
-  using store = connect({ endpoints, timeoutMs: 120_000 });
-  const failed = new Map<string, unknown>();
-  for (let round = 0; failed.size === 0; round++) {
-    const keys = Array.from({ length: 64 }, (_, at) => `${round}/${at}`);
-    const put = (key: string) =>
-      store.put(key, 'x'.repeat(10_000)).catch((error) => failed.set(key, error));
-    await Promise.all(keys.map(put));
-  }
-  for (const [key, error] of failed) {
-    assert.ok(error instanceof StoreError && /space exceeded/.test(error.message), `${error}`);
-    assert.ok(error.mayHaveHappened || (await store.count(key)) === 0, key);
-  }
-});
+integrationTest(
+  'a put that etcd stores although it is full may have happened',
+  needsEtcd,
+  async () => {
+    const endpoints = [await startEtcd({ flags: ['--quota-backend-bytes', '1000000'] })];
+    using store = connect({ endpoints, timeoutMs: 120_000 });
+    const failed = new Map<string, unknown>();
+    for (let round = 0; failed.size === 0; round++) {
+      const keys = Array.from({ length: 64 }, (_, at) => `${round}/${at}`);
+      const put = (key: string) =>
+        store.put(key, 'x'.repeat(10_000)).catch((error) => failed.set(key, error));
+      await Promise.all(keys.map(put));
+    }
+    for (const [key, error] of failed) {
+      assert.ok(error instanceof StoreError && /space exceeded/.test(error.message), `${error}`);
+      assert.ok(error.mayHaveHappened || (await store.count(key)) === 0, key);
+    }
+  },
+);

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import {
@@ -29,8 +29,8 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
 import { AccessControl } from '../../../src/store/mvcc/access.ts';
 import { newSecret, Tokens } from '../../../src/store/server/auth/tokens.ts';
-import { deep } from '../../deep.ts';
 import { collectAll } from '../../retained.ts';
+import { deepTest } from '../../tiers.ts';
 import { Members } from './members.ts';
 
 const count = Number(process.env['CHURN'] ?? 100_000);
@@ -139,7 +139,7 @@ const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unk
 };
 
 for (const [name, comeAndGo] of Object.entries(kinds)) {
-  test(`memory stays flat while ${name} come and go`, deep, async (context) => {
+  deepTest(`memory stays flat while ${name} come and go`, async (context) => {
     const members = await Members.probed(memberCount, [
       '--unsafe-no-fsync',
       '--snapshot-count',
@@ -166,7 +166,7 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
 }
 
 // A real login takes too long, because its password is hashed.
-test('memory stays flat while tokens come and go', deep, async (context) => {
+deepTest('memory stays flat while tokens come and go', async (context) => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000 * TTL);
   const access = new AccessControl();

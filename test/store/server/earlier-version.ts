@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { build } from 'esbuild';
-import { isDeep } from '../../deep.ts';
 import { repositoryFile } from '../../process.ts';
 
 /** The commits of the releases that tests run beside this version. Add each new one. */
@@ -24,11 +23,6 @@ const isKnown = Object.values(releases).every(
 );
 
 const advice = 'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
-
-/** The options of tests that need the earlier version. Only `make test` skips them without it. */
-export const withHistory: { readonly skip: string | false } = {
-  skip: isKnown || isDeep ? false : advice,
-};
 
 /** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
 export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {

@@ -4,12 +4,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import * as api from '../../../src/store/api/kv.ts';
 import { watchRequest } from '../../../src/store/api/watch.ts';
-import { deep } from '../../deep.ts';
+import { deepTest } from '../../tiers.ts';
 import { Members } from './members.ts';
 
 const [keys, valueBytes, clients, phaseMs] = [200_000, 10_000, 200, 10_000];
@@ -54,7 +53,7 @@ const phases: { readonly [name: string]: (socket: Socket) => void } = {
   },
 };
 
-test('a member stays within 256 MiB, and serves a modest client meanwhile', deep, async (t) => {
+deepTest('a member stays within 256 MiB, and serves a modest client meanwhile', async (t) => {
   const flags = ['--memory-bytes=256MiB', '--quota-backend-bytes=-1'];
   const members = await Members.start(1, flags);
   const [port = 0] = members.ports;

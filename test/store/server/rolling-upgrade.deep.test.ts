@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { earlierVersion, releases, withHistory } from './earlier-version.ts';
+import { earlierVersion, releases } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 
 const text = (value: string): string => Buffer.from(value).toString('base64');
@@ -43,7 +43,7 @@ function ofEach(members: Members, path: string, field: string): Promise<unknown[
   return Promise.all(members.ports.map(ask));
 }
 
-test('no member diverges, and in the end all count the same size', withHistory, async () => {
+test('no member diverges, and in the end all count the same size', async () => {
   const earlier = await earlierVersion(releases['0.3.0']);
   const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
   const members = await Members.start(3, flags, [earlier, earlier, earlier]);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { earlierVersion, withHistory } from './earlier-version.ts';
+import { earlierVersion } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 
 const text = (value: string): string => Buffer.from(value).toString('base64');
@@ -67,7 +67,7 @@ async function command([port, other]: readonly number[]): Promise<void> {
 
 for (const isEarlierLeader of [true, false]) {
   const leader = isEarlierLeader ? 'the earlier version' : 'this version';
-  test(`members of two versions understand each other, led by ${leader}`, withHistory, async () => {
+  test(`members of two versions understand each other, led by ${leader}`, async () => {
     const earlier = await earlierVersion();
     const [leading, following] = isEarlierLeader ? [earlier, program] : [program, earlier];
     const flags = ['--snapshot-count', '50'];

@@ -4,8 +4,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { clusterVersion, ownLevel } from '../../../src/store/server/config/version.ts';
-import { deep, isDeep } from '../../deep.ts';
-import { earlierLevel, earlierVersion, withHistory } from './earlier-version.ts';
+import { earlierLevel, earlierVersion } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 import { Writers } from './writers.ts';
 
@@ -44,18 +43,16 @@ async function change(
   await writers.grow();
 }
 
-test('members are upgraded one after the other, and lose no write', withHistory, async () => {
+test('members are upgraded one after the other, and lose no write', async () => {
   const earlier = await earlierVersion();
   const members = await Members.start(3, ['--snapshot-count', '50'], [earlier, earlier, earlier]);
   const ids = await idsOf(members);
   const writers = new Writers(members.ports);
   await change(members, writers, 0, program);
   await change(members, writers, 1, program);
-  if (isDeep) {
-    // One step back.
-    await change(members, writers, 1, earlier);
-    await change(members, writers, 1, program);
-  }
+  // One step back.
+  await change(members, writers, 1, earlier);
+  await change(members, writers, 1, program);
   assert.ok(await haveLevel(members, earlierLevel));
   await change(members, writers, 2, program);
   while (!(await haveLevel(members, ownLevel)));
@@ -75,9 +72,7 @@ test('members are upgraded one after the other, and lose no write', withHistory,
   assert.match(await members.untilEnded(2), /n2 has been a member of the cluster/);
 });
 
-test('a new member of an earlier version gets no vote, and is told what it needs', {
-  skip: withHistory.skip || deep.skip,
-}, async () => {
+test('a new member of an earlier version gets no vote, and is told what it needs', async () => {
   const members = await Members.start(1);
   while (!(await haveLevel(members, ownLevel)));
   members.program = await earlierVersion();

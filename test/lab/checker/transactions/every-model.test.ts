@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/checker/transactions/check.ts';
 import { describeTransactions } from '../../../../src/lab/checker/transactions/describe.ts';
 import type { AnomalyName, ModelName } from '../../../../src/lab/checker/transactions/models.ts';
-import { isDeep } from '../../../deep.ts';
+import { isDeep } from '../../../tiers.ts';
 import { seeded } from '../random.ts';
 import { drawnHistory } from './drawn-histories.ts';
 import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';

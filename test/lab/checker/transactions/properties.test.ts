@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/checker/transactions/check.ts';
 import { describeTransactions } from '../../../../src/lab/checker/transactions/describe.ts';
 import type { Transaction } from '../../../../src/lab/checker/transactions/transaction.ts';
-import { deep, isDeep } from '../../../deep.ts';
+import { deepTest, isDeep } from '../../../tiers.ts';
 import { seeded } from '../random.ts';
 import { type Chance, simulated } from './histories.ts';
 
@@ -209,7 +209,7 @@ function testMutations<Read>(
   }
 }
 
-test('fifty thousand transactions are judged, right or wrong', deep, () => {
+deepTest('fifty thousand transactions are judged, right or wrong', () => {
   const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
   const history = simulated('list', {
     ...chance,

@@ -16,7 +16,7 @@ import type {
   RegisterTransaction,
   Transaction,
 } from '../../../../src/lab/checker/transactions/transaction.ts';
-import { isDeep } from '../../../deep.ts';
+import { isDeep } from '../../../tiers.ts';
 import { seeded } from '../random.ts';
 import { transaction } from './histories.ts';
 

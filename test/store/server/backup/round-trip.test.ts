@@ -20,7 +20,7 @@ import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts'
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { MemoryVersions } from '../../../../src/store/server/state/memory-versions.ts';
-import { isDeep } from '../../../deep.ts';
+import { isDeep } from '../../../tiers.ts';
 import { operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-round-trip-'));

@@ -37,6 +37,7 @@ import { MemberState } from '../../../../src/store/server/state/member-state.ts'
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { integrationTest } from '../../../tiers.ts';
 import { operationOf, putOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { StoreClient } from '../backups.ts';
@@ -172,22 +173,25 @@ test('any number of writes make batches within the limit', async () => {
   }
 });
 
-test('too many open writes of one connection are refused, and those of others are not', async () => {
-  for (const [value, most] of [
-    ['', 10_000],
-    ['x'.repeat(2 ** 20), 128],
-  ] as const) {
-    const { put, commitAll } = setUp();
-    const clients = clientsOf();
-    const [greedy, modest] = [{ account: accountOf(clients) }, { account: accountOf(clients) }];
-    for (let left = most; left > 0; left--) void put({ key: 'a', value }, greedy);
-    assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
-    const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
-    const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
-    assert.deepEqual([typeof first, second], ['number', Number(first) + 1]);
-    assert.equal(greedy.account.requests.pool.heldBytes, 0);
-  }
-});
+integrationTest(
+  'too many open writes of one connection are refused, and those of others are not',
+  async () => {
+    for (const [value, most] of [
+      ['', 10_000],
+      ['x'.repeat(2 ** 20), 128],
+    ] as const) {
+      const { put, commitAll } = setUp();
+      const clients = clientsOf();
+      const [greedy, modest] = [{ account: accountOf(clients) }, { account: accountOf(clients) }];
+      for (let left = most; left > 0; left--) void put({ key: 'a', value }, greedy);
+      assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
+      const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
+      const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
+      assert.deepEqual([typeof first, second], ['number', Number(first) + 1]);
+      assert.equal(greedy.account.requests.pool.heldBytes, 0);
+    }
+  },
+);
 
 test('while a member is older, each write has its own command, and waits for no other', async () => {
   const { put, sizes } = setUp({ isNew: false });
@@ -323,30 +327,35 @@ test('the earlier command for puts has the result of its last put, or is refused
   assert.equal(machine.keyspace.revision, 3);
 });
 
-test('each member tells its clients the revisions that their puts keep after a crash', async () => {
-  const members = await Members.start(3);
-  const all = [0, 1, 2];
-  const told = new Map<string, number | undefined>();
-  const write = async (at: number): Promise<void> => {
-    const client = await StoreClient.of(members, at);
-    const put = async (key: string): Promise<void> => {
-      told.set(key, putResponse.decode(await client.put(key, key)).header?.revision);
+integrationTest(
+  'each member tells its clients the revisions that their puts keep after a crash',
+  async () => {
+    const members = await Members.start(3);
+    const all = [0, 1, 2];
+    const told = new Map<string, number | undefined>();
+    const write = async (at: number): Promise<void> => {
+      const client = await StoreClient.of(members, at);
+      const put = async (key: string): Promise<void> => {
+        told.set(key, putResponse.decode(await client.put(key, key)).header?.revision);
+      };
+      for (let round = 0; round < 20; round++) {
+        await Promise.all(
+          Array.from({ length: 25 }, (_, number) => put(`${at}/${round}/${number}`)),
+        );
+      }
+      client.close();
     };
-    for (let round = 0; round < 20; round++) {
-      await Promise.all(Array.from({ length: 25 }, (_, number) => put(`${at}/${round}/${number}`)));
-    }
+    await Promise.all(all.map(write));
+    await Promise.all(all.map((at) => members.kill(at)));
+    await Promise.all(all.map((at) => members.restart(at)));
+    const client = await StoreClient.of(members);
+    const { kvs } = await client.all();
     client.close();
-  };
-  await Promise.all(all.map(write));
-  await Promise.all(all.map((at) => members.kill(at)));
-  await Promise.all(all.map((at) => members.restart(at)));
-  const client = await StoreClient.of(members);
-  const { kvs } = await client.all();
-  client.close();
-  assert.deepEqual(new Map(kvs.map(({ value, modRevision }) => [value, modRevision])), told);
-});
+    assert.deepEqual(new Map(kvs.map(({ value, modRevision }) => [value, modRevision])), told);
+  },
+);
 
-test('a log with the earlier command for puts opens', async () => {
+integrationTest('a log with the earlier command for puts opens', async () => {
   const members = await Members.continued(repositoryFile('test/store/server/member-of-level-2'));
   const client = await StoreClient.of(members);
   const { kvs, revision } = await client.all();

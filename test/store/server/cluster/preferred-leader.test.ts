@@ -8,6 +8,7 @@ import {
 } from '../../../../src/store/server/cluster/preferred-leader.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import { integrationTest } from '../../../tiers.ts';
 import { Members, post } from '../members.ts';
 import { headerAt } from '../operator.ts';
 
@@ -113,16 +114,19 @@ test('a name that is no voter is told, until it is one', async () => {
   assert.equal(problems.open.length, 0);
 });
 
-test('leadership returns to the preferred member after its restart, and move-leader counts', async () => {
-  const members = await Members.start(3, ['--preferred-leader', 'n2']);
-  const [other, , port] = members.ports;
-  await members.kill(2, 'SIGTERM');
-  await members.restart(2);
-  const { member_id: own } = await headerAt(port);
-  const { member_id: targetID } = await headerAt(other);
-  const leader = async () => (await post(port, 'maintenance/status', {})).body['leader'];
-  do {
-    while ((await leader()) !== own) await setTimeout(20);
-  } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
-  await members.untilLogged(2, /stops asking for leadership/);
-});
+integrationTest(
+  'leadership returns to the preferred member after its restart, and move-leader counts',
+  async () => {
+    const members = await Members.start(3, ['--preferred-leader', 'n2']);
+    const [other, , port] = members.ports;
+    await members.kill(2, 'SIGTERM');
+    await members.restart(2);
+    const { member_id: own } = await headerAt(port);
+    const { member_id: targetID } = await headerAt(other);
+    const leader = async () => (await post(port, 'maintenance/status', {})).body['leader'];
+    do {
+      while ((await leader()) !== own) await setTimeout(20);
+    } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
+    await members.untilLogged(2, /stops asking for leadership/);
+  },
+);

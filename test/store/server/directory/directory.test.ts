@@ -18,7 +18,6 @@ import { discardStore } from '../../../../src/store/server/cluster/discard.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
-import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
 import { StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
@@ -184,32 +183,28 @@ test('after a crash in --force-new-cluster, a start has the old cluster or the n
   }
 });
 
-test(
-  'the last member of three goes on alone, refuses a former member, and grows again',
-  deep,
-  async () => {
-    const members = await Members.start(3);
-    const client = await StoreClient.of(members);
-    await writtenTo(client);
-    const before = await client.all();
-    await Promise.all([0, 1, 2].map((at) => members.kill(at)));
-    const wal = newDirectory();
-    members.setFlags(0, '--force-new-cluster', '--wal-dir', wal);
-    await members.restart(0);
-    await members.restart(1, /refus|another cluster/);
-    const alone = await StoreClient.of(members);
-    assert.deepEqual(await alone.all(), before);
-    await alone.put('alone', 'yes');
-    await members.add();
-    await members.kill(0);
-    assert.equal((await run(program, ['wal', 'verify', members.dataOf(0)])).status, 0);
-    assert.match((await run(program, ['wal', 'verify', wal])).stderr, /name its data directory/);
-    await members.restart(0);
-    const { body } = await post(members.ports[0], 'cluster/member/list', {});
-    assert.deepEqual((body['members'] as { name: string }[]).map(({ name }) => name).sort(), [
-      'n0',
-      'n3',
-    ]);
-    assert.equal((await (await StoreClient.of(members, 3)).all()).revision, before.revision + 1);
-  },
-);
+test('the last member of three goes on alone, refuses a former member, and grows again', async () => {
+  const members = await Members.start(3);
+  const client = await StoreClient.of(members);
+  await writtenTo(client);
+  const before = await client.all();
+  await Promise.all([0, 1, 2].map((at) => members.kill(at)));
+  const wal = newDirectory();
+  members.setFlags(0, '--force-new-cluster', '--wal-dir', wal);
+  await members.restart(0);
+  await members.restart(1, /refus|another cluster/);
+  const alone = await StoreClient.of(members);
+  assert.deepEqual(await alone.all(), before);
+  await alone.put('alone', 'yes');
+  await members.add();
+  await members.kill(0);
+  assert.equal((await run(program, ['wal', 'verify', members.dataOf(0)])).status, 0);
+  assert.match((await run(program, ['wal', 'verify', wal])).stderr, /name its data directory/);
+  await members.restart(0);
+  const { body } = await post(members.ports[0], 'cluster/member/list', {});
+  assert.deepEqual((body['members'] as { name: string }[]).map(({ name }) => name).sort(), [
+    'n0',
+    'n3',
+  ]);
+  assert.equal((await (await StoreClient.of(members, 3)).all()).revision, before.revision + 1);
+});

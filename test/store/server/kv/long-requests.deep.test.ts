@@ -1,11 +1,10 @@
 /** Requests far above the usual limit, on three members. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { deep } from '../../../deep.ts';
+import { deepTest } from '../../../tiers.ts';
 import { Members, post } from '../members.ts';
 
-test('a value of 30 MB reaches all members, and is there after a restart', deep, async () => {
+deepTest('a value of 30 MB reaches all members, and is there after a restart', async () => {
   const members = await Members.start(3, ['--max-request-bytes=33554432']);
   const value = Buffer.alloc(30_000_000, 'value').toString('base64');
   const untilAnswered = async (port: number, path: string, body: object) => {

@@ -1,5 +1,6 @@
 /** Long leases in a cluster that elects and restarts often, on virtual time. */
 
+import { integrationTest } from '../../../tiers.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -171,7 +172,7 @@ test('renewals of short leases are not written to the log, and those of long one
   assert.equal(cluster.commandCount, 2);
 });
 
-test('no lease ends early, despite elections, restarts and earlier versions', async () => {
+integrationTest('no lease ends early, despite elections, restarts and earlier versions', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const random = createRandom(seed);
     const draw = (below: number): number => nextInteger(random, 0, below);

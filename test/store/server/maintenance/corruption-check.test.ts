@@ -11,7 +11,7 @@ import {
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { deep } from '../../../deep.ts';
+import { deepTest } from '../../../tiers.ts';
 import { Members, post } from '../members.ts';
 
 const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
@@ -85,7 +85,7 @@ test('without a majority nobody is said to be wrong', () => {
   assert.deepEqual(differingFrom(hashes.set('c', 2), ['a', 'b', 'c']), ['a']);
 });
 
-test('members that compare all the time while clients write find no difference', deep, async () => {
+deepTest('members that compare all the time while clients write find no difference', async () => {
   const members = await Members.start(3, ['--corrupt-check-time', '100ms']);
   for (let at = 0; at < 200; at++) {
     const key = Buffer.from(`k${at % 50}`).toString('base64');

@@ -24,7 +24,6 @@ import {
   writeNewDirectory,
 } from '../../../../src/store/server/restore/new-directory.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
 import { StoreClient, takeBackup, writtenTo } from '../backups.ts';
 import { Members, post } from '../members.ts';
@@ -72,7 +71,7 @@ test('three members restore one backup, and clients notice that the revision has
   old.close();
 });
 
-test('only members that were restored alike form a cluster', deep, async () => {
+test('only members that were restored alike form a cluster', async () => {
   const old = await StoreClient.of(await Members.start(1));
   const path = stored('alike.db', await old.backup());
   old.close();
@@ -95,7 +94,7 @@ test('only members that were restored alike form a cluster', deep, async () => {
   assert.equal(new Set(names).size, 3);
 });
 
-test('a restore can keep revisions and history', deep, async () => {
+test('a restore can keep revisions and history', async () => {
   const old = await StoreClient.of(await Members.start(1));
   await writtenTo(old);
   const members = await Members.restored(1, stored('same.db', await old.backup()), [
@@ -141,7 +140,7 @@ test('users, roles and passwords come back, and access is still checked', async 
   assert.equal((await post(ports[0], 'kv/put', get, token)).status, 403);
 });
 
-test('a cluster that has lost its majority goes on from what is left', deep, async () => {
+test('a cluster that has lost its majority goes on from what is left', async () => {
   const members = await Members.start(3);
   const first = await StoreClient.of(members, 0);
   await writtenTo(first);

@@ -25,9 +25,9 @@ import type { EngineVersions } from '../../../../src/store/server/state/engine-v
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryVersions, TrackedMap } from '../../../../src/store/server/state/memory-versions.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
-import { deep, isDeep } from '../../../deep.ts';
 import { repositoryFile } from '../../../process.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { deepTest, isDeep } from '../../../tiers.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawCommand, visible } from '../store-commands.ts';
@@ -443,7 +443,7 @@ test('a compaction that is under way deletes nothing that a snapshot restores', 
   await state.close();
 });
 
-test('a large store that a whole snapshot has restored is the same on disk', deep, async () => {
+deepTest('a large store that a whole snapshot has restored is the same on disk', async () => {
   const inMemory = new StoreMachine();
   const grant = leaseGrantRequest.encode({ ID: 7n, TTL: 60 });
   await apply(inMemory, [allAreNew, commandOf(commandKinds.leaseGrant, grant)]);

@@ -5,22 +5,21 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { leaseLeasesResponse } from '../../../../src/store/api/lease.ts';
-import { deep } from '../../../deep.ts';
 import { repositoryFile, run } from '../../../process.ts';
+import { deepTest } from '../../../tiers.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 
 const flags = ['--snapshot-count', '40', '--corrupt-check-time', '0'];
 
 const places = [
-  ['in memory', [], deep],
-  ['on disk', ['--keys-in-memory-bytes', '0'], {}],
+  ['in memory', [], deepTest],
+  ['on disk', ['--keys-in-memory-bytes', '0'], test],
 ] as const;
 
-for (const [where, more, options] of places) {
-  test(
+for (const [where, more, register] of places) {
+  register(
     `a killed member gets the files that it has missed, with the keys ${where}`,
-    options,
     async () => {
       const members = await Members.start(3, [...flags, ...more]);
       const first = await StoreClient.of(members, 0);

@@ -7,15 +7,15 @@ import { relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { spec, type TestEvent } from 'node:test/reporters';
 
-/** Unless tests `maySkip`, a skipped test counts as failed, and sets the exit code. */
+/** Sets the exit code if a test fails. A skipped test counts as failed, unless `maySkip` allows its reason. */
 export async function* report(
   events: AsyncIterable<TestEvent>,
-  maySkip: boolean,
+  maySkip: (reason: string) => boolean,
 ): AsyncGenerator<string, void> {
   const failures: string[] = [];
   const skips = new Map<string, number>();
   function noteSkip(name: string, reason: string): void {
-    if (maySkip) skips.set(reason, (skips.get(reason) ?? 0) + 1);
+    if (maySkip(reason)) skips.set(reason, (skips.get(reason) ?? 0) + 1);
     else failures.push(`  ${name}: must not be skipped, but ${reason}`);
   }
   async function* noted(): AsyncGenerator<TestEvent> {

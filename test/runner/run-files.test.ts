@@ -1,0 +1,92 @@
+/** What a run of tests prints at its end, and its exit status. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { run } from '../process.ts';
+
+const runner = new URL('run-files.js', import.meta.url).href;
+const tiers = new URL('../tiers.js', import.meta.url).href;
+
+async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}) {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-runner-')));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const [file, main] = [join(directory, 'some.test.mjs'), join(directory, 'main.mjs')];
+  writeFileSync(file, `import { describe, test } from 'node:test';\n${tests}`);
+  writeFileSync(
+    main,
+    `import { runFiles } from '${runner}';
+// With this variable Node.js takes this process for a part of the outer test.
+delete process.env.NODE_TEST_CONTEXT;
+const maySkip = (reason) => reason === 'it needs root';
+await runFiles([${JSON.stringify(file)}], { limitSeconds: ${limitSeconds}, maySkip });`,
+  );
+  const { status, stdout } = await run(process.execPath, [main], env);
+  return { status, stdout, end: stdout.trimEnd().split('\n').slice(-3) };
+}
+
+test('the last lines name the tests that failed, and not the suites around them', async (t) => {
+  const { status, end } = await reportOf(
+    t,
+    `test('right', () => {});
+test('wrong', () => { throw new Error('x\\n'.repeat(1000)); });
+describe('all', () => { test('also wrong', () => Promise.reject(new Error())); });`,
+  );
+  assert.equal(status, 1);
+  assert.equal(end[0], '2 failed:');
+  assert.match(end[1] ?? '', /^ {2}.*some\.test\.mjs:3: wrong$/);
+  assert.match(end[2] ?? '', /^ {2}.*some\.test\.mjs:4: also wrong$/);
+});
+
+test('nothing is added when all is well', async (t) => {
+  const { status, end } = await reportOf(t, `test('right', () => {});`);
+  assert.equal(status, 0);
+  assert.doesNotMatch(end.join('\n'), /failed/);
+});
+
+const skipping = (reason: string): string =>
+  `for (const name of ['a', 'b']) test(name, { skip: '${reason}' }, () => {});`;
+
+test('skipped tests are counted by their reason', async (t) => {
+  const { status, end } = await reportOf(t, skipping('it needs root'));
+  assert.equal(status, 0);
+  assert.equal(end.at(-1), '2 skipped: it needs root');
+});
+
+test('a test that is skipped for another reason fails the run', async (t) => {
+  const { status, end } = await reportOf(t, skipping('etcd is not installed'));
+  assert.equal(status, 1);
+  assert.deepEqual(end, [
+    '2 failed:',
+    '  a: must not be skipped, but etcd is not installed',
+    '  b: must not be skipped, but etcd is not installed',
+  ]);
+});
+
+for (const [how, tests] of [
+  ['in an endless loop', `test('loop', () => { for (;;); });`],
+  ['after its last test', `test('leak', () => void setInterval(() => {}, 1000));`],
+] as const) {
+  test(`a file that hangs ${how} fails after the limit, with its name`, async (t) => {
+    const { status, end } = await reportOf(t, tests, 0.3);
+    assert.equal(status, 1);
+    assert.match(end.at(-1) ?? '', /some\.test\.mjs hangs: it has not ended after 0.3 s$/);
+  });
+}
+
+test('a tier neither runs nor lists the tests of a higher one', async (t) => {
+  const tests = `import { deepTest, integrationTest } from '${tiers}';
+test('tier 1', () => {});
+integrationTest('tier 2', () => {});
+deepTest('tier 3', () => {});`;
+  for (const [env, expected] of [
+    [{ QUICK: '1', DEEP: '0' }, ['tier 1']],
+    [{ QUICK: '0', DEEP: '0' }, ['tier 1', 'tier 2']],
+    [{ QUICK: '0', DEEP: '1' }, ['tier 1', 'tier 2', 'tier 3']],
+  ] as const) {
+    const { stdout } = await reportOf(t, tests, 1000, env);
+    assert.deepEqual(stdout.match(/tier \d/g), expected);
+  }
+});

@@ -1,0 +1,40 @@
+/** Runs test files, each in a process of its own, and prints the report. */
+
+import { availableParallelism } from 'node:os';
+import { relative } from 'node:path';
+import { run } from 'node:test';
+import type { TestEvent } from 'node:test/reporters';
+import { report } from './reporter.ts';
+
+export interface Rules {
+  /** A file that has not ended after this time hangs, and ends the run. */
+  readonly limitSeconds: number;
+  /** A test that is skipped for another reason fails the run. */
+  readonly maySkip: (reason: string) => boolean;
+}
+
+/**
+ * Sets the exit code if a test fails.
+ *
+ * @param files absolute paths
+ */
+export async function runFiles(files: readonly string[], rules: Rules): Promise<void> {
+  const hang = new AbortController();
+  // Many tests wait for their child processes, so one more file runs than there are processors.
+  const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
+
+  // The option `timeout` does not serve: since Node.js 24 it limits each test, so it misses an endless loop.
+  const timers = new Map<string, NodeJS.Timeout>();
+  events.on('test:dequeue', ({ name, file }) => {
+    if (name !== file) return;
+    const reason = `${relative('', file)} hangs: it has not ended after ${rules.limitSeconds} s`;
+    const timer = setTimeout(() => hang.abort(new Error(reason)), rules.limitSeconds * 1000);
+    timers.set(file, timer.unref());
+  });
+  events.on('test:complete', ({ name }) => clearTimeout(timers.get(name)));
+
+  for await (const text of report(events as AsyncIterable<TestEvent>, rules.maySkip)) {
+    process.stdout.write(text);
+  }
+  if (hang.signal.aborted) console.log(`\nThe run was stopped. ${hang.signal.reason.message}`);
+}

@@ -1,0 +1,43 @@
+/** Which files `make test`, `make integration` and `make deep` run, also with `ONLY`. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { select, type Tier } from './selection.ts';
+
+const files = [
+  { path: 'raft/log.test.ts', text: '' },
+  { path: 'raft/reads.test.ts', text: `integrationTest('slow', () => {});` },
+  { path: 'raft-node.test.ts', text: '' },
+  { path: 'store/churn.deep.test.ts', text: '' },
+  { path: 'store/tls.integration.test.ts', text: '' },
+];
+
+function selected(tier: Tier, ...only: string[]): string {
+  const selection = select(tier, only, files);
+  if (selection.kind === 'refused') return selection.reason;
+  return selection.paths.map((path) => path.split('.')[0]).join(' ');
+}
+
+test('each tier runs its files, and the deep one runs all', () => {
+  assert.equal(selected('test'), 'raft/log raft/reads raft-node');
+  assert.equal(selected('integration'), 'raft/reads store/tls');
+  assert.equal(selected('deep'), 'raft/log raft/reads raft-node store/churn store/tls');
+});
+
+test('a folder or a file is found as people write it', () => {
+  for (const name of ['raft', 'raft/', 'test/raft', './test/raft/', 'src/raft']) {
+    assert.equal(selected('test', name), 'raft/log raft/reads', name);
+  }
+  for (const name of ['raft/log', 'test/raft/log.test.ts', 'dist/test/raft/log.test.js']) {
+    assert.equal(selected('test', name), 'raft/log', name);
+  }
+  assert.equal(selected('integration', 'store/tls'), 'store/tls');
+  assert.equal(selected('test', 'raft/log', 'raft-node'), 'raft/log raft-node');
+});
+
+test('a name that selects nothing is refused, with the command that runs it', () => {
+  assert.match(selected('test', 'raft', 'rafts'), /no folder or file of tests named rafts/);
+  assert.match(selected('test', 'store/tls'), /Run `make integration ONLY=store\/tls`/);
+  assert.match(selected('integration', 'store/churn'), /Run `make deep ONLY=store\/churn`/);
+  assert.match(selected('integration', 'raft/log'), /Run `make test ONLY=raft\/log`/);
+});

@@ -1,0 +1,40 @@
+/**
+ * The three tiers of tests. Each test belongs to one, and a lower tier does not register it.
+ *
+ * | tier | for | a whole file | one test |
+ * |---|---|---|---|
+ * | `make test` | tests of about a second, which need only Node.js | `x.test.ts` | `test` |
+ * | `make integration` | slower ones, and those that need another program | `x.integration.test.ts` | `integrationTest` |
+ * | `make deep` | long searches | `x.deep.test.ts` | `deepTest` |
+ *
+ * `node --test FILE` runs all but the deep tests. `DEEP=1` adds these, and `QUICK=1` leaves only the first tier.
+ */
+
+import { type TestContext, test } from 'node:test';
+
+type Body = (t: TestContext) => void | Promise<void>;
+
+interface Options {
+  readonly skip?: string | boolean;
+  readonly timeout?: number;
+}
+
+/** Registers a test, as `test` of Node.js does. */
+interface Register {
+  (name: string, body: Body): unknown;
+  (name: string, options: Options, body: Body): unknown;
+}
+
+/** True in `make deep`. A search then tries more inputs. */
+export const isDeep: boolean = process.env['DEEP'] === '1';
+
+const leaveOut: Register = () => {};
+
+export const integrationTest: Register = process.env['QUICK'] === '1' ? leaveOut : test;
+
+export const deepTest: Register = isDeep ? test : leaveOut;
+
+/** For a table of cases, of which only the usual ones run without `make deep`. */
+export function deepUnless(isUsual: boolean): Register {
+  return isUsual ? test : deepTest;
+}

@@ -97,7 +97,7 @@ explore: build ## visit every state of all small worlds, some minutes; see docs/
 	bin/raftwright explore
 
 exploration: build ## regenerate the table in docs/testing/simulation.md: how many states each world has
-	UPDATE=1 node --test dist/test/lab/exploration/worlds.test.js
+	UPDATE=1 node --test dist/test/lab/exploration/worlds.integration.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000
 	node dist/test/museum/run.js --write --seeds $(or $(SEEDS),1000)

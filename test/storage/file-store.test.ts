@@ -1,4 +1,4 @@
-/** The file store on a real directory. Crashes are tested in file-store-crashes.test.ts. */
+/** The file store on a real directory. Crashes are tested in file-store-crashes.integration.test.ts. */
 
 import assert from 'node:assert/strict';
 import fs, {

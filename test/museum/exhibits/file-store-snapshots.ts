@@ -60,7 +60,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
         return;`,
     caughtBy: {
       stories:
-        'storage/file-store-conformance.test: ' +
+        'storage/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: a received snapshot takes the place of all entries',
     },
   },
@@ -73,7 +73,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     replace: 'if (snapshot.meta.index > 0 || log.snapshot === null) return false;',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.test: ' +
+        'storage/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: a saved snapshot never takes the place of a newer one',
     },
   },
@@ -109,7 +109,7 @@ export const fileStoreSnapshots: readonly Exhibit[] = [
     replace: 'if (this.#receiving === null) await this.#startReceiving();',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.test: ' +
+        'storage/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: offset 0 starts a new snapshot: the parts of an abandoned snapshot are gone',
     },
   },

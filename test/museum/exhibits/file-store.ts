@@ -47,7 +47,7 @@ export const fileStore: readonly Exhibit[] = [
     replace: 'for (const { done } of group.reverse()) done(failure);',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.test: ' +
+        'storage/file-store-conformance.integration.test: ' +
         'in segments of 64 KiB: writes that wait together are reported once each, in their order',
     },
   },
@@ -61,7 +61,7 @@ export const fileStore: readonly Exhibit[] = [
     replace: 'if (this.#isOutdated(next)) {',
     caughtBy: {
       stories:
-        'storage/file-store-conformance.test: ' +
+        'storage/file-store-conformance.integration.test: ' +
         'on a disk that fails: after a failure every later write fails, though it could be done',
     },
   },

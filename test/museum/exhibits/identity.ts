@@ -3,8 +3,8 @@
 import type { Exhibit } from '../exhibit.ts';
 
 const stories = 'stories of identity';
-const founding = 'identity/founding.test';
-const losses = 'identity/losses.test';
+const founding = 'identity/founding.integration.test';
+const losses = 'identity/losses.integration.test';
 
 export const identity: readonly Exhibit[] = [
   {

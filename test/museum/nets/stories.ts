@@ -6,7 +6,7 @@ import { runNode } from '../child.ts';
 import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
 
 /** A net of its own. */
-const excluded = 'storage/file-store-crashes.test.js';
+const excluded = 'storage/file-store-crashes.integration.test.js';
 
 /** Of one story, and of all; some are told on a real disk. */
 const processorSeconds = 600;
@@ -69,7 +69,7 @@ export const storeStories: Net = testsOf(
 
 export const identityStories: Net = testsOf(
   'stories of identity',
-  ['identity/founding', 'identity/losses', 'transport/tcp-lives'],
+  ['identity/founding.integration', 'identity/losses.integration', 'transport/tcp-lives'],
   isOfIdentity,
   processorSeconds,
 );

@@ -51,7 +51,7 @@ export async function stateOfDatabase(source: string): Promise<State> {
   return stateOf(directory);
 }
 
-/** A file that takeover-etcd.test.ts has kept of a real etcd. All requests came after `first.db`. */
+/** A file that takeover-etcd.integration.test.ts has kept of a real etcd. All requests came after `first.db`. */
 export const fixture = (name: 'first.db' | 'last.db' | 'wal', version = '3.6'): Buffer =>
   gunzipSync(readFileSync(repositoryFile(`test/store/server/takeover/etcd-${version}/${name}.gz`)));
 

@@ -1,4 +1,4 @@
-/** Stage 12 explains wrong programs. stages.test.ts has the correct ones. */
+/** Stage 12 explains wrong programs. stages.integration.test.ts has the correct ones. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** The store takes over from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.test.ts. */
+/** The store takes over from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.integration.test.ts. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

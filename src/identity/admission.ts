@@ -15,7 +15,7 @@ import {
   type RaftView,
 } from '../raft/index.ts';
 import { defaultTickMs } from '../replica/index.ts';
-import type { Credentials, Heard, RejoinRole } from './credentials.ts';
+import type { Credentials, Heard, RejoinRole } from './greeting.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
 import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
 

@@ -6,7 +6,7 @@
  */
 
 import { membersOf, type RaftView } from '../raft/index.ts';
-import { type Contents, type Credentials, type Heard, runsWithoutIdentity } from './credentials.ts';
+import { type Contents, type Credentials, type Heard, runsWithoutIdentity } from './greeting.ts';
 import { clusterOf, type Founders, nextPledge, othersAmong } from './founding.ts';
 import { membershipOf } from './positions.ts';
 import { bindingOf, type ClusterRecord } from './record.ts';

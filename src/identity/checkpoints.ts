@@ -1,7 +1,7 @@
 /** The connections of a node, with the credentials that have come over each. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
-import type { Credentials, Heard } from './credentials.ts';
+import type { Credentials, Heard } from './greeting.ts';
 
 /** This node's credentials. */
 export interface Told {

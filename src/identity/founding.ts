@@ -8,7 +8,7 @@
  */
 
 import { majority } from '../raft/index.ts';
-import type { Credentials, Heard } from './credentials.ts';
+import type { Credentials, Heard } from './greeting.ts';
 import { type ClusterRecord, unbound, withBindings } from './record.ts';
 
 export interface Pledge {

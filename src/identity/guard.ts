@@ -7,7 +7,7 @@
  *
  * - A cluster has a random id (founding.ts), and so has each directory.
  * - The members record which directory holds each name, and how far it has come (record.ts).
- * - Nodes exchange their records when they connect (credentials.ts). Messages pass only between directories
+ * - Nodes exchange their records when they connect (greeting.ts). Messages pass only between directories
  *   that the same cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
  *
  * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md says what stays undetected.
@@ -20,7 +20,7 @@ import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Credentials, parseCredentials, type RejoinRole } from './credentials.ts';
+import { type Credentials, parseCredentials, type RejoinRole } from './greeting.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';

@@ -11,7 +11,7 @@ import {
   type Heard,
   type RejoinRole,
   runsWithoutIdentity,
-} from './credentials.ts';
+} from './greeting.ts';
 import {
   committedMembership,
   holdings,

@@ -5,7 +5,7 @@
  * It sends no message on a connection before it has merged the other side's record.
  */
 
-import type { Contents, Credentials } from './credentials.ts';
+import type { Contents, Credentials } from './greeting.ts';
 import { forkBetween } from './history.ts';
 import {
   type Binding,

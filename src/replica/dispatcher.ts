@@ -9,7 +9,7 @@
  * leader changes, when an attempt is refused, and when no answer comes in time, because messages
  * can be lost. That time doubles with each retry, so that retries do not flood the leader. A large
  * command is not sent twice to the same node: the node is asked about it instead. Only a few large
- * commands are sent at a time (turns.ts), so that small ones can pass them.
+ * commands are sent at a time (send-queues.ts), so that small ones can pass them.
  */
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
@@ -28,7 +28,7 @@ import {
   Requests,
 } from './requests.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
-import { lightBytes, Turns } from './turns.ts';
+import { lightBytes, Turns } from './send-queues.ts';
 
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;

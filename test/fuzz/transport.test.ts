@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { loggedFormat } from '../../src/embedding/logged-command.ts';
-import { type Credentials, parseCredentials } from '../../src/identity/credentials.ts';
+import { type Credentials, parseCredentials } from '../../src/identity/greeting.ts';
 import { mergeRecords } from '../../src/identity/record.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { asNodeId, nextInteger, type Random } from '../../src/raft/index.ts';

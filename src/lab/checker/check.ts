@@ -12,7 +12,7 @@ import {
   type Step,
 } from './register.ts';
 import { type Finding, search } from './search.ts';
-import { type Schedule, scheduleOf } from './turns.ts';
+import { type Schedule, scheduleOf } from './segments.ts';
 
 /**
  * `valid`: linearizable. `invalid`: not linearizable. `unknown`: not decided within the limit; a

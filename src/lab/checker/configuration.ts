@@ -1,7 +1,7 @@
 /** The state of a partial order of a history, and a comparison of two such states. */
 
 import { initialState, type State } from './register.ts';
-import type { Flight } from './turns.ts';
+import type { Flight } from './segments.ts';
 
 /** The writes and cas steps of an order, the last one first. */
 export interface Trail {

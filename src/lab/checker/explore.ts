@@ -49,7 +49,7 @@ import type { Configuration } from './configuration.ts';
 import { Frontier } from './frontier.ts';
 import type { Group, InFlight } from './inflight.ts';
 import { isPending, type State } from './register.ts';
-import type { Flight, Turn } from './turns.ts';
+import type { Flight, Turn } from './segments.ts';
 
 const ever = Number.POSITIVE_INFINITY;
 

@@ -1,7 +1,7 @@
 /** The steps in flight at one time of a search: invoked, and neither completed nor expired. */
 
 import { isPending, type State, type Step } from './register.ts';
-import type { Flight } from './turns.ts';
+import type { Flight } from './segments.ts';
 
 /**
  * Steps with the same effect: first those that complete first, then the pending ones in order of

@@ -3,7 +3,7 @@
 import type { Configuration, Trail } from './configuration.ts';
 import { settledAmong } from './inflight.ts';
 import { initialState, isPending, type State, type Step } from './register.ts';
-import type { Flight, Turn } from './turns.ts';
+import type { Flight, Turn } from './segments.ts';
 
 const ever = Number.POSITIVE_INFINITY;
 

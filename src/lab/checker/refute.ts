@@ -3,7 +3,7 @@
 import { initialConfiguration } from './configuration.ts';
 import type { Meter } from './explore.ts';
 import { initialState, type State, type Step } from './register.ts';
-import { inFlightAt, scheduleOf, type Turn } from './turns.ts';
+import { inFlightAt, scheduleOf, type Turn } from './segments.ts';
 import { Walk } from './walk.ts';
 
 /** The assumptions and limits of a refutation. */

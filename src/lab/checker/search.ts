@@ -20,7 +20,7 @@ import { type Configuration, initialConfiguration } from './configuration.ts';
 import { Meter } from './explore.ts';
 import { refute } from './refute.ts';
 import type { State } from './register.ts';
-import type { Turn } from './turns.ts';
+import type { Turn } from './segments.ts';
 import { type Pace, Walk } from './walk.ts';
 
 export type Finding =

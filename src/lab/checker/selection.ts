@@ -2,7 +2,7 @@
 
 import type { Configuration } from './configuration.ts';
 import type { State } from './register.ts';
-import type { Flight } from './turns.ts';
+import type { Flight } from './segments.ts';
 
 /** How many of the steps that complete next are looked at. */
 const horizon = 32;

@@ -8,7 +8,7 @@ import { Frontier } from './frontier.ts';
 import { InFlight, settledAmong } from './inflight.ts';
 import type { State } from './register.ts';
 import { mostPromising } from './selection.ts';
-import { type Flight, inFlightAt, type Turn } from './turns.ts';
+import { type Flight, inFlightAt, type Turn } from './segments.ts';
 
 /** How hard to look in each turn of a walk. */
 export interface Pace extends Effort {

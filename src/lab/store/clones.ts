@@ -1,7 +1,7 @@
 /** The fault `clone`: a copy of a member runs beside it, at another address. */
 
 import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
-import type { Span, Stage } from './stage.ts';
+import type { Span, Stage } from './fault-context.ts';
 import { WorstOrder } from './worst-order.ts';
 
 /**

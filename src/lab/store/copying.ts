@@ -4,8 +4,8 @@ import { cp, rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { type Copy, examineCopy, isOutdated } from './copies.ts';
 import { sleep, until } from './sleep.ts';
-import type { Stage } from './stage.ts';
-import type { IsOver } from './turns.ts';
+import type { Stage } from './fault-context.ts';
+import type { IsOver } from './fault-locks.ts';
 
 /** When to try again after a copy has failed, in milliseconds. */
 const retryMs = 1000;

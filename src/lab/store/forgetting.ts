@@ -2,7 +2,7 @@
 
 import { renameSync, rmSync } from 'node:fs';
 import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
-import type { Span, Stage } from './stage.ts';
+import type { Span, Stage } from './fault-context.ts';
 import { WorstOrder } from './worst-order.ts';
 
 /** What the operator does. `rejoinAtOnce` is a member that has --rejoin in its flags anyway. */

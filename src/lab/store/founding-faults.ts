@@ -10,7 +10,7 @@ import type { IdentityFault } from './fault-kinds.ts';
 import { forget, Loss } from './forgetting.ts';
 import { isHealthyVoter } from './gateway.ts';
 import { sleep, until } from './sleep.ts';
-import type { Span, Stage } from './stage.ts';
+import type { Span, Stage } from './fault-context.ts';
 import type { Stranger } from './stranger.ts';
 
 /** How long a step of such a fault lasts, in milliseconds. An election fits into it. */

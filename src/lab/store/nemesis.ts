@@ -16,7 +16,7 @@ import { changeMember, isLeader } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
-import { type Injected, type Span, Stage, type StageOptions } from './stage.ts';
+import { type Injected, type Span, Stage, type StageOptions } from './fault-context.ts';
 import { Stranger } from './stranger.ts';
 import type { TimeLimit } from './time-limit.ts';
 

@@ -10,7 +10,7 @@ import type { RunDirectory } from '../testbed/run-directory.ts';
 import { completedOperations, computeStatistics } from '../testbed/statistics.ts';
 import { type Call, showWrites } from './judge.ts';
 import { checkRegisters, registerEvents, smallestFault } from './registers.ts';
-import type { Injected } from './stage.ts';
+import type { Injected } from './fault-context.ts';
 import type { Write } from './timeline.ts';
 
 export interface StoreReport {

@@ -6,7 +6,7 @@
 import { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep, until } from './sleep.ts';
-import type { Span, Stage } from './stage.ts';
+import type { Span, Stage } from './fault-context.ts';
 
 export class Stranger {
   readonly #stage: Stage;

@@ -4,7 +4,7 @@
  */
 
 import { shuffle } from '../testbed/targets.ts';
-import type { Stage } from './stage.ts';
+import type { Stage } from './fault-context.ts';
 
 /** How often to try the write. Other faults may prevent it. */
 const maxWrites = 4;

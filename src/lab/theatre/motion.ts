@@ -6,7 +6,7 @@ import { onLane, type Point } from './geometry.ts';
 import type { Picture } from './picture.ts';
 import { restPlaces } from './resting.ts';
 import type { Frame } from './session.ts';
-import { drawEnvelope, type Stage } from './stage.ts';
+import { drawEnvelope, type Stage } from './cluster-view.ts';
 
 /** More waves than this are shortened, so that all together take as long as this many. */
 const wavesAtFullLength = 4;

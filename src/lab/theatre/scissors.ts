@@ -2,7 +2,7 @@
 
 import { svg } from './dom.ts';
 import { cutBy, type Point } from './geometry.ts';
-import type { Stage } from './stage.ts';
+import type { Stage } from './cluster-view.ts';
 
 /** Shorter strokes are clicks. */
 const strokeMin = 24;

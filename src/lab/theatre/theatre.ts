@@ -18,7 +18,7 @@ import { guides, type Playbill, Programme, type ScenarioFile } from './programme
 import { Scissors } from './scissors.ts';
 import { renderScript } from './script-view.ts';
 import { Session } from './session.ts';
-import { Stage } from './stage.ts';
+import { Stage } from './cluster-view.ts';
 
 const ownCluster = 'cluster n1 n2 n3 n4 n5';
 

@@ -46,7 +46,7 @@ import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
 import { grantHold, grantLease, type Hold, type Lease, leaseIdOf, secondsOf } from './lease.ts';
 import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
 import { type Transaction, transact } from './transaction.ts';
-import { waitForTurn } from './turns.ts';
+import { waitForTurn } from './ownership.ts';
 import { Watching } from './watching.ts';
 
 /** How to read. */

@@ -10,7 +10,7 @@ import {
 } from '../../../src/lab/checker/index.ts';
 import { registerOf } from '../../../src/lab/checker/register.ts';
 import { search, type Tuning } from '../../../src/lab/checker/search.ts';
-import { scheduleOf } from '../../../src/lab/checker/turns.ts';
+import { scheduleOf } from '../../../src/lab/checker/segments.ts';
 import { deepTest } from '../../tiers.ts';
 import { apply, endOf, isLinearizable, mustHappen, upTo } from './oracle.ts';
 import { randomHistory, seeded } from './random.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../../src/lab/checker/configuration.ts';
 import { registerOf } from '../../../src/lab/checker/register.ts';
 import { mostPromising } from '../../../src/lab/checker/selection.ts';
-import type { Flight } from '../../../src/lab/checker/turns.ts';
+import type { Flight } from '../../../src/lab/checker/segments.ts';
 import { timeline } from './timeline.ts';
 
 /** Three reads in flight together; the first of them completes first, the last one last. */

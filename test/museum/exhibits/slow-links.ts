@@ -52,7 +52,7 @@ export const slowLinks: readonly Exhibit[] = [
     number: 164,
     title: 'small commands wait behind all large ones',
     note: 'A burst is sent at once, and fills the links and the log.',
-    file: 'replica/turns.ts',
+    file: 'replica/send-queues.ts',
     find: 'item.bytes <= lightBytes || this.#queueOf(item).take(item);',
     replace: 'item.bytes > 0 || this.#queueOf(item).take(item);',
     caughtBy: {
@@ -77,7 +77,7 @@ export const slowLinks: readonly Exhibit[] = [
     number: 169,
     title: 'a large command that was given up blocks all that wait behind it',
     note: 'It keeps its place in the queue, but never leaves it.',
-    file: 'replica/turns.ts',
+    file: 'replica/send-queues.ts',
     find: '  end(item: Item): void {\n    this.#waiting.delete(item);\n',
     replace: '  end(item: Item): void {\n',
     caughtBy: {

@@ -5,7 +5,7 @@ import { existsSync, watch } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { test } from 'node:test';
 import { type Ended, repositoryFile } from '../../../process.ts';
-import { Stage } from './stage.ts';
+import { Stage } from './fake-installation.ts';
 
 /** The rows of the table, which comes last, each as its cells. */
 function table(stdout: string): string[][] {

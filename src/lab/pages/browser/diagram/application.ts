@@ -13,7 +13,7 @@ import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
 import { firstAbove, type Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
-import { Stage } from './stage.ts';
+import { Stage } from './canvases.ts';
 import { moment, stretch } from './times.ts';
 
 /** How much time is seen when one comes to a moment from far away, in milliseconds. */

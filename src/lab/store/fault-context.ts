@@ -7,7 +7,7 @@ import { isHealthyVoter } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { until } from './sleep.ts';
-import { type IsOver, Permits, Turns } from './turns.ts';
+import { type IsOver, Permits, Turns } from './fault-locks.ts';
 
 export interface StageOptions {
   readonly clock: Clock;

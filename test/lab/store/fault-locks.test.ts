@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Permits, Turns } from '../../../src/lab/store/turns.ts';
+import { Permits, Turns } from '../../../src/lab/store/fault-locks.ts';
 import { realClock } from '../../../src/replica/index.ts';
 
 const never = (): boolean => false;

@@ -4,7 +4,7 @@ import { type Child, replace, svg } from './dom.ts';
 import { arrange, type Geometry, onLane, type Point, placeOf } from './geometry.ts';
 import { emptyPicture, type MessagePicture, type Picture } from './picture.ts';
 import { envelopeSize, restPlaces } from './resting.ts';
-import { drawNode } from './stage-node.ts';
+import { drawNode } from './draw-node.ts';
 import { describe, shortName } from './wording.ts';
 
 export class Stage {

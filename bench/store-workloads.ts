@@ -20,7 +20,7 @@ export interface StoreWorkload {
 }
 
 /** Workloads that share their keys. The keys are written before them, and deleted after them. */
-export interface Stage {
+export interface Dataset {
   /** How many. */
   readonly keys: number;
   /** Of their values. */
@@ -257,13 +257,17 @@ const blob: StoreWorkload = {
   },
 };
 
-/** The stage with the most data. The disk space is measured there. */
-export const largestStage: Stage = { keys: 70_000, sizes: objectSizes, workloads: [list, read] };
+/** The dataset with the most data. The disk space is measured there. */
+export const largestDataset: Dataset = {
+  keys: 70_000,
+  sizes: objectSizes,
+  workloads: [list, read],
+};
 
-export const stages: readonly Stage[] = [
+export const datasets: readonly Dataset[] = [
   { keys: 150_000, sizes: settingSizes, workloads: [config] },
   { keys: 15_000, sizes: objectSizes, workloads: [steady, update] },
-  largestStage,
+  largestDataset,
   { keys: 0, sizes: addressSizes, workloads: [register, lock] },
   { keys: 0, sizes: blobSizes, workloads: [blob] },
 ];

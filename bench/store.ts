@@ -14,7 +14,7 @@ import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
 import { type MeasuredRound, type Result, resultTable, summarize } from './store-figures.ts';
 import { connectionCount, StoreSide } from './store-side.ts';
-import { largestStage, type Stage, type StoreWorkload, stages } from './store-workloads.ts';
+import { type Dataset, datasets, largestDataset, type StoreWorkload } from './store-workloads.ts';
 
 const rounds = 3;
 
@@ -67,14 +67,18 @@ function findEtcd(): readonly Program[] {
   return [];
 }
 
-const keysOf = ({ keys }: Stage, { scale }: Settings): number => Math.ceil(keys * scale);
+const keysOf = ({ keys }: Dataset, { scale }: Settings): number => Math.ceil(keys * scale);
 
 /** Fills each store, and returns a row for each: how long it took, and the space of a member. */
-async function fill(stage: Stage, sides: readonly Side[], settings: Settings): Promise<string[][]> {
+async function fill(
+  dataset: Dataset,
+  sides: readonly Side[],
+  settings: Settings,
+): Promise<string[][]> {
   const rows: string[][] = [];
   for (const { program, store } of sides) {
     const startMs = performance.now();
-    const bytes = await store.fill(settings.seed, keysOf(stage, settings), stage.sizes);
+    const bytes = await store.fill(settings.seed, keysOf(dataset, settings), dataset.sizes);
     const seconds = `${figure((performance.now() - startMs) / 1000, 1)} s`;
     const [all, log] = [store.cluster.diskBytes(), store.cluster.diskBytes(program.isLog)];
     const sizes = [bytes, all, all - log, store.cluster.memoryBytes];
@@ -137,10 +141,10 @@ async function compare(
     }
     const results: Result[] = [];
     let space = '';
-    for (const stage of stages) {
-      const rows = await fill(stage, sides, settings);
-      if (stage === largestStage) space = table([fillHead, ...rows]);
-      for (const workload of stage.workloads)
+    for (const dataset of datasets) {
+      const rows = await fill(dataset, sides, settings);
+      if (dataset === largestDataset) space = table([fillHead, ...rows]);
+      for (const workload of dataset.workloads)
         results.push(await takeTurns(workload, sides, settings));
       for (const { store } of sides) {
         await store.empty();
@@ -158,10 +162,16 @@ async function compare(
 }
 
 function workloadTable(settings: Settings): string {
-  const rows = stages.flatMap((stage) => {
-    const sizes = stage.sizes.map((size) => figure(size)).join(' to ');
-    const keys = stage.keys === 0 ? 'none' : `${figure(keysOf(stage, settings))} of ${sizes} bytes`;
-    return stage.workloads.map(({ name, operation, clients }) => [name, operation, clients, keys]);
+  const rows = datasets.flatMap((dataset) => {
+    const sizes = dataset.sizes.map((size) => figure(size)).join(' to ');
+    const keys =
+      dataset.keys === 0 ? 'none' : `${figure(keysOf(dataset, settings))} of ${sizes} bytes`;
+    return dataset.workloads.map(({ name, operation, clients }) => [
+      name,
+      operation,
+      clients,
+      keys,
+    ]);
   });
   return table([['workload', 'one operation', 'clients', 'values at the start'], ...rows]);
 }
@@ -211,7 +221,7 @@ ${secured.speed}
 
 ### Space
 
-One member without TLS, right after the ${figure(keysOf(largestStage, settings))} objects of list and read were written. The directory includes what the earlier
+One member without TLS, right after the ${figure(keysOf(largestDataset, settings))} objects of list and read were written. The directory includes what the earlier
 workloads have left. The newest writes may be only in the Raft log.
 
 ${plain.space}

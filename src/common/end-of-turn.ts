@@ -1,6 +1,6 @@
 /**
- * What a busy node does once for all events of a turn of the event loop. It does so in stages, and what
- * one stage leaves for a later one is done in the same turn. With an immediate for each stage, the loop
+ * What a busy node does once for all events of a turn of the event loop. It does so in phases, and what
+ * one phase leaves for a later one is done in the same turn. With an immediate for each phase, the loop
  * would go round between them, and a peer would get several writes instead of one.
  */
 
@@ -9,14 +9,14 @@ import { setImmediate } from 'node:timers';
 
 type Action = () => void;
 
-class Stage {
+class Phase {
   #actions: Action[] = [];
 
   get isEmpty(): boolean {
     return this.#actions.length === 0;
   }
 
-  /** Calls `action` when this stage runs next: at the end of this turn, or of the next one. */
+  /** Calls `action` when this phase runs next: at the end of this turn, or of the next one. */
   readonly add = (action: Action): void => {
     this.#actions.push(action);
     schedule();
@@ -32,17 +32,17 @@ class Stage {
 }
 
 /** First, requests that have arrived together become one operation. */
-export const grouping: Stage = new Stage();
+export const grouping: Phase = new Phase();
 
 /** Then the replica carries out its effects. */
-export const working: Stage = new Stage();
+export const working: Phase = new Phase();
 
 /** Writes to sockets and files. They begin before the work, which may take long, and again after it. */
-export const writing: Stage = new Stage();
+export const writing: Phase = new Phase();
 
 let isDue = false;
 
-/** Lets a write go with the others of this turn. If no stage has work, `otherwise` schedules it. */
+/** Lets a write go with the others of this turn. If no phase has work, `otherwise` schedules it. */
 export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
   if (isDue) writing.add(write);
   else otherwise(write);

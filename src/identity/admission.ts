@@ -15,7 +15,7 @@ import {
   type RaftView,
 } from '../raft/index.ts';
 import { defaultTickMs } from '../replica/index.ts';
-import type { Credentials, Heard, RejoinRole } from './greeting.ts';
+import type { Greeting, Heard, RejoinRole } from './greeting.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
 import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
 
@@ -24,12 +24,12 @@ const silenceMs = 5000;
 
 /** The claims of connected members whose names are vacant. Any admitted node may add them. */
 export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
-  return [...heard].flatMap(([node, credentials]) => {
+  return [...heard].flatMap(([node, greeting]) => {
     const binding = bindingOf(record, node) ?? unbound(node);
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
-    if (!isVacant || !isMember || credentials?.loss !== null) return [];
-    return [{ ...binding, directory: credentials.directory, since: commitPosition(core) }];
+    if (!isVacant || !isMember || greeting?.loss !== null) return [];
+    return [{ ...binding, directory: greeting.directory, since: commitPosition(core) }];
   });
 }
 
@@ -41,13 +41,11 @@ export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Bin
 export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
-    const credentials = heard.get(voter);
+    const greeting = heard.get(voter);
     // An earlier version saves no claims. Such a cluster is not protected yet.
-    if (credentials === null) return true;
-    if (credentials === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
-    return (
-      credentials.loss === null && isSameClaim(claim, bindingOf(credentials.cluster, claim.node))
-    );
+    if (greeting === null) return true;
+    if (greeting === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
+    return greeting.loss === null && isSameClaim(claim, bindingOf(greeting.cluster, claim.node));
   };
   return saved.bindings
     .filter(({ directory, isAdmitted }) => directory !== null && !isAdmitted)
@@ -87,7 +85,7 @@ export function rejoiningStep(
   record: ClusterRecord,
   core: RaftView,
   node: NodeId,
-  { loss, rejoinsAs, directory }: Credentials,
+  { loss, rejoinsAs, directory }: Greeting,
 ): Change | null {
   if (rejoinsAs === null || core.role.kind !== 'leader') return null;
   const membership = membershipOf(core);

@@ -6,8 +6,8 @@
  */
 
 import { membersOf, type RaftView } from '../raft/index.ts';
-import { type Contents, type Credentials, type Heard, runsWithoutIdentity } from './greeting.ts';
 import { clusterOf, type Founders, nextPledge, othersAmong } from './founding.ts';
+import { type Contents, type Greeting, type Heard, runsWithoutIdentity } from './greeting.ts';
 import { membershipOf } from './positions.ts';
 import { bindingOf, type ClusterRecord } from './record.ts';
 import type { GuardState } from './state-file.ts';
@@ -37,7 +37,7 @@ export interface Situation {
 const maxRemembered = 64;
 
 const clustersIn = (heard: Heard): ClusterRecord[] =>
-  [...heard.values()].flatMap((credentials) => credentials?.cluster ?? []);
+  [...heard.values()].flatMap((greeting) => greeting?.cluster ?? []);
 
 export class Candidacy {
   readonly #options: CandidacyOptions;
@@ -63,11 +63,11 @@ export class Candidacy {
     return this.contents === 'empty' ? lossOfEmpty(self, [...this.#clusters.values()]) : null;
   }
 
-  /** Takes the credentials of a peer that is no stranger. */
-  hear(peer: string, credentials: Credentials | null): void {
-    if (!credentials?.cluster) this.#clusters.delete(peer);
+  /** Takes the greeting of a peer that is no stranger. */
+  hear(peer: string, greeting: Greeting | null): void {
+    if (!greeting?.cluster) this.#clusters.delete(peer);
     else if (this.#clusters.has(peer) || this.#clusters.size < maxRemembered) {
-      this.#clusters.set(peer, credentials.cluster);
+      this.#clusters.set(peer, greeting.cluster);
     }
   }
 

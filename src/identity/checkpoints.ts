@@ -1,9 +1,9 @@
-/** The connections of a node, with the credentials that have come over each. */
+/** The connections of a node, with the greeting that has come over each. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
-import type { Credentials, Heard } from './greeting.ts';
+import type { Greeting, Heard } from './greeting.ts';
 
-/** This node's credentials. */
+/** This node's greeting. */
 export interface Told {
   readonly version: number;
   readonly text: string;
@@ -12,8 +12,8 @@ export interface Told {
 interface Watched {
   readonly peer: string;
   readonly connection: GatedConnection;
-  /** Undefined until the peer has answered; null if it has no credentials. */
-  credentials: Credentials | null | undefined;
+  /** Undefined until the peer has answered; null if it has no greeting. */
+  peerGreeting: Greeting | null | undefined;
   /** Since when messages pass, in milliseconds; null if they do not. */
   openSinceMs: number | null;
   /** What the peer was told last. */
@@ -24,8 +24,8 @@ interface Watched {
 export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
 
 /** A node that has lost its data gives way. Otherwise the process at the node's address is the node. */
-const rankOf = ({ connection, credentials }: Watched): number =>
-  (credentials?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
+const rankOf = ({ connection, peerGreeting }: Watched): number =>
+  (peerGreeting?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
 
 export class Checkpoints implements Iterable<OwnCheckpoint> {
   readonly #all = new Set<OwnCheckpoint>();
@@ -46,7 +46,7 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
   delete(checkpoint: OwnCheckpoint): boolean {
     checkpoint.isOpen = false;
     if (checkpoint.connection.isOutgoing) this.#hasEnded.set(checkpoint.peer, true);
-    return this.#all.delete(checkpoint) && checkpoint.credentials !== undefined;
+    return this.#all.delete(checkpoint) && checkpoint.peerGreeting !== undefined;
   }
 
   has(checkpoint: OwnCheckpoint): boolean {
@@ -55,11 +55,11 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
 
   /** @param isCalledOnly leave out peers that have not answered at their addresses */
   heard(isCalledOnly = false): Heard {
-    const heard = new Map<string, Credentials | null>();
-    for (const { peer, credentials, connection } of this.#all) {
-      if (credentials === undefined || (isCalledOnly && !connection.isOutgoing)) continue;
+    const heard = new Map<string, Greeting | null>();
+    for (const { peer, peerGreeting, connection } of this.#all) {
+      if (peerGreeting === undefined || (isCalledOnly && !connection.isOutgoing)) continue;
       const known = heard.get(peer)?.version ?? -1;
-      if ((credentials?.version ?? -1) >= known) heard.set(peer, credentials);
+      if ((peerGreeting?.version ?? -1) >= known) heard.set(peer, peerGreeting);
     }
     return heard;
   }
@@ -75,13 +75,13 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
    * Returns why this checkpoint is refused, or null.
    */
   settleRivals(checkpoint: OwnCheckpoint): string | null {
-    const { peer, credentials } = checkpoint;
+    const { peer, peerGreeting } = checkpoint;
     const rivals = [...this.#all].filter(
       (other) =>
-        other.peer === peer && other.credentials && other.credentials.run !== credentials?.run,
+        other.peer === peer && other.peerGreeting && other.peerGreeting.run !== peerGreeting?.run,
     );
     const clusters = new Set(
-      [checkpoint, ...rivals].flatMap((it) => it.credentials?.cluster?.id ?? []),
+      [checkpoint, ...rivals].flatMap((it) => it.peerGreeting?.cluster?.id ?? []),
     );
     const remedy =
       clusters.size > 1

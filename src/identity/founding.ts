@@ -8,7 +8,7 @@
  */
 
 import { majority } from '../raft/index.ts';
-import type { Credentials, Heard } from './greeting.ts';
+import type { Greeting, Heard } from './greeting.ts';
 import { type ClusterRecord, unbound, withBindings } from './record.ts';
 
 export interface Pledge {
@@ -24,13 +24,13 @@ export interface Founders {
   readonly isUpgrade: boolean;
 }
 
-type Others = readonly (readonly [node: string, credentials: Credentials])[];
+type Others = readonly (readonly [node: string, greeting: Greeting])[];
 
 /** The founders that are heard and belong to no cluster, in the order of their names. */
 export function othersAmong({ nodes }: Founders, heard: Heard): Others {
   return nodes.toSorted().flatMap((node) => {
-    const credentials = heard.get(node);
-    return credentials?.cluster === null ? [[node, credentials] as const] : [];
+    const greeting = heard.get(node);
+    return greeting?.cluster === null ? [[node, greeting] as const] : [];
   });
 }
 

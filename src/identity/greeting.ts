@@ -16,10 +16,10 @@ export type RejoinRole = 'voter' | 'learner';
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
-export interface Credentials {
+export interface Greeting {
   /** Random for each process. */
   readonly run: string;
-  /** Rises with each change, except of marks. Two connections carry credentials, so old ones may come late. */
+  /** Rises with each change, except of marks. Two connections carry greetings, so old ones may come late. */
   readonly version: number;
   /** The id of the node's directory. */
   readonly directory: string;
@@ -37,23 +37,23 @@ export interface Credentials {
   readonly rejoinsAs: RejoinRole | null;
 }
 
-/** The newest credentials of each connected peer; null for one that has none, as an earlier version. */
-export type Heard = ReadonlyMap<string, Credentials | null>;
+/** The newest greeting of each connected peer; null for one that has none, as before 0.3.0. */
+export type Heard = ReadonlyMap<string, Greeting | null>;
 
-export const runsWithoutIdentity = (credentials: Credentials | null): boolean =>
-  credentials === null || (credentials.cluster === null && credentials.contents === 'unidentified');
+export const runsWithoutIdentity = (greeting: Greeting | null): boolean =>
+  greeting === null || (greeting.cluster === null && greeting.contents === 'unidentified');
 
 /** @throws Error saying what is wrong */
-export function parseCredentials(json: string): Credentials {
-  const fields = object(JSON.parse(json), 'credentials');
+export function parseGreeting(json: string): Greeting {
+  const fields = object(JSON.parse(json), 'greeting');
   const { contents, rejoinsAs } = fields;
   check(
     contents === 'empty' || contents === 'restored' || contents === 'unidentified',
-    'credentials without the contents of a directory',
+    'a greeting without the contents of a directory',
   );
   check(
     rejoinsAs === null || rejoinsAs === 'voter' || rejoinsAs === 'learner',
-    'credentials with an unknown role',
+    'a greeting with an unknown role',
   );
   return {
     run: text(fields, 'run'),

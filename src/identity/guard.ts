@@ -20,7 +20,7 @@ import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Credentials, parseCredentials, type RejoinRole } from './greeting.ts';
+import { type Greeting, parseGreeting, type RejoinRole } from './greeting.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
@@ -72,7 +72,7 @@ export class Guard implements Gate {
   #isChanging = false;
   #hasSaveFailed = false;
   #ticks = 0;
-  /** The newest version of this node's credentials, and their urgent part. */
+  /** The newest version of this node's greeting, and its urgent part. */
   #newest = { version: 0, urgent: '' };
   #reported = '';
   #stopTicks: Cancel = () => {};
@@ -191,7 +191,7 @@ export class Guard implements Gate {
     const checkpoint: OwnCheckpoint = {
       peer,
       connection,
-      credentials: undefined,
+      peerGreeting: undefined,
       openSinceMs: null,
       told: null,
       isOpen: false,
@@ -199,7 +199,7 @@ export class Guard implements Gate {
         checkpoint.told = this.#news();
         return checkpoint.told.text;
       },
-      hear: (text) => this.#hear(checkpoint, text === null ? null : parseCredentials(text)),
+      hear: (text) => this.#hear(checkpoint, text === null ? null : parseGreeting(text)),
       close: () => {
         if (this.#checkpoints.delete(checkpoint)) this.#lookAfter(0);
       },
@@ -209,23 +209,22 @@ export class Guard implements Gate {
   }
 
   /** @throws Error saying why the peer is refused */
-  #hear(checkpoint: OwnCheckpoint, credentials: Credentials | null): void {
+  #hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void {
     if (!this.#isRunning || !this.#checkpoints.has(checkpoint)) return;
     const { knowledge } = this.#parts;
-    const hasOnlyMarks =
-      credentials !== null && checkpoint.credentials?.version === credentials.version;
-    checkpoint.credentials = credentials;
+    const hasOnlyMarks = greeting !== null && checkpoint.peerGreeting?.version === greeting.version;
+    checkpoint.peerGreeting = greeting;
     if (!hasOnlyMarks) knowledge.noteProgress(this.#core);
     const refusal =
-      knowledge.strangeness(checkpoint.peer, credentials) ??
+      knowledge.strangeness(checkpoint.peer, greeting) ??
       this.#checkpoints.settleRivals(checkpoint) ??
-      knowledge.hear(checkpoint.peer, credentials, this.#core);
+      knowledge.hear(checkpoint.peer, greeting, this.#core);
     if (refusal === null) {
       if (!hasOnlyMarks || this.standing.kind === 'lost') this.#look();
       return;
     }
     // The peer needs them to find out what is wrong with it.
-    if (credentials !== null) checkpoint.connection.tell(checkpoint.greeting());
+    if (greeting !== null) checkpoint.connection.tell(checkpoint.greeting());
     this.#checkpoints.delete(checkpoint);
     this.#look();
     throw new Error(refusal);
@@ -250,7 +249,7 @@ export class Guard implements Gate {
     const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
     this.#updateCheckpoints(isTick);
-    for (const [peer, credentials] of heard) if (credentials) this.#helpToRejoin(peer, credentials);
+    for (const [peer, greeting] of heard) if (greeting) this.#helpToRejoin(peer, greeting);
     this.#report();
   }
 
@@ -259,15 +258,15 @@ export class Guard implements Gate {
     const news = this.#news();
     const counts = knowledge.counts(this.#core, saver.saved);
     for (const checkpoint of this.#checkpoints) {
-      const { peer, connection, credentials, told, isOpen: wasOpen } = checkpoint;
-      if (credentials === undefined) continue;
+      const { peer, connection, peerGreeting, told, isOpen: wasOpen } = checkpoint;
+      if (peerGreeting === undefined) continue;
       // One of the two connections with a peer is enough for marks.
       const hasMarks = isTick && connection.isOutgoing && told?.text !== news.text;
-      if (credentials !== null && (hasMarks || told?.version !== news.version)) {
+      if (peerGreeting !== null && (hasMarks || told?.version !== news.version)) {
         checkpoint.told = news;
         connection.tell(news.text);
       }
-      checkpoint.isOpen = counts && knowledge.trusts(peer, credentials);
+      checkpoint.isOpen = counts && knowledge.trusts(peer, peerGreeting);
       if (checkpoint.isOpen === wasOpen) continue;
       checkpoint.openSinceMs = wasOpen ? null : this.#options.clock.now();
       if (!wasOpen) connection.onOpen();
@@ -277,17 +276,17 @@ export class Guard implements Gate {
   #news(): Told {
     const { knowledge, saver } = this.#parts;
     knowledge.noteProgress(this.#core);
-    const credentials = knowledge.credentials(this.#core, saver.saved);
-    const urgent = urgentPart(credentials);
+    const greeting = knowledge.greeting(this.#core, saver.saved);
+    const urgent = urgentPart(greeting);
     if (urgent !== this.#newest.urgent)
       this.#newest = { version: this.#newest.version + 1, urgent };
     const { version } = this.#newest;
-    return { version, text: JSON.stringify({ version, ...credentials }) };
+    return { version, text: JSON.stringify({ version, ...greeting }) };
   }
 
-  #helpToRejoin(peer: string, credentials: Credentials): void {
+  #helpToRejoin(peer: string, greeting: Greeting): void {
     if (this.#isChanging || this.#replica === null || this.#core === null) return;
-    const change = this.#parts.knowledge.rejoiningStep(asNodeId(peer), credentials, this.#core);
+    const change = this.#parts.knowledge.rejoiningStep(asNodeId(peer), greeting, this.#core);
     if (change === null) return;
     this.#isChanging = true;
     // If it is refused, the next tick tries again.

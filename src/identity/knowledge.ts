@@ -7,7 +7,7 @@ import { admissions, type Change, claims, hasRole, rejoiningStep, vacancies } fr
 import { Candidacy, type Situation } from './candidacy.ts';
 import {
   type Contents,
-  type Credentials,
+  type Greeting,
   type Heard,
   type RejoinRole,
   runsWithoutIdentity,
@@ -134,16 +134,16 @@ export class Knowledge {
   }
 
   /** Whether a peer may take part. */
-  trusts(peer: string, credentials: Credentials | null): boolean {
+  trusts(peer: string, greeting: Greeting | null): boolean {
     const { cluster } = this.state;
     const binding = bindingOf(cluster, peer);
-    if (credentials === null) return (binding?.directory ?? null) === null;
-    const isUnidentified = runsWithoutIdentity(credentials);
+    if (greeting === null) return (binding?.directory ?? null) === null;
+    const isUnidentified = runsWithoutIdentity(greeting);
     if (cluster === null) return isUnidentified;
-    if (!binding?.isAdmitted || binding.directory !== credentials.directory) return false;
-    const told = bindingOf(credentials.cluster, peer);
+    if (!binding?.isAdmitted || binding.directory !== greeting.directory) return false;
+    const told = bindingOf(greeting.cluster, peer);
     return (
-      isUnidentified || (credentials.loss === null && isSameClaim(binding, told) && told.isAdmitted)
+      isUnidentified || (greeting.loss === null && isSameClaim(binding, told) && told.isAdmitted)
     );
   }
 
@@ -162,17 +162,17 @@ export class Knowledge {
     return message.term >= this.#takeover.term;
   }
 
-  strangeness(peer: string, credentials: Credentials | null): string | null {
-    return strangeness(this.#self, peer, credentials);
+  strangeness(peer: string, greeting: Greeting | null): string | null {
+    return strangeness(this.#self, peer, greeting);
   }
 
   /** Learns from a peer that is no stranger. Returns why it is refused, or null. */
-  hear(peer: string, credentials: Credentials | null, core: RaftView | null): string | null {
+  hear(peer: string, greeting: Greeting | null, core: RaftView | null): string | null {
     const { cluster } = this.state;
-    if (cluster === null) this.#candidacy.hear(peer, credentials);
-    else if (credentials?.cluster) this.#setCluster(mergeRecords(cluster, credentials.cluster));
+    if (cluster === null) this.#candidacy.hear(peer, greeting);
+    else if (greeting?.cluster) this.#setCluster(mergeRecords(cluster, greeting.cluster));
     this.#forgetOwnMark(core);
-    return credentials?.mayRejoin === false ? credentials.loss : null;
+    return greeting?.mayRejoin === false ? greeting.loss : null;
   }
 
   noteProgress(core: RaftView | null): void {
@@ -214,8 +214,8 @@ export class Knowledge {
   #lead(cluster: ClusterRecord, saved: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
     const followers = core.role.kind === 'leader' ? core.role.progress : [];
     const isBeingTold = ({ node }: Binding): boolean => {
-      const credentials = heard.get(node);
-      const isListening = credentials !== undefined && this.trusts(node, credentials);
+      const greeting = heard.get(node);
+      const isListening = greeting !== undefined && this.trusts(node, greeting);
       return isListening && followers.some(({ peer }) => peer === node);
     };
     const vacant = vacancies(cluster, core);
@@ -223,13 +223,13 @@ export class Knowledge {
     return [...admissions(saved, core, heard), ...vacant.filter((it) => !isBeingTold(it))];
   }
 
-  rejoiningStep(peer: NodeId, credentials: Credentials, core: RaftView): Change | null {
+  rejoiningStep(peer: NodeId, greeting: Greeting, core: RaftView): Change | null {
     const { cluster } = this.state;
-    return cluster === null ? null : rejoiningStep(cluster, core, peer, credentials);
+    return cluster === null ? null : rejoiningStep(cluster, core, peer, greeting);
   }
 
   /** Others rely on a pledge and on bindings, so only saved ones are told. Marks and terms are the newest. */
-  credentials(core: RaftView | null, saved: GuardState): Omit<Credentials, 'version'> {
+  greeting(core: RaftView | null, saved: GuardState): Omit<Greeting, 'version'> {
     const standing = this.standing(core);
     const promise = core !== null && standing.kind === 'admitted' ? promiseOf(core) : origin;
     const isSure = this.state.cluster !== null || this.#candidacy.isSure;

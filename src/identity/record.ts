@@ -68,12 +68,12 @@ export function unbound(node: string): Binding {
 export const isSameClaim = (a: Binding, b: Binding | undefined): b is Binding =>
   a.generation === b?.generation && a.directory === b.directory;
 
-const stageOf = ({ generation, directory, isAdmitted }: Binding): number =>
+const progressOf = ({ generation, directory, isAdmitted }: Binding): number =>
   3 * generation + (isAdmitted ? 2 : directory === null ? 0 : 1);
 
 /** Of two claims, a member keeps the first. So at most one of them gets a majority. */
 export function mergeBinding(own: Binding, other: Binding): Binding {
-  const further = stageOf(other) > stageOf(own) ? other : own;
+  const further = progressOf(other) > progressOf(own) ? other : own;
   if (!isSameClaim(own, other)) return further;
   return { ...further, since: latest(own.since, other.since), mark: latest(own.mark, other.mark) };
 }

@@ -5,7 +5,7 @@
  * It sends no message on a connection before it has merged the other side's record.
  */
 
-import type { Contents, Credentials } from './greeting.ts';
+import type { Contents, Greeting } from './greeting.ts';
 import { forkBetween } from './history.ts';
 import {
   type Binding,
@@ -25,7 +25,7 @@ export interface Self {
 }
 
 /** Why two nodes do not belong together, or null. Nothing that a stranger says is kept. */
-export function strangeness(self: Self, peer: string, other: Credentials | null): string | null {
+export function strangeness(self: Self, peer: string, other: Greeting | null): string | null {
   const { node, cluster } = self;
   if (other === null) {
     if ((bindingOf(cluster, peer)?.directory ?? null) === null) return null;

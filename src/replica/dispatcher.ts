@@ -27,8 +27,8 @@ import {
   type Request,
   Requests,
 } from './requests.ts';
+import { lightBytes, SendQueues } from './send-queues.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
-import { lightBytes, Turns } from './send-queues.ts';
 
 export interface DispatcherOptions<Command, Query, Result> {
   readonly id: NodeId;
@@ -63,7 +63,7 @@ export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
   readonly #requests = new Requests<Command, Query, Result>((request) => this.#ended(request));
   readonly #session = new OwnSession();
-  readonly #turns = new Turns<Request<Command, Query, Result>>();
+  readonly #sendQueues = new SendQueues<Request<Command, Query, Result>>();
   #opening: Request<Command, Query, Result> | null = null;
   #leader: NodeId | null = null;
   #nextAttempt: number;
@@ -154,7 +154,7 @@ export class Dispatcher<Command, Query, Result> {
     if (operation?.kind === 'query') {
       return this.#giveToCore(request, (answer) => read(operation.query, answer));
     }
-    if (!this.#turns.take(request)) return;
+    if (!this.#sendQueues.take(request)) return;
     const command = this.#toSessionCommand(request);
     if (command === null) return;
     if (leader !== id) return this.#forward(request, leader, command);
@@ -387,7 +387,7 @@ export class Dispatcher<Command, Query, Result> {
 
   #ended(request: Request<Command, Query, Result>): void {
     this.#releaseNumber(request);
-    this.#turns.end(request);
+    this.#sendQueues.end(request);
     if (request === this.#opening) this.#opening = null;
   }
 }

@@ -34,12 +34,12 @@ export function joinObservers(...observers: readonly Observer[]): Observer {
     });
     const [only, ...others] = told;
     if (only === undefined) continue;
-    joined[hook] = others.length === 0 ? only : inTurn(told);
+    joined[hook] = others.length === 0 ? only : callingEach(told);
   }
   return joined as Observer;
 }
 
-function inTurn(told: readonly AnyHook[]): AnyHook {
+function callingEach(told: readonly AnyHook[]): AnyHook {
   return (first, second, third) => {
     for (const tell of told) tell(first, second, third);
   };

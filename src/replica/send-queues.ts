@@ -16,18 +16,18 @@ interface Sized {
   readonly bytes: number;
 }
 
-export class Turns<Item extends Sized> {
+export class SendQueues<Item extends Sized> {
   readonly #queues = queueLimits.map(() => new Queue<Item>());
 
   /**
-   * Whether the item may be sent now. It keeps its turn until `end`. Otherwise it joins its queue
+   * Whether the item may be sent now. It counts as on its way until `end`. Otherwise it joins its queue
    * and may ask again.
    */
   take(item: Item): boolean {
     return item.bytes <= lightBytes || this.#queueOf(item).take(item);
   }
 
-  /** Ends the item's turn, or removes it from its queue. */
+  /** Removes the item from its queue, whether it waits or is on its way. */
   end(item: Item): void {
     this.#queueOf(item).end(item);
   }

@@ -1,5 +1,5 @@
 /**
- * Lets a node decide for each connection whether messages pass. Both sides exchange credentials when they
+ * Lets a node decide for each connection whether messages pass. Both sides exchange greetings when they
  * connect, and again after changes. A network carries them as text, in order with the messages.
  */
 
@@ -14,8 +14,8 @@ export interface Gate {
 export interface GatedConnection {
   /** Whether this node has called the peer's address. */
   readonly isOutgoing: boolean;
-  /** Sends credentials. Called only after the peer has sent some. */
-  tell(credentials: string): void;
+  /** Sends a greeting. Called only after the peer has sent one. */
+  tell(greeting: string): void;
   /** Ends the connection. */
   refuse(reason: string): void;
   /** Messages pass from now on. */
@@ -26,14 +26,14 @@ export interface GatedConnection {
 export interface Checkpoint {
   /** Whether messages pass. Others are dropped. */
   readonly isOpen: boolean;
-  /** This node's credentials, for its hello and before it closes. */
+  /** This node's greeting, for its hello and before it closes. */
   greeting(): string;
   /**
-   * Takes the peer's credentials; null if it has none.
+   * Takes the peer's greeting; null if it has none.
    *
    * @throws Error saying why the peer is refused
    */
-  hear(credentials: string | null): void;
+  hear(greeting: string | null): void;
   /** The connection has ended. */
   close(): void;
 }

@@ -18,7 +18,7 @@ const page = await browser.open(pathToFileURL(resolve(file)).href, {
   height: 1000,
   scheme: 'light',
 });
-await page.until('globalThis.diagram !== undefined && diagram.stage.frames > 0');
+await page.until('globalThis.diagram !== undefined && diagram.canvases.frames > 0');
 const openMs = performance.now() - beginMs;
 const scriptMs = await page.evaluate<number>(
   'performance.getEntriesByType("navigation")[0].loadEventEnd',
@@ -36,8 +36,8 @@ async function computedMs(): Promise<number> {
 
 /** Moves the view each frame, and notes what each cost. */
 const measure = `async (part, move) => {
-  const { stage } = diagram;
-  const { view, model } = stage.scene;
+  const { canvases } = diagram;
+  const { view, model } = canvases.scene;
   const all = model.endMs - model.startMs;
   const middle = model.startMs + all / 2;
   view.set(middle - all * part / 2, middle + all * part / 2);
@@ -48,9 +48,9 @@ const measure = `async (part, move) => {
     if (move === 'pan') view.pan(view.spanMs * (frame % 100 < 50 ? 0.01 : -0.01));
     else view.zoom(frame % 60 < 30 ? 0.97 : 1 / 0.97, middle);
     const nowMs = await new Promise(requestAnimationFrame);
-    drawMs.push(stage.frameMs); apartMs.push(nowMs - lastMs); lastMs = nowMs;
-    arrows = Math.max(arrows, stage.scene.drawn.count);
-    dense = Math.max(dense, stage.scene.drawn.denseCount);
+    drawMs.push(canvases.frameMs); apartMs.push(nowMs - lastMs); lastMs = nowMs;
+    arrows = Math.max(arrows, canvases.scene.drawn.count);
+    dense = Math.max(dense, canvases.scene.drawn.denseCount);
   }
   const say = (all) => { all.sort((a, b) => a - b);
     return { median: all[all.length >> 1], p95: all[Math.floor(all.length * .95)], worst: all.at(-1) }; };

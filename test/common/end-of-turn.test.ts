@@ -15,7 +15,7 @@ function setUp() {
   return { done, note, turn };
 }
 
-test('what a stage leaves for later ones is done in the same turn', async () => {
+test('what a phase leaves for later ones is done in the same turn', async () => {
   const { done, note, turn } = setUp();
   writing.add(note('ready answer'));
   grouping.add(() => {
@@ -30,15 +30,15 @@ test('what a stage leaves for later ones is done in the same turn', async () => 
   assert.deepEqual(await turn(), ['group', 'ready answer', 'work', 'message', 'answer']);
 });
 
-test('a stage that adds to itself lets the event loop go on first', async () => {
-  for (const stage of [grouping, working, writing]) {
+test('a phase that adds to itself lets the event loop go on first', async () => {
+  for (const phase of [grouping, working, writing]) {
     const { done, turn } = setUp();
     let left = 5;
     const again = (): void => {
       done.push('again');
-      if (--left > 0) stage.add(again);
+      if (--left > 0) phase.add(again);
     };
-    stage.add(again);
+    phase.add(again);
     let calls = (await turn()).length;
     assert.ok(calls <= 2, `${calls} calls`);
     for (let turns = 0; turns < 10; turns++) calls += (await turn()).length;

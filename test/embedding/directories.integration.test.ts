@@ -44,7 +44,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
     await running.get(id)?.stop();
     await rm(join(root, id), { recursive: true });
   };
-  /** The network of an earlier version, which knows no credentials. */
+  /** The network of an earlier version, which knows no greetings. */
   const earlier = (): Network => {
     const network = new TcpNetwork({ addresses });
     const { maxMessageBytes } = network;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { loggedFormat } from '../../src/embedding/logged-command.ts';
-import { type Credentials, parseCredentials } from '../../src/identity/greeting.ts';
+import { type Greeting, parseGreeting } from '../../src/identity/greeting.ts';
 import { mergeRecords } from '../../src/identity/record.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { asNodeId, nextInteger, type Random } from '../../src/raft/index.ts';
@@ -21,7 +21,7 @@ interface Said {
 
 function someFrames(random: Random): Said[] {
   return several(random, 6, () => ({
-    kind: pick(random, 'hello', 'welcome', 'refused', 'credentials', 'message', 'ping', 'pong'),
+    kind: pick(random, 'hello', 'welcome', 'refused', 'greeting', 'message', 'ping', 'pong'),
     body: someText(random),
   }));
 }
@@ -142,7 +142,7 @@ const binding = {
 };
 const term = { term: 2, leader: { run: 'r', firstIndex: 3 }, commitIndex: 7 };
 const record = { id: 'c', isUpgraded: false, bindings: [binding], terms: [term] };
-const credentials: Credentials = {
+const greeting: Greeting = {
   run: 'r',
   version: 1,
   directory: 'd',
@@ -156,20 +156,20 @@ const credentials: Credentials = {
 };
 
 fuzz<unknown>({
-  name: 'spoilt credentials are refused, or leave a record that can be told again',
+  name: 'a spoilt greeting is refused, or leaves a record that can be told again',
   file: import.meta.url,
   seeds: 1000,
-  generate: (random) => mutateAnywhere(random, credentials),
+  generate: (random) => mutateAnywhere(random, greeting),
   check(value) {
-    let parsed: Credentials;
+    let parsed: Greeting;
     try {
-      parsed = parseCredentials(JSON.stringify(value) ?? '');
+      parsed = parseGreeting(JSON.stringify(value) ?? '');
     } catch (error) {
       assert.ok(error instanceof Error && !(error instanceof RangeError), String(error));
       return;
     }
     const merged = { ...parsed, cluster: mergeRecords(record, parsed.cluster ?? record) };
-    assert.deepEqual(parseCredentials(JSON.stringify(merged)), JSON.parse(JSON.stringify(merged)));
+    assert.deepEqual(parseGreeting(JSON.stringify(merged)), JSON.parse(JSON.stringify(merged)));
   },
 });
 

@@ -133,13 +133,13 @@ function overall(keys: readonly KeyResult[]): Verdict {
 function checkKey(history: KeyHistory, rules: RegisterRules, maxConfigurations: number): KeyResult {
   const register = registerOf(history.operations, rules);
   const schedule = scheduleOf(register.steps);
-  const finding = search(schedule.turns, maxConfigurations);
+  const finding = search(schedule.segments, maxConfigurations);
   const base = { history, configurations: finding.configurations };
   switch (finding.kind) {
     case 'ordered':
       return { ...base, verdict: 'valid' };
     case 'exhausted':
-      return { ...base, verdict: 'unknown', stoppedAt: finding.turn.completes.step.operation };
+      return { ...base, verdict: 'unknown', stoppedAt: finding.segment.completes.step.operation };
     case 'contradiction': {
       const counterexample = counterexampleOf(history, register, schedule, finding);
       return { ...base, verdict: 'invalid', counterexample };
@@ -150,20 +150,20 @@ function checkKey(history: KeyHistory, rules: RegisterRules, maxConfigurations: 
 function counterexampleOf(
   { operations }: KeyHistory,
   { contents }: Register,
-  { turns, unseen }: Schedule,
-  { turn, before, possible }: Extract<Finding, { kind: 'contradiction' }>,
+  { segments, unseen }: Schedule,
+  { segment, before, possible }: Extract<Finding, { kind: 'contradiction' }>,
 ): Counterexample {
-  const { step } = turn.completes;
+  const { step } = segment.completes;
   const { operation } = step;
   const contentsOf = (state: State): Contents => contents[state] ?? { kind: 'absent' };
   let state = initialState;
   const ordering: Placement[] = [];
-  for (const placed of orderingOf(turns.slice(0, turns.indexOf(turn)), before)) {
+  for (const placed of orderingOf(segments.slice(0, segments.indexOf(segment)), before)) {
     if (placed.result !== undefined) state = placed.result;
     ordering.push({ operation: placed.operation, leaves: contentsOf(state) });
   }
-  const invoked = unseen.filter((it) => it.invoked < turn.rank);
-  const earlier = operations.filter((it) => it.invoked.rank < turn.rank);
+  const invoked = unseen.filter((it) => it.invoked < segment.rank);
+  const earlier = operations.filter((it) => it.invoked.rank < segment.rank);
   return {
     operation,
     ordering,

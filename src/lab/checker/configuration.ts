@@ -18,7 +18,7 @@ export interface Trail {
 
 /**
  * Everything about an order that the rest of the search depends on. Steps that completed before
- * the current turn are in the order, and steps that are invoked after it are not. So the sets
+ * the current segment are in the order, and steps that are invoked after it are not. So the sets
  * contain only steps in flight, not the whole history. Two orders with the same configuration
  * have the same future. Lowe (2017) stores such pairs of set and state so that none is tried
  * twice.
@@ -41,7 +41,7 @@ export interface Configuration {
    */
   readonly cost: number;
   /**
-   * Within a turn: whether nothing depends on the last step yet, so that it could have been
+   * Within a segment: whether nothing depends on the last step yet, so that it could have been
    * omitted.
    */
   readonly idle: boolean;
@@ -60,7 +60,7 @@ export const initialConfiguration: Configuration = {
 };
 
 /**
- * Whether every future of `b` is also one of `a`. For two configurations of the same turn and
+ * Whether every future of `b` is also one of `a`. For two configurations of the same segment and
  * state this holds if `a` has completed every step that `b` has, can still use every step that
  * `b` can, and can insert every step that `b` can. Then `a` can follow each step of `b` and still
  * covers `b` afterwards.

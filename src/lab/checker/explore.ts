@@ -1,5 +1,5 @@
 /**
- * The search within one turn: in which ways can the step that completes now have happened?
+ * The search within one segment: in which ways can the step that completes now have happened?
  *
  * It is Wing and Gong's search (1993) in Lowe's just-in-time form (2017), narrowed by what is
  * special about registers.
@@ -49,13 +49,13 @@ import type { Configuration } from './configuration.ts';
 import { Frontier } from './frontier.ts';
 import type { Group, InFlight } from './inflight.ts';
 import { isPending, type State } from './register.ts';
-import type { Flight, Turn } from './segments.ts';
+import type { Flight, HistorySegment } from './segments.ts';
 
 const ever = Number.POSITIVE_INFINITY;
 
-/** How hard to look within a turn. */
+/** How hard to look within a segment. */
 export interface Effort {
-  /** How many pending steps an order may use in one turn. */
+  /** How many pending steps an order may use in one segment. */
   readonly pendingMax: number;
   /**
    * Whether pending steps may be used again and again. Then more orders pass than are right, but
@@ -89,7 +89,7 @@ interface Route {
   readonly towards: ReadonlySet<State> | undefined;
 }
 
-/** One turn, tried from one configuration after the other. */
+/** One segment, tried from one configuration after the other. */
 export class Exploration {
   /** The configurations in which the completing step is done. */
   readonly found: Frontier = new Frontier();
@@ -101,10 +101,10 @@ export class Exploration {
   private loops: Map<State, ReadonlySet<State>> | undefined;
   private goalStates: ReadonlySet<State> | undefined;
 
-  constructor(inFlight: InFlight, turn: Turn, effort: Effort) {
+  constructor(inFlight: InFlight, segment: HistorySegment, effort: Effort) {
     this.inFlight = inFlight;
-    this.rank = turn.rank;
-    this.completes = turn.completes;
+    this.rank = segment.rank;
+    this.completes = segment.completes;
     this.effort = effort;
   }
 

@@ -1,4 +1,4 @@
-/** Sets of configurations of one turn, without those that others cover. */
+/** Sets of configurations of one segment, without those that others cover. */
 
 import { type Configuration, covers } from './configuration.ts';
 import type { State } from './register.ts';
@@ -14,7 +14,7 @@ const maxRivals = 128;
 const lowBits = 30;
 
 /**
- * A set of configurations of one turn, without those that others cover, as far as that was noticed.
+ * A set of configurations of one segment, without those that others cover, as far as that was noticed.
  */
 export class Frontier {
   readonly #byState = new Map<State, Rivals>();

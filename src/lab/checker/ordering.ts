@@ -3,27 +3,30 @@
 import type { Configuration, Trail } from './configuration.ts';
 import { settledAmong } from './inflight.ts';
 import { initialState, isPending, type State, type Step } from './register.ts';
-import type { Flight, Turn } from './segments.ts';
+import type { Flight, HistorySegment } from './segments.ts';
 
 const ever = Number.POSITIVE_INFINITY;
 
 /**
- * The order by which a configuration got through some turns: all steps that completed in them, and
+ * The order by which a configuration got through some segments: all steps that completed in them, and
  * those others that it takes to have happened. The search keeps only the moves that had a choice in
- * them, so this goes through the turns again and puts every other step where the search saw that it
+ * them, so this goes through the segments again and puts every other step where the search saw that it
  * was done.
  */
-export function orderingOf(turns: readonly Turn[], configuration: Configuration): readonly Step[] {
+export function orderingOf(
+  segments: readonly HistorySegment[],
+  configuration: Configuration,
+): readonly Step[] {
   const moves = movesOf(configuration.trail);
-  const replay = new Replay(new Set(moves.map((it) => it.flight)), turns.at(-1)?.rank ?? 0);
+  const replay = new Replay(new Set(moves.map((it) => it.flight)), segments.at(-1)?.rank ?? 0);
   let next = 0;
-  for (const turn of turns) {
-    replay.arrive(turn.arrivals);
-    for (let move = moves[next]; move?.rank === turn.rank; move = moves[next]) {
+  for (const segment of segments) {
+    replay.arrive(segment.arrivals);
+    for (let move = moves[next]; move?.rank === segment.rank; move = moves[next]) {
       replay.move(move);
       next += 1;
     }
-    replay.complete(turn.completes);
+    replay.complete(segment.completes);
   }
   return replay.order;
 }

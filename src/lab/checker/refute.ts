@@ -1,47 +1,47 @@
-/** Proves that a turn is impossible, without the history long before it. */
+/** Proves that a segment is impossible, without the history long before it. */
 
 import { initialConfiguration } from './configuration.ts';
 import type { Meter } from './explore.ts';
 import { initialState, type State, type Step } from './register.ts';
-import { inFlightAt, scheduleOf, type Turn } from './segments.ts';
+import { type HistorySegment, inFlightAt, scheduleOf } from './segments.ts';
 import { Walk } from './walk.ts';
 
 /** The assumptions and limits of a refutation. */
 export interface Attempt {
-  /** How many turns before the invocation of the completing step to begin. */
-  readonly turnsBefore: number;
+  /** How many segments before the invocation of the completing step to begin. */
+  readonly segmentsBefore: number;
   /** See `Effort`. */
   readonly reusePending: boolean;
   readonly meter: Meter;
 }
 
 /**
- * Tries to show that there is no right order of the history up to and including a turn, which walks
+ * Tries to show that there is no right order of the history up to and including a segment, which walks
  * have reached and not got past. The refutation begins a little before the completing step was
  * invoked, and assumes the best of all that was before: the register may hold anything that was
  * written, and of the steps in flight, observations have been made, writes can be slipped in but
  * can be used as well, and a cas may happen at any time from now on, or never. Whatever
  * configuration a right order has there is covered by that. So if all ways from there end at the
- * turn, so do the right orders.
+ * segment, so do the right orders.
  *
  * Returns all that the register can hold when the step completes; undefined if nothing was shown.
  */
 export function refute(
-  turns: readonly Turn[],
+  segments: readonly HistorySegment[],
   stuck: number,
-  { turnsBefore, reusePending, meter }: Attempt,
+  { segmentsBefore, reusePending, meter }: Attempt,
 ): ReadonlySet<State> | undefined {
-  const completes = turns[stuck]?.completes;
-  const invoked = turns.findIndex((it) => it.arrivals.some((flight) => flight === completes));
-  const begin = Math.max(0, invoked - Math.ceil(turnsBefore));
-  const steps = stepsBetween(turns, begin, stuck);
-  const shadow = (turns[begin - 1]?.rank ?? -1) + 1;
-  const starts = statesBefore(turns, begin, steps).map((state) => ({
+  const completes = segments[stuck]?.completes;
+  const invoked = segments.findIndex((it) => it.arrivals.some((flight) => flight === completes));
+  const begin = Math.max(0, invoked - Math.ceil(segmentsBefore));
+  const steps = stepsBetween(segments, begin, stuck);
+  const shadow = (segments[begin - 1]?.rank ?? -1) + 1;
+  const starts = statesBefore(segments, begin, steps).map((state) => ({
     ...initialConfiguration,
     state,
     shadow,
   }));
-  const excerpt = scheduleOf(steps).turns;
+  const excerpt = scheduleOf(steps).segments;
   const end = excerpt.findIndex((it) => it.completes.step === completes?.step);
   const walk = new Walk(excerpt, 0, starts, true, meter);
   const ever = Number.POSITIVE_INFINITY;
@@ -54,29 +54,33 @@ export function refute(
 }
 
 /**
- * The steps in flight before a turn, with what is assumed of them, and those invoked up to another
- * turn.
+ * The steps in flight before a segment, with what is assumed of them, and those invoked up to another
+ * segment.
  */
-function stepsBetween(turns: readonly Turn[], begin: number, end: number): readonly Step[] {
-  const before = [...inFlightAt(turns, begin)].flatMap(({ step }) => {
+function stepsBetween(
+  segments: readonly HistorySegment[],
+  begin: number,
+  end: number,
+): readonly Step[] {
+  const before = [...inFlightAt(segments, begin)].flatMap(({ step }) => {
     if (step.kind === 'observation') return [];
     return step.kind === 'cas' ? [{ ...step, completed: Number.POSITIVE_INFINITY }] : [step];
   });
-  const arriving = turns.slice(begin, end + 1).flatMap((it) => it.arrivals);
+  const arriving = segments.slice(begin, end + 1).flatMap((it) => it.arrivals);
   return [...before, ...arriving.map((it) => it.step)];
 }
 
 /**
- * What the register can hold before a turn; of the states that none of the next steps looks for,
+ * What the register can hold before a segment; of the states that none of the next steps looks for,
  * only one.
  */
 function statesBefore(
-  turns: readonly Turn[],
+  segments: readonly HistorySegment[],
   begin: number,
   next: readonly Step[],
 ): readonly State[] {
   const written = new Set([initialState]);
-  for (const { arrivals } of turns.slice(0, begin)) {
+  for (const { arrivals } of segments.slice(0, begin)) {
     for (const { step } of arrivals) if (step.result !== undefined) written.add(step.result);
   }
   const sought = new Set<State>();

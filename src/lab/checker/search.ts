@@ -20,18 +20,18 @@ import { type Configuration, initialConfiguration } from './configuration.ts';
 import { Meter } from './explore.ts';
 import { refute } from './refute.ts';
 import type { State } from './register.ts';
-import type { Turn } from './segments.ts';
+import type { HistorySegment } from './segments.ts';
 import { type Pace, Walk } from './walk.ts';
 
 export type Finding =
   | { readonly kind: 'ordered'; readonly configurations: number }
   | {
       /**
-       * There is an order of all that completed before a turn, and none with the step that
+       * There is an order of all that completed before a segment, and none with the step that
        * completes in it.
        */
       readonly kind: 'contradiction';
-      readonly turn: Turn;
+      readonly segment: HistorySegment;
       /** One such order. */
       readonly before: Configuration;
       /**
@@ -42,8 +42,8 @@ export type Finding =
     }
   | {
       readonly kind: 'exhausted';
-      /** The turn that could be neither taken nor refuted. */
-      readonly turn: Turn;
+      /** The segment that could be neither taken nor refuted. */
+      readonly segment: HistorySegment;
       readonly configurations: number;
     };
 
@@ -55,11 +55,11 @@ export interface Tuning {
   /** At this level a walk starts from the beginning and leaves nothing out. */
   readonly levels: number;
   /**
-   * How many configurations are kept after a turn, and how many times as many at the next level.
+   * How many configurations are kept after a segment, and how many times as many at the next level.
    */
   readonly width: number;
   readonly widthFactor: number;
-  /** How many turns are nearby, and how many times as many at the next level. */
+  /** How many segments are nearby, and how many times as many at the next level. */
   readonly vicinity: number;
   readonly vicinityFactor: number;
   /**
@@ -69,8 +69,8 @@ export interface Tuning {
    */
   readonly refutation: number;
   readonly refutationFactor: number;
-  /** How many configurations are kept of each turn, to walk again from there. */
-  readonly checkpoint: number;
+  /** How many configurations are kept of each segment, to walk again from there. */
+  readonly saved: number;
 }
 
 /**
@@ -85,37 +85,37 @@ const defaultTuning: Tuning = {
   vicinityFactor: 8,
   refutation: 100,
   refutationFactor: 4,
-  checkpoint: 8,
+  saved: 8,
 };
 
 /** Looks for a right order. It gives up after about `configurationsMax` configurations. */
 export function search(
-  turns: readonly Turn[],
+  segments: readonly HistorySegment[],
   configurationsMax: number,
   tuning: Tuning = defaultTuning,
 ): Finding {
-  return new Search(turns, new Meter(configurationsMax), tuning).run();
+  return new Search(segments, new Meter(configurationsMax), tuning).run();
 }
 
-interface Checkpoint {
+interface SavedFrontier {
   readonly frontier: readonly Configuration[];
   readonly complete: boolean;
 }
 
-const beginning: Checkpoint = { frontier: [initialConfiguration], complete: true };
+const beginning: SavedFrontier = { frontier: [initialConfiguration], complete: true };
 
 class Search {
-  private readonly turns: readonly Turn[];
+  private readonly segments: readonly HistorySegment[];
   private readonly meter: Meter;
   private readonly tuning: Tuning;
-  private readonly checkpoints: Checkpoint[] = [];
+  private readonly savedFrontiers: SavedFrontier[] = [];
   private level = 0;
-  /** The last turn at which a walk got stuck. */
+  /** The last segment at which a walk got stuck. */
   private furthest = 0;
   private walk: Walk;
 
-  constructor(turns: readonly Turn[], meter: Meter, tuning: Tuning) {
-    this.turns = turns;
+  constructor(segments: readonly HistorySegment[], meter: Meter, tuning: Tuning) {
+    this.segments = segments;
     this.meter = meter;
     this.tuning = tuning;
     this.walk = this.walkFrom(0, beginning);
@@ -124,24 +124,24 @@ class Search {
   run(): Finding {
     for (;;) {
       const { at, frontier } = this.walk;
-      const turn = this.turns[at];
+      const segment = this.segments[at];
       const [before] = frontier;
-      if (turn === undefined || before === undefined) {
+      if (segment === undefined || before === undefined) {
         return { kind: 'ordered', configurations: this.meter.count };
       }
-      this.checkpoints[at] = this.checkpoint();
+      this.savedFrontiers[at] = this.saveFrontier();
       if (!this.leavesNothingOut && at > this.furthest + this.vicinity) this.level = 0;
       if (this.walk.step(this.pace())) continue;
 
       if (this.meter.exhausted) {
-        return { kind: 'exhausted', turn, configurations: this.meter.count };
+        return { kind: 'exhausted', segment, configurations: this.meter.count };
       }
       if (!this.leavesNothingOut && at > this.furthest) this.level = 0;
       this.furthest = Math.max(this.furthest, at);
       const possible = this.walk.complete ? this.walk.possible : this.refuteNearby(at);
       if (possible !== undefined) {
         const configurations = this.meter.count;
-        return { kind: 'contradiction', turn, before, possible, configurations };
+        return { kind: 'contradiction', segment, before, possible, configurations };
       }
       this.retry(at);
     }
@@ -164,21 +164,21 @@ class Search {
     return { width, pendingMax: this.level, reusePending: false };
   }
 
-  private checkpoint(): Checkpoint {
+  private saveFrontier(): SavedFrontier {
     const { frontier, complete } = this.walk;
-    const { checkpoint } = this.tuning;
-    if (frontier.length <= checkpoint) return { frontier, complete };
-    return { frontier: this.walk.best(checkpoint), complete: false };
+    const { saved } = this.tuning;
+    if (frontier.length <= saved) return { frontier, complete };
+    return { frontier: this.walk.best(saved), complete: false };
   }
 
-  /** Tries refutations of a turn, the cheap ones first. */
+  /** Tries refutations of a segment, the cheap ones first. */
   private refuteNearby(stuck: number): ReadonlySet<State> | undefined {
     const { refutation, refutationFactor, vicinity } = this.tuning;
     for (const reusePending of [true, false]) {
-      for (const turnsBefore of [0, vicinity / 16, vicinity / 4, vicinity, this.vicinity]) {
+      for (const segmentsBefore of [0, vicinity / 16, vicinity / 4, vicinity, this.vicinity]) {
         const left = this.meter.limit - this.meter.count;
         const meter = new Meter(Math.min(left, refutation * refutationFactor ** this.level));
-        const possible = refute(this.turns, stuck, { turnsBefore, reusePending, meter });
+        const possible = refute(this.segments, stuck, { segmentsBefore, reusePending, meter });
         this.meter.count += meter.count;
         if (possible !== undefined) return possible;
       }
@@ -186,16 +186,16 @@ class Search {
     return undefined;
   }
 
-  /** Walks again towards a turn, at the next level. */
+  /** Walks again towards a segment, at the next level. */
   private retry(stuck: number): void {
     const back = Math.max(0, stuck - Math.ceil(this.vicinity));
     this.level += 1;
     this.walk = this.leavesNothingOut
       ? this.walkFrom(0, beginning)
-      : this.walkFrom(back, this.checkpoints[back] ?? beginning);
+      : this.walkFrom(back, this.savedFrontiers[back] ?? beginning);
   }
 
-  private walkFrom(at: number, { frontier, complete }: Checkpoint): Walk {
-    return new Walk(this.turns, at, frontier, complete, this.meter);
+  private walkFrom(at: number, { frontier, complete }: SavedFrontier): Walk {
+    return new Walk(this.segments, at, frontier, complete, this.meter);
   }
 }

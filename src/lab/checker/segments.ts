@@ -1,5 +1,5 @@
 /**
- * Cuts the steps of a register into turns: one for each completion, the only events that can
+ * Cuts the steps of a register into segments: one for each completion, the only events that can
  * contradict an order.
  */
 
@@ -13,19 +13,19 @@ export interface Flight {
 }
 
 /** One completion, and what has happened since the one before. */
-export interface Turn {
+export interface HistorySegment {
   /** Rank of the completion. */
   readonly rank: number;
-  /** Steps invoked since the turn before, in order. */
+  /** Steps invoked since the segment before, in order. */
   readonly arrivals: readonly Flight[];
   readonly completes: Flight;
-  /** Pending steps whose effect is invisible after this turn. */
+  /** Pending steps whose effect is invisible after this segment. */
   readonly expired: readonly Flight[];
 }
 
-/** The turns of a register, in order. */
+/** The segments of a register, in order. */
 export interface Schedule {
-  readonly turns: readonly Turn[];
+  readonly segments: readonly HistorySegment[];
   /**
    * Pending steps whose effect nobody can have seen. A linearization with such a step is one
    * without it as well, so the search never meets them.
@@ -33,21 +33,21 @@ export interface Schedule {
   readonly unseen: readonly Step[];
 }
 
-/** Cuts steps, in order of invocation, into turns. */
+/** Cuts steps, in order of invocation, into segments. */
 export function scheduleOf(steps: readonly Step[]): Schedule {
   const lastSightOf = lastSights(steps);
   const places = new Places();
   const flights = new Map<Step, Flight>();
   const expiring = new Map<number, Flight[]>();
   const unseen: Step[] = [];
-  const turns: Turn[] = [];
+  const segments: HistorySegment[] = [];
   let arrivals: Flight[] = [];
   for (const { step, rank } of eventsOf(steps)) {
     if (rank === step.completed) {
       const completes = flights.get(step);
       if (completes === undefined) throw new Error(`completed at ${rank}, but never invoked`);
       const expired = expiring.get(rank) ?? [];
-      turns.push({ rank, arrivals, completes, expired });
+      segments.push({ rank, arrivals, completes, expired });
       arrivals = [];
       for (const flight of [completes, ...expired]) places.give(flight.bit);
       continue;
@@ -65,13 +65,13 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
     if (others === undefined) expiring.set(lastSight, [flight]);
     else others.push(flight);
   }
-  return { turns, unseen };
+  return { segments, unseen };
 }
 
-/** The steps in flight before a turn, in order of invocation. */
-export function inFlightAt(turns: readonly Turn[], at: number): ReadonlySet<Flight> {
+/** The steps in flight before a segment, in order of invocation. */
+export function inFlightAt(segments: readonly HistorySegment[], at: number): ReadonlySet<Flight> {
   const flights = new Set<Flight>();
-  for (const { arrivals, completes, expired } of turns.slice(0, at)) {
+  for (const { arrivals, completes, expired } of segments.slice(0, at)) {
     for (const flight of arrivals) flights.add(flight);
     for (const flight of [completes, ...expired]) flights.delete(flight);
   }

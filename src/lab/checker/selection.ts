@@ -8,7 +8,7 @@ import type { Flight } from './segments.ts';
 const horizon = 32;
 
 /**
- * Picks the configurations that are most likely to get through the turns that come. It can be
+ * Picks the configurations that are most likely to get through the segments that come. It can be
  * wrong, and then the walk gets stuck where another choice would not have.
  *
  * - **Least cost first.** An order that takes few pending steps to have happened has them left.
@@ -40,10 +40,10 @@ export function mostPromising(
 
 function urgencyOf({ done }: Configuration, next: readonly Flight[]): number {
   let urgency = 0;
-  let turns = 0;
+  let segments = 0;
   for (const { bit } of next) {
-    turns += 1;
-    if ((done & bit) === 0n) urgency += 1 / turns;
+    segments += 1;
+    if ((done & bit) === 0n) urgency += 1 / segments;
   }
   return urgency;
 }

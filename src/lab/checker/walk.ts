@@ -1,5 +1,5 @@
 /**
- * A walk through the turns of a register with a set of configurations, one turn after the other.
+ * A walk through the segments of a register with a set of configurations, one segment after the other.
  */
 
 import { type Configuration, withDone } from './configuration.ts';
@@ -7,29 +7,29 @@ import { type Effort, Exploration, Meter } from './explore.ts';
 import { Frontier } from './frontier.ts';
 import { InFlight, settledAmong } from './inflight.ts';
 import type { State } from './register.ts';
+import { type Flight, type HistorySegment, inFlightAt } from './segments.ts';
 import { mostPromising } from './selection.ts';
-import { type Flight, inFlightAt, type Turn } from './segments.ts';
 
-/** How hard to look in each turn of a walk. */
+/** How hard to look in each segment of a walk. */
 export interface Pace extends Effort {
-  /** How many configurations to keep after a turn; the most promising are kept. */
+  /** How many configurations to keep after a segment; the most promising are kept. */
   readonly width: number;
 }
 
 /**
  * How many more pending steps than the pace allows may be used when there is no way with fewer.
- * Most turns need none, some need one, and a turn that needs more than that is better tried again
+ * Most segments need none, some need one, and a segment that needs more than that is better tried again
  * at another pace.
  */
 const maxPendingMore = 2;
 
 /**
- * How many configurations may be made in one turn from each one, and for each one that is kept.
+ * How many configurations may be made in one segment from each one, and for each one that is kept.
  */
 const triesPerPlace = 64;
 
 export class Walk {
-  private readonly turns: readonly Turn[];
+  private readonly segments: readonly HistorySegment[];
   private readonly meter: Meter;
   private readonly inFlight = new InFlight();
   private here: number;
@@ -38,30 +38,30 @@ export class Walk {
   private statesWhenStuck: ReadonlySet<State> = new Set();
 
   /**
-   * Starts before a turn, with configurations of that turn; `complete` says whether they stand for
+   * Starts before a segment, with configurations of that segment; `complete` says whether they stand for
    * all there are.
    */
   constructor(
-    turns: readonly Turn[],
+    segments: readonly HistorySegment[],
     at: number,
     configurations: readonly Configuration[],
     complete: boolean,
     meter: Meter,
   ) {
-    this.turns = turns;
+    this.segments = segments;
     this.here = at;
     this.configurations = configurations;
     this.nothingLeftOut = complete;
     this.meter = meter;
-    for (const flight of inFlightAt(turns, at)) this.inFlight.enter(flight);
+    for (const flight of inFlightAt(segments, at)) this.inFlight.enter(flight);
   }
 
-  /** The number of the next turn. */
+  /** The number of the next segment. */
   get at(): number {
     return this.here;
   }
 
-  /** The configurations with which the next turn begins. */
+  /** The configurations with which the next segment begins. */
   get frontier(): readonly Configuration[] {
     return this.configurations;
   }
@@ -81,33 +81,33 @@ export class Walk {
   }
 
   /**
-   * Takes the next turn. False if there was no way among those tried. The walk is over then, and
-   * `possible` is what the register can hold when the step of the turn completes.
+   * Takes the next segment. False if there was no way among those tried. The walk is over then, and
+   * `possible` is what the register can hold when the step of the segment completes.
    */
   step(pace: Pace): boolean {
-    const turn = this.turns[this.here];
-    if (turn === undefined) throw new RangeError(`there is no turn ${this.here}`);
-    for (const flight of turn.arrivals) this.inFlight.enter(flight);
-    const found = this.explore(turn, pace);
+    const segment = this.segments[this.here];
+    if (segment === undefined) throw new RangeError(`there is no segment ${this.here}`);
+    for (const flight of segment.arrivals) this.inFlight.enter(flight);
+    const found = this.explore(segment, pace);
     if (found.length === 0) {
       this.statesWhenStuck = this.inFlight.reachable(this.configurations.map((it) => it.state));
       return false;
     }
-    this.leave(turn, found);
+    this.leave(segment, found);
     this.here += 1;
     return true;
   }
 
-  private explore(turn: Turn, pace: Pace): readonly Configuration[] {
+  private explore(segment: HistorySegment, pace: Pace): readonly Configuration[] {
     const starts = this.configurations.map((it) => {
-      const done = it.done | settledAmong(turn.arrivals, it.state, Number.POSITIVE_INFINITY);
+      const done = it.done | settledAmong(segment.arrivals, it.state, Number.POSITIVE_INFINITY);
       return done === it.done ? it : withDone(it, done);
     });
     const more = this.inFlight.hasPending && pace.pendingMax !== Number.POSITIVE_INFINITY;
     if (more) this.nothingLeftOut = false;
     let { pendingMax } = pace;
     for (;;) {
-      const found = this.tryAll(turn, starts, more ? { ...pace, pendingMax } : pace);
+      const found = this.tryAll(segment, starts, more ? { ...pace, pendingMax } : pace);
       const enough = found.length > 0 || !more || pendingMax === pace.pendingMax + maxPendingMore;
       if (enough) return found;
       pendingMax += 1;
@@ -115,23 +115,23 @@ export class Walk {
   }
 
   private tryAll(
-    turn: Turn,
+    segment: HistorySegment,
     starts: readonly Configuration[],
     pace: Pace,
   ): readonly Configuration[] {
-    const found = starts.every((it) => isOver(turn.completes, it))
+    const found = starts.every((it) => isOver(segment.completes, it))
       ? starts
-      : this.exploreAll(turn, starts, pace);
+      : this.exploreAll(segment, starts, pace);
     if (found.length > pace.width) this.nothingLeftOut = false;
     return mostPromising(found, pace.width, this.inFlight.completing);
   }
 
   private exploreAll(
-    turn: Turn,
+    segment: HistorySegment,
     starts: readonly Configuration[],
     pace: Pace,
   ): readonly Configuration[] {
-    const exploration = new Exploration(this.inFlight, turn, pace);
+    const exploration = new Exploration(this.inFlight, segment, pace);
     const unlimited = pace.width === Number.POSITIVE_INFINITY;
     let left = Math.min(this.meter.limit - this.meter.count, pace.width * triesPerPlace);
     for (const start of starts) {
@@ -146,10 +146,10 @@ export class Walk {
     return exploration.found.all;
   }
 
-  /** Ends a turn. What has completed is no longer a matter of the configurations. */
-  private leave(turn: Turn, found: readonly Configuration[]): void {
+  /** Ends a segment. What has completed is no longer a matter of the configurations. */
+  private leave(segment: HistorySegment, found: readonly Configuration[]): void {
     let stay = -1n;
-    for (const flight of [turn.completes, ...turn.expired]) {
+    for (const flight of [segment.completes, ...segment.expired]) {
       this.inFlight.leave(flight);
       stay &= ~flight.bit;
     }
@@ -166,7 +166,7 @@ export class Walk {
 }
 
 /**
- * Whether a turn has only one way to go: the step that completes in it is done, and it is no write
+ * Whether a segment has only one way to go: the step that completes in it is done, and it is no write
  * that could still be had for its effect.
  */
 function isOver({ step, bit }: Flight, { done, spent }: Configuration): boolean {

@@ -39,9 +39,9 @@ export function renderDiagram({ title, header, events, links, story }: Diagram):
       navigation(links),
       `<h1>${escapeHtml(title)}</h1>`,
       ...(story === undefined
-        ? [summary(data), notice(data.leftOut), controls, stage, table]
+        ? [summary(data), notice(data.leftOut), controls, drawing, table]
         : [
-            `<div class="story">${facts(story)}${stage}${steps(story)}</div>`,
+            `<div class="story">${facts(story)}${drawing}${steps(story)}</div>`,
             `<div hidden>${controls}${table}</div>`,
           ]),
     ].join('\n'),
@@ -135,7 +135,7 @@ const controls = `<details id="tools" open><summary>Go to, search, filter</summa
 <div class="kinds scroll" id="kinds" role="group" aria-label="Kinds of messages: legend and filter"></div>
 <div class="kinds scroll" id="nodes" role="group" aria-label="Nodes: filter"></div>`;
 
-const stage = `<div class="stage">
+const drawing = `<div class="drawing">
 <div class="pictures">
 <canvas id="overview" aria-label="The whole run; the frame is what is seen below" role="img"></canvas>
 <div class="zoom"><button type="button" id="closer" aria-label="Closer" title="closer (+)">+</button>

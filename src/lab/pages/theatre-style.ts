@@ -31,10 +31,10 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .findings li::before { content: "✓ "; color: var(--ok); font-weight: 700; }
 .findings .not-met::before { content: "✗ "; color: var(--info); }
 .problem { color: var(--info); white-space: pre-wrap; overflow-wrap: anywhere; }
-.stage { position: relative; background: var(--panel); border-radius: .7rem; overflow: hidden;
+.cluster-view { position: relative; background: var(--panel); border-radius: .7rem; overflow: hidden;
   flex: 1 1 20rem; min-height: 17rem; }
-#stage { position: absolute; inset: 0; display: block; cursor: crosshair; user-select: none; }
-#stage.cutting { touch-action: none; }
+#cluster-view { position: absolute; inset: 0; display: block; cursor: crosshair; user-select: none; }
+#cluster-view.cutting { touch-action: none; }
 #judge { position: absolute; left: .9rem; bottom: .5rem; margin: 0; font-size: .8rem; color: var(--soft); }
 #judge.holds { color: var(--ok); } #judge.broken { color: var(--info); font-weight: 600; }
 #members { position: absolute; left: .9rem; top: .6rem; margin: 0; font-size: .82rem; max-width: 34%; }
@@ -199,7 +199,7 @@ dialog input[type="search"] { width: 100%; }
 @media (max-width: 960px) {
   body { padding: .6rem .8rem 5.4rem; height: auto; display: block; }
   main { display: flex; flex-direction: column; gap: .7rem; } .play, .words { display: contents; }
-  .stage { order: 1; flex: none; height: max(17rem, min(100vw, 26rem, 80vh)); } #card { order: 2; max-height: none; flex: none; }
+  .cluster-view { order: 1; flex: none; height: max(17rem, min(100vw, 26rem, 80vh)); } #card { order: 2; max-height: none; flex: none; }
   .tools { order: 3; } .logs { order: 4; max-height: none; flex: none; } .side { order: 5; flex: none; }
   .top p { display: none; } .top h1 { font-size: 1.2rem; flex: 1; }
   .top .buttons { gap: .3rem; } .top button { padding: .25em .5em; font-size: .85rem; }

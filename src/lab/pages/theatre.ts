@@ -38,8 +38,8 @@ const body = `
 </header>
 <main>
   <div class="play">
-    <section class="stage" aria-label="The cluster">
-      <svg id="stage" role="group" aria-label="Nodes, links and messages"></svg>
+    <section class="cluster-view" aria-label="The cluster">
+      <svg id="cluster-view" role="group" aria-label="Nodes, links and messages"></svg>
       <ul id="requests" aria-label="Requests of clients"></ul>
       <p id="members"></p>
       <p id="judge" role="status"></p>

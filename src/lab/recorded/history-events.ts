@@ -145,7 +145,7 @@ class ClientEventReader {
       this.unasked = notInvoked({ process, f }, line);
     }
     this.#isFirst = false;
-    if (this.unasked === null) this.#demandTurn(open, { process, type, f }, line);
+    if (this.unasked === null) this.#demandAlternation(open, { process, type, f }, line);
     else if (type === 'invoke') throw this.unasked;
     if (fields['key'] !== undefined) this.hasKeys = true;
     const { key = open?.asked.key ?? null } = fields;
@@ -177,7 +177,7 @@ class ClientEventReader {
   }
 
   /** A process has one operation open at a time, and ends what it has begun. */
-  #demandTurn(
+  #demandAlternation(
     open: { readonly asked: ClientEvent; readonly line: number } | undefined,
     { process, type, f }: Pick<ClientEvent, 'process' | 'type' | 'f'>,
     line: number,

@@ -150,8 +150,8 @@ function judge(
   { name, answersAlone }: BenchWorkload,
   models: readonly string[],
 ): readonly (CompletedOperation | JudgedOperation)[] {
-  const isBoundInTurn = concurrency !== null && concurrency % Math.max(1, nodes.length) === 0;
-  if (nodes.length === 0 || latencyMs === null || !isBoundInTurn)
+  const isBoundRoundRobin = concurrency !== null && concurrency % Math.max(1, nodes.length) === 0;
+  if (nodes.length === 0 || latencyMs === null || !isBoundRoundRobin)
     return completedOperations(events);
   const timeoutMs = clientTimeoutMs(name, latencyMs);
   return judgeOperations(events, {

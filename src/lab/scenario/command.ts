@@ -6,7 +6,7 @@ import type { Words } from './words.ts';
 import type { World } from './world.ts';
 
 /** The state of a running scenario: the world, and the topics hidden from traces. */
-export interface Stage {
+export interface ScenarioState {
   readonly world: World;
   readonly hidden: Set<string>;
 }
@@ -21,7 +21,7 @@ export interface Command {
    *
    * @throws ScriptFault when the command is impossible
    */
-  run(stage: Stage, words: Words): readonly string[] | undefined;
+  run(state: ScenarioState, words: Words): readonly string[] | undefined;
 }
 
 export type Commands = { readonly [name: string]: Command };

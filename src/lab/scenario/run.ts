@@ -1,6 +1,6 @@
 /** Runs a scenario: its commands in order, each with its trace. */
 
-import type { Commands, Stage } from './command.ts';
+import type { Commands, ScenarioState } from './command.ts';
 import { clients } from './commands/clients.ts';
 import { network } from './commands/delivery.ts';
 import { disks } from './commands/disks.ts';
@@ -68,17 +68,17 @@ export interface Played {
 
 /** A running scenario: a world that executes commands one after the other. */
 export class ScenarioRun {
-  readonly #stage: Stage;
+  readonly #state: ScenarioState;
   readonly #recorder: ScenarioRecorder | null;
 
   /** @param recorder receives all events, for a trace */
   constructor(recorder: ScenarioRecorder | null = null) {
-    this.#stage = { world: new World(recorder), hidden: new Set() };
+    this.#state = { world: new World(recorder), hidden: new Set() };
     this.#recorder = recorder;
   }
 
   get world(): World {
-    return this.#stage.world;
+    return this.#state.world;
   }
 
   /** @throws ScriptFault when the command fails; the world cannot be used afterwards */
@@ -88,11 +88,11 @@ export class ScenarioRun {
       const findings = findExpected(world, step.words);
       return { trace: [], events: [], findings, breach: world.judge.breach };
     }
-    const lines = performStep(this.#stage, step) ?? [];
+    const lines = performStep(this.#state, step) ?? [];
     this.#recorder?.linksAre(world.network.cutLinks);
     const printed = world.journal.take();
     const events = [...world.journal.takeLeftOut(), ...printed];
-    const trace = [...printTrace(printed, world.requests, this.#stage.hidden), ...lines];
+    const trace = [...printTrace(printed, world.requests, this.#state.hidden), ...lines];
     if (world.judge.breach === null) world.checkSafety();
     const { breach } = world.judge;
     if (breach !== null) {
@@ -103,7 +103,7 @@ export class ScenarioRun {
 
   #shown(step: Step, trace: readonly string[]): readonly string[] {
     if (step.isQuiet) return [];
-    const { hidden } = this.#stage;
+    const { hidden } = this.#state;
     const isNothing = trace.length === 0 && telling.includes(step.command) && hidden.size === 0;
     return isNothing ? ['(nothing)'] : trace;
   }
@@ -167,7 +167,7 @@ export function formatBreach({ by, rule, node, detail }: Breach): string {
  *
  * @throws ScriptFault when the command fails
  */
-export function performStep(stage: Stage, step: Step): readonly string[] | undefined {
+export function performStep(state: ScenarioState, step: Step): readonly string[] | undefined {
   const command = entryOf(commands, step.command);
   if (command === undefined) {
     const known = [...Object.keys(commands), 'expect', 'quiet'].sort().join(' ');
@@ -175,12 +175,12 @@ export function performStep(stage: Stage, step: Step): readonly string[] | undef
   }
   const words = new Words(step.words);
   try {
-    const lines = command.run(stage, words);
+    const lines = command.run(state, words);
     words.end();
     return lines;
   } catch (error) {
     // An error after a broken rule is not the script's fault.
-    if (stage.world.judge.breach !== null) return undefined;
+    if (state.world.judge.breach !== null) return undefined;
     if (!(error instanceof ScriptFault)) throw error;
     throw new ScriptFault(`${error.message}\n  usage: ${command.usage}`, { cause: error });
   }

@@ -4,7 +4,7 @@ import type { TraceEvent } from '../simulation/trace.ts';
 import { linesOf } from '../testbed/trace-words.ts';
 
 /** The longest repeated group of lines, such as a request and its refusal. */
-const linesInTurn = 2;
+const alternatingLines = 2;
 
 /**
  * The last events, without ticks and finished disk writes. Repeated groups are shown only once,
@@ -20,7 +20,7 @@ export function formatEvents(events: readonly TraceEvent[], count: number): stri
     for (const line of linesOf(recorded).toReversed()) {
       lines.push(`${time} ${line}`);
       if (isRepeated(lines)) {
-        lines.length -= linesInTurn;
+        lines.length -= alternatingLines;
         repeats++;
       } else if (repeats > 0 && !mayRepeat(lines)) {
         lines.splice(-1, 0, `(before that the same ${repeats} times)`);
@@ -34,13 +34,16 @@ export function formatEvents(events: readonly TraceEvent[], count: number): stri
 
 /** Whether the earliest lines, which are the last ones here, repeat the lines after them. */
 function isRepeated(lines: readonly string[]): boolean {
-  const [later, earlier] = [lines.slice(-2 * linesInTurn, -linesInTurn), lines.slice(-linesInTurn)];
-  return later.length === linesInTurn && later.every((line, at) => isSame(line, earlier[at]));
+  const [later, earlier] = [
+    lines.slice(-2 * alternatingLines, -alternatingLines),
+    lines.slice(-alternatingLines),
+  ];
+  return later.length === alternatingLines && later.every((line, at) => isSame(line, earlier[at]));
 }
 
 /** Whether the last line may be the first half of a repeated group. */
 function mayRepeat(lines: readonly string[]): boolean {
-  return isSame(lines.at(-1 - linesInTurn), lines.at(-1));
+  return isSame(lines.at(-1 - alternatingLines), lines.at(-1));
 }
 
 /** Compares lines without their time and request number. */

@@ -4,7 +4,7 @@
  */
 
 import type { Input, Message } from '../../raft/index.ts';
-import type { Stage } from '../scenario/command.ts';
+import type { ScenarioState } from '../scenario/command.ts';
 import { ScriptFault } from '../scenario/fault.ts';
 import type { Breach } from '../scenario/judge.ts';
 import type { ScenarioNode } from '../scenario/node.ts';
@@ -18,7 +18,7 @@ import { likenessOf, wordsThatMean } from './message-likeness.ts';
 
 export class Narrator {
   readonly lines: string[] = [];
-  readonly #stage: Stage = { world: new World(), hidden: new Set() };
+  readonly #state: ScenarioState = { world: new World(), hidden: new Set() };
   readonly #likenesses = new WeakMap<Message<Command>, string>();
   readonly #counts = new Map<string, number>();
   #difference: string | null = null;
@@ -30,7 +30,7 @@ export class Narrator {
   }
 
   get breach(): Breach | null {
-    return this.#stage.world.judge.breach;
+    return this.#state.world.judge.breach;
   }
 
   /** The first thing that this cluster could not do like the original run, or null. */
@@ -39,7 +39,7 @@ export class Narrator {
   }
 
   node(name: string): ScenarioNode {
-    return this.#stage.world.node(name);
+    return this.#state.world.node(name);
   }
 
   /** Runs a line and keeps it. A line that fails is left out. */
@@ -47,13 +47,13 @@ export class Narrator {
     if (this.breach !== null) return;
     const { step } = parseLine(line, this.lines.length + 1);
     try {
-      if (step !== null) performStep(this.#stage, step);
+      if (step !== null) performStep(this.#state, step);
       this.lines.push(line);
     } catch (error) {
       if (!(error instanceof ScriptFault)) throw error;
       this.differs(`${line}: ${error.message.split('\n')[0]}`);
     }
-    this.#stage.world.journal.take();
+    this.#state.world.journal.take();
   }
 
   differs(what: string): void {
@@ -112,7 +112,7 @@ export class Narrator {
   #sayDelivery(message: Message<unknown>, isDeliveredAgain: boolean): void {
     const { kind, from, to } = message;
     const wanted = likenessOf(message);
-    const similar = this.#stage.world.network.find({ kind, from, to, fields: [] });
+    const similar = this.#state.world.network.find({ kind, from, to, fields: [] });
     const meant = similar.filter((other) => this.#likenessOf(other) === wanted);
     const [first] = meant;
     if (first === undefined) return this.differs(`on its way is no ${wanted}`);

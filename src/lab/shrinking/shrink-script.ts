@@ -5,7 +5,7 @@
  * it rests on is gone, is left out too.
  */
 
-import type { Stage } from '../scenario/command.ts';
+import type { ScenarioState } from '../scenario/command.ts';
 import { ScriptFault } from '../scenario/fault.ts';
 import type { Breach } from '../scenario/judge.ts';
 import { performStep } from '../scenario/run.ts';
@@ -29,18 +29,18 @@ export interface Attempt {
 
 /** Runs a script, leaving out what cannot be carried out, until a rule is broken. */
 export function attemptScript(lines: readonly string[]): Attempt {
-  const stage: Stage = { world: new World(), hidden: new Set() };
+  const state: ScenarioState = { world: new World(), hidden: new Set() };
   const done: string[] = [];
   for (const [at, line] of lines.entries()) {
     const { step } = parseLine(line, at + 1);
     if (step === null) continue;
     try {
-      performStep(stage, step);
+      performStep(state, step);
       done.push(line);
     } catch (error) {
       if (!(error instanceof ScriptFault)) throw error;
     }
-    const { world } = stage;
+    const { world } = state;
     world.journal.take();
     if (world.judge.breach !== null) return { lines: done, breach: world.judge.breach };
   }

@@ -194,7 +194,7 @@ class Connection {
     caller.connections.add(this);
     this.#near.checkpoint = caller.place.gate?.watch(to, {
       isOutgoing: true,
-      tell: (credentials) => this.#tell(this.#far, credentials),
+      tell: (greeting) => this.#tell(this.#far, greeting),
       refuse: () => this.#refuse(this.#near),
       onOpen: () => caller.place.lost(to),
     });
@@ -229,7 +229,7 @@ class Connection {
       options.admit?.(id, about ?? null);
       far.checkpoint = place.gate?.watch(id, {
         isOutgoing: false,
-        tell: (credentials) => this.#tell(this.#near, credentials),
+        tell: (greeting) => this.#tell(this.#near, greeting),
         refuse: () => this.#refuse(far),
         onOpen: () => {},
       });
@@ -260,8 +260,8 @@ class Connection {
     }
   }
 
-  #tell(end: End | null, credentials: string): void {
-    if (end !== null) this.#carry(end, () => end.checkpoint?.hear(credentials));
+  #tell(end: End | null, greeting: string): void {
+    if (end !== null) this.#carry(end, () => end.checkpoint?.hear(greeting));
   }
 
   /** Lets data arrive at an end. If taking it throws, that end refuses the other. */

@@ -114,10 +114,9 @@ export class Audit {
       const { life } = machine;
       if (life?.offer && life.isReady) {
         const connection = new Connection(life, life.offer, 1e9);
-        const credentials = this.#scene.plan.hasUsers ? asRoot : null;
+        const caller = this.#scene.plan.hasUsers ? asRoot : null;
         isDone =
-          connection.isOpen &&
-          (await attempt(new Client(this.#scene, connection, credentials, what)));
+          connection.isOpen && (await attempt(new Client(this.#scene, connection, caller, what)));
         connection.destroy();
       }
       if (!isDone) cancel = world.clock.after(100, begin);

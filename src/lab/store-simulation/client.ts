@@ -9,7 +9,7 @@
 import { codes } from '../../rpc/grpc/status.ts';
 import { type ApiErrorName, apiError } from '../../store/api/errors.ts';
 import { sizeWaitMs } from '../../store/server/kv/quota.ts';
-import type { CallError, Connection, Credentials } from './connection.ts';
+import type { CallError, Caller, Connection } from './connection.ts';
 import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';
 import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
@@ -49,15 +49,15 @@ const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
 export class Client {
   readonly scene: Scene;
   readonly connection: Connection;
-  readonly credentials: Credentials | null;
+  readonly caller: Caller | null;
   /** For the story. */
   readonly name: string;
 
-  constructor(scene: Scene, connection: Connection, credentials: Credentials | null, step: string) {
+  constructor(scene: Scene, connection: Connection, caller: Caller | null, step: string) {
     this.scene = scene;
     this.connection = connection;
-    this.credentials = credentials;
-    this.name = `${step} at ${connection.life.name}${credentials ? ` as ${credentials.user}` : ''}`;
+    this.caller = caller;
+    this.name = `${step} at ${connection.life.name}${caller ? ` as ${caller.user}` : ''}`;
   }
 
   /** The position of the first moment that the member may be at. */
@@ -110,10 +110,10 @@ export class Client {
           world.noteThrown(thrown);
         }
       };
-      const { credentials } = this;
+      const { caller } = this;
       const onMessage = (message: Buffer): void => void messages.push(message);
       const path = `/etcdserverpb.${operation.method}`;
-      this.connection.call(path, { credentials, timeoutMs, onMessage, onEnd }).send(request, true);
+      this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);
     });
   }
 
@@ -143,7 +143,7 @@ export class Client {
 
   write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
     const { ledger, plan } = this.scene;
-    const tag = ledger.expect(write, this.credentials?.user ?? null);
+    const tag = ledger.expect(write, this.caller?.user ?? null);
     const first = ledger.now;
     // A member takes puts while it measures its size.
     const isMeasured = !plan.steps.some(({ kind }) => kind === 'forgetSize');
@@ -208,21 +208,20 @@ export class Client {
     error: CallError,
     states: readonly State[],
   ): boolean {
-    const { credentials } = this;
+    const { caller } = this;
     const checked = states.filter(({ users }) => users.isEnabled);
     if (checked.length === 0) return false;
-    if (credentials === null) return isError(error, 'userEmpty');
+    if (caller === null) return isError(error, 'userEmpty');
     // A member forgets its tokens when it starts.
-    if (isError(error, 'invalidToken')) return credentials.token !== undefined;
+    if (isError(error, 'invalidToken')) return caller.token !== undefined;
     const { model } = this.scene.ledger;
-    const isDenied = (state: State): boolean =>
-      !operation.isPermitted(model, state, credentials.user);
+    const isDenied = (state: State): boolean => !operation.isPermitted(model, state, caller.user);
     return isError(error, 'permissionDenied') && checked.some(isDenied);
   }
 
   mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
     const { model } = this.scene.ledger;
-    const user = this.credentials?.user;
+    const user = this.caller?.user;
     return states.some(
       (state) =>
         !state.users.isEnabled || (user !== undefined && operation.isPermitted(model, state, user)),

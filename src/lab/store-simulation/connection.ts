@@ -14,14 +14,14 @@ export interface CallError {
 }
 
 /** How a client says who it is. */
-export interface Credentials {
+export interface Caller {
   readonly user: string;
   /** Without it, the client shows a certificate. */
   readonly token?: string | undefined;
 }
 
 export interface CallOptions {
-  readonly credentials: Credentials | null;
+  readonly caller: Caller | null;
   readonly timeoutMs: number;
   /** Is called at the moment in which the member sends it. */
   readonly onMessage: (message: Buffer) => void;
@@ -132,13 +132,13 @@ class Call implements StreamCall {
   onCancel: (() => void) | null = null;
 
   constructor(connection: Connection, account: Account, options: CallOptions, forget: () => void) {
-    const { credentials, timeoutMs } = options;
+    const { caller, timeoutMs } = options;
     this.#connection = connection;
     this.#options = options;
     this.#forget = forget;
     this.account = account;
     this.timeoutMs = timeoutMs;
-    this.certificateName = credentials?.token === undefined ? credentials?.user : undefined;
+    this.certificateName = caller?.token === undefined ? caller?.user : undefined;
   }
 
   get waitingBytes(): number {
@@ -146,7 +146,7 @@ class Call implements StreamCall {
   }
 
   metadata(name: string): string | undefined {
-    return name === 'token' ? this.#options.credentials?.token : undefined;
+    return name === 'token' ? this.#options.caller?.token : undefined;
   }
 
   accept(): void {}

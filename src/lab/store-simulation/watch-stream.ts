@@ -51,7 +51,7 @@ export class WatchStream {
     this.#firstMoment = client.localMoment;
     client.scene.world.tell(`${client.name}: Watch ${show(requests)}`);
     this.#call = client.connection.call('/etcdserverpb.Watch/Watch', {
-      credentials: client.credentials,
+      caller: client.caller,
       timeoutMs: Number.POSITIVE_INFINITY,
       onMessage: (message) => this.#receive(watchResponse.decode(message)),
       onEnd: (error) => this.#end(error),

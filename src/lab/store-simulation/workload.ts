@@ -4,7 +4,7 @@ import { headerResponse } from '../../store/api/kv.ts';
 import * as api from '../../store/api/maintenance.ts';
 import { Client, type Scene } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { Connection, type Credentials } from './connection.ts';
+import { type Caller, Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import { LeaseCalls } from './lease-calls.ts';
 import { type Life, peerUrlOf } from './machine.ts';
@@ -33,7 +33,7 @@ const changes: readonly Reached[] = [
 
 export const allKeys = { key: '\0', rangeEnd: '\0' } as const;
 
-export const asRoot: Credentials = { user: 'root' };
+export const asRoot: Caller = { user: 'root' };
 
 /** What a step has at hand. */
 interface Means {
@@ -81,7 +81,7 @@ export class Workload {
     const means = {
       dice,
       requests: new Requests(dice, this.#scene.plan, scene.ledger.model),
-      client: new Client(scene, connection, this.#credentials(dice), step),
+      client: new Client(scene, connection, this.#caller(dice), step),
       root: new Client(scene, connection, this.#scene.plan.hasUsers ? asRoot : null, step),
     };
     this.#call(kind, means).catch((error: unknown) => scene.world.noteThrown(error));
@@ -116,7 +116,7 @@ export class Workload {
     return connections[at]?.isOpen ? connections[at] : null;
   }
 
-  #credentials(dice: Dice): Credentials | null {
+  #caller(dice: Dice): Caller | null {
     if (!this.#scene.plan.hasUsers || dice.chance(0.05)) return null;
     const user = dice.one(['root', 'root', ...userNames]);
     return { user, token: dice.chance(0.5) ? this.#tokens.get(user) : undefined };

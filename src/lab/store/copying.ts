@@ -3,9 +3,9 @@
 import { cp, rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { type Copy, examineCopy, isOutdated } from './copies.ts';
-import { sleep, until } from './sleep.ts';
-import type { Stage } from './fault-context.ts';
+import type { FaultContext } from './fault-context.ts';
 import type { IsOver } from './fault-locks.ts';
+import { sleep, until } from './sleep.ts';
 
 /** When to try again after a copy has failed, in milliseconds. */
 const retryMs = 1000;
@@ -23,14 +23,14 @@ const filter = (path: string): boolean => !/^lock(-\d+)?$/.test(basename(path));
 
 /** Copies a member that no other fault has. Null if that has failed. */
 export async function takeCopy(
-  stage: Stage,
+  context: FaultContext,
   name: string,
   purpose: string,
 ): Promise<MemberCopy | null> {
-  const { members } = stage;
+  const { members } = context;
   const path = members.dataOf(`${name}-${purpose}`);
   const life = members.lifeOf(name);
-  const origin = members.isRunning(name) ? stage.one(['stopped', 'running'] as const) : 'stopped';
+  const origin = members.isRunning(name) ? context.one(['stopped', 'running'] as const) : 'stopped';
   await rm(path, { recursive: true, force: true });
   if (origin === 'stopped') await members.kill(name);
   else members.signal(name, 'SIGSTOP');
@@ -46,33 +46,33 @@ export async function takeCopy(
 }
 
 /** Whether the copy is of its member's present life. */
-export const isOfPresent = ({ members }: Stage, { name, life }: MemberCopy): boolean =>
+export const isOfPresent = ({ members }: FaultContext, { name, life }: MemberCopy): boolean =>
   members.lifeOf(name) === life;
 
 /** Whether all other members have saved that the copy is outdated. */
-export function isKnownOld(stage: Stage, copy: MemberCopy): Promise<boolean> {
-  const witnesses = stage.othersThan(copy.name).map((name) => stage.members.dataOf(name));
+export function isKnownOld(context: FaultContext, copy: MemberCopy): Promise<boolean> {
+  const witnesses = context.othersThan(copy.name).map((name) => context.members.dataOf(name));
   return isOutdated(copy, witnesses);
 }
 
 /** Copies some member, and waits until the copy is known to be outdated. Null: it has given up. */
 export async function takeOldCopy(
-  stage: Stage,
+  context: FaultContext,
   purpose: string,
   isOver: IsOver,
 ): Promise<MemberCopy | null> {
   while (!isOver()) {
-    const name = stage.one(stage.intact);
-    const release = await stage.turns.wait([name], isOver);
+    const name = context.one(context.intact);
+    const release = await context.memberLocks.wait([name], isOver);
     if (release === null) break;
-    const copy = stage.forgetful.has(name) ? null : await takeCopy(stage, name, purpose);
+    const copy = context.forgetful.has(name) ? null : await takeCopy(context, name, purpose);
     release();
     if (copy === null) {
-      await sleep(stage.clock, retryMs);
+      await sleep(context.clock, retryMs);
       continue;
     }
-    const isUseless = (): boolean => isOver() || !isOfPresent(stage, copy);
-    if (await until(stage.clock, () => isKnownOld(stage, copy), isUseless)) return copy;
+    const isUseless = (): boolean => isOver() || !isOfPresent(context, copy);
+    if (await until(context.clock, () => isKnownOld(context, copy), isUseless)) return copy;
   }
   return null;
 }

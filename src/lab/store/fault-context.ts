@@ -1,15 +1,15 @@
-/** What all faults of a store test share: the members, whose turn it is, and the record for the report. */
+/** What all faults of a store test share: the members, their locks, and the record for the report. */
 
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { StoreFault } from './fault-kinds.ts';
+import { type IsOver, MemberLocks, Permits } from './fault-locks.ts';
 import { isHealthyVoter } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { until } from './sleep.ts';
-import { type IsOver, Permits, Turns } from './fault-locks.ts';
 
-export interface StageOptions {
+export interface FaultContextOptions {
   readonly clock: Clock;
   readonly seed: number;
   readonly print: (line: string) => void;
@@ -33,12 +33,12 @@ export interface Span {
   readonly isOver: IsOver;
 }
 
-export class Stage {
+export class FaultContext {
   readonly members: StoreMembers;
   readonly ledger: Ledger;
   readonly clock: Clock;
   readonly random: Random;
-  readonly turns: Turns;
+  readonly memberLocks: MemberLocks;
   /** The most members that may be without their data, so that a majority keeps it. */
   readonly minority: number;
   /** A fault needs one from when it takes a member's data, until that member votes again. */
@@ -63,13 +63,13 @@ export class Stage {
   readonly #print: (line: string) => void;
   #isStopped = false;
 
-  constructor({ clock, seed, print }: StageOptions, members: StoreMembers, ledger: Ledger) {
+  constructor({ clock, seed, print }: FaultContextOptions, members: StoreMembers, ledger: Ledger) {
     this.members = members;
     this.ledger = ledger;
     this.clock = clock;
     this.#print = print;
     this.random = createRandom(seed + 1);
-    this.turns = new Turns(members.names, clock);
+    this.memberLocks = new MemberLocks(members.names, clock);
     this.minority = Math.floor((members.names.length - 1) / 2);
     this.losses = new Permits(this.minority, clock);
     this.oldCopies = new Permits(1, clock);
@@ -111,7 +111,7 @@ export class Stage {
     };
   }
 
-  /** Resolves when each of these members has caught up and votes, or when the stage is stopped. */
+  /** Resolves when each of these members has caught up and votes, or when the faults are stopped. */
   async untilHealthy(
     names: readonly string[],
     members: StoreMembers = this.members,
@@ -123,7 +123,7 @@ export class Stage {
 
   /** Acts on a member when no other fault has it. */
   async withMember(name: string, action: () => Promise<void>): Promise<void> {
-    const release = await this.turns.wait([name], this.isStopped);
+    const release = await this.memberLocks.wait([name], this.isStopped);
     if (release === null) return;
     await action();
     release();

@@ -1,4 +1,4 @@
-/** Decides whose turn it is when several faults want the same member, or the same part of the data. */
+/** Makes a fault wait while another one uses the same member, or the same part of the data. */
 
 import type { Clock } from '../../replica/index.ts';
 import { until } from './sleep.ts';
@@ -9,7 +9,7 @@ export type Release = () => void;
 export type IsOver = () => boolean;
 
 /** A member has one fault of its process at a time. */
-export class Turns {
+export class MemberLocks {
   readonly #names: readonly string[];
   readonly #clock: Clock;
   readonly #taken = new Set<string>();

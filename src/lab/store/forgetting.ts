@@ -2,7 +2,7 @@
 
 import { renameSync, rmSync } from 'node:fs';
 import { isOfPresent, type MemberCopy, takeOldCopy } from './copying.ts';
-import type { Span, Stage } from './fault-context.ts';
+import type { FaultContext, Span } from './fault-context.ts';
 import { WorstOrder } from './worst-order.ts';
 
 /** What the operator does. `rejoinAtOnce` is a member that has --rejoin in its flags anyway. */
@@ -15,35 +15,35 @@ const remedyTexts: { readonly [remedy in Remedy]: string } = {
   rejoinAtOnce: 'it has --rejoin',
 };
 
-export async function wipe(stage: Stage, span: Span): Promise<void> {
-  const release = await stage.losses.wait(span.isOver);
+export async function wipe(context: FaultContext, span: Span): Promise<void> {
+  const release = await context.losses.wait(span.isOver);
   if (release === null) return;
-  await forget(stage, stage.one(stage.intact), null, span);
+  await forget(context, context.one(context.intact), null, span);
   release();
 }
 
-export async function rollBack(stage: Stage, span: Span): Promise<void> {
-  const copy = await takeOldCopy(stage, 'older', span.isOver);
-  const releaseLoss = copy && (await stage.losses.wait(span.isOver));
+export async function rollBack(context: FaultContext, span: Span): Promise<void> {
+  const copy = await takeOldCopy(context, 'older', span.isOver);
+  const releaseLoss = copy && (await context.losses.wait(span.isOver));
   if (!copy || !releaseLoss) return;
-  const releaseCopy = await stage.oldCopies.wait(span.isOver);
-  const isPossible = isOfPresent(stage, copy) && !stage.forgetful.has(copy.name);
-  if (releaseCopy !== null && isPossible) await forget(stage, copy.name, copy, span);
+  const releaseCopy = await context.oldCopies.wait(span.isOver);
+  const isPossible = isOfPresent(context, copy) && !context.forgetful.has(copy.name);
+  if (releaseCopy !== null && isPossible) await forget(context, copy.name, copy, span);
   releaseCopy?.();
   releaseLoss();
 }
 
 /** A member's own directory is set aside, and it has none, or a copy. */
 export class Loss {
-  readonly #stage: Stage;
+  readonly #context: FaultContext;
   readonly #name: string;
   readonly #aside: string;
   readonly #endExcuse: () => void;
 
   /** The member must not run. */
-  constructor(stage: Stage, name: string, copy: MemberCopy | null) {
-    const { members } = stage;
-    this.#stage = stage;
+  constructor(context: FaultContext, name: string, copy: MemberCopy | null) {
+    const { members } = context;
+    this.#context = context;
     this.#name = name;
     this.#aside = members.dataOf(`${name}-aside`);
     this.#endExcuse = members.excuseRefusals(name);
@@ -53,7 +53,7 @@ export class Loss {
 
   /** Restarts the member on its own directory. From now on, it must not be refused. */
   async putBack(): Promise<void> {
-    const { members } = this.#stage;
+    const { members } = this.#context;
     await members.kill(this.#name);
     rmSync(members.dataOf(this.#name), { recursive: true, force: true });
     renameSync(this.#aside, members.dataOf(this.#name));
@@ -63,7 +63,7 @@ export class Loss {
 
   /** Restarts the member with --rejoin. */
   async rejoin(): Promise<void> {
-    const { members } = this.#stage;
+    const { members } = this.#context;
     await members.kill(this.#name);
     members.setRejoining(this.#name, true);
     members.restart(this.#name);
@@ -71,8 +71,8 @@ export class Loss {
 
   /** Resolves when the member votes again. */
   async end(): Promise<void> {
-    await this.#stage.untilHealthy([this.#name]);
-    this.#stage.members.setRejoining(this.#name, false);
+    await this.#context.untilHealthy([this.#name]);
+    this.#context.members.setRejoining(this.#name, false);
     this.#endExcuse();
     rmSync(this.#aside, { recursive: true, force: true });
   }
@@ -84,16 +84,19 @@ export class Loss {
  * @param copy what it gets instead; all other members must know that this is outdated
  */
 export async function forget(
-  stage: Stage,
+  context: FaultContext,
   name: string,
   copy: MemberCopy | null,
   span: Span,
 ): Promise<void> {
-  stage.forgetful.add(name);
-  const isFirst = stage.one([true, true, false]);
-  const release = await stage.turns.wait(isFirst ? stage.members.names : [name], span.isOver);
-  if (release !== null) await strike(stage, { name, copy, isFirst, release }, span);
-  stage.forgetful.delete(name);
+  context.forgetful.add(name);
+  const isFirst = context.one([true, true, false]);
+  const release = await context.memberLocks.wait(
+    isFirst ? context.members.names : [name],
+    span.isOver,
+  );
+  if (release !== null) await strike(context, { name, copy, isFirst, release }, span);
+  context.forgetful.delete(name);
 }
 
 interface Plan {
@@ -105,32 +108,32 @@ interface Plan {
   readonly release: () => void;
 }
 
-async function strike(stage: Stage, plan: Plan, { pause }: Span): Promise<void> {
-  const { members, ledger } = stage;
+async function strike(context: FaultContext, plan: Plan, { pause }: Span): Promise<void> {
+  const { members, ledger } = context;
   const { name, copy, isFirst, release } = plan;
-  const remedy = stage.undecided.has(name) ? 'putBack' : stage.one(remedies);
-  if (remedy !== 'putBack') stage.undecided.add(name);
-  const order = isFirst ? new WorstOrder(stage, name) : null;
+  const remedy = context.undecided.has(name) ? 'putBack' : context.one(remedies);
+  if (remedy !== 'putBack') context.undecided.add(name);
+  const order = isFirst ? new WorstOrder(context, name) : null;
   const what = copy ? `a copy from when it was ${copy.origin}` : 'an empty directory';
   const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
-  const noteEnd = stage.note(copy ? 'rollback' : 'wipe', text, [name]);
+  const noteEnd = context.note(copy ? 'rollback' : 'wipe', text, [name]);
 
   await (order?.begin() ?? members.kill(name));
-  const loss = new Loss(stage, name, copy);
+  const loss = new Loss(context, name, copy);
   if (remedy === 'rejoinAtOnce') members.setRejoining(name, true);
   members.restart(name);
 
   if (!isFirst) release();
   await pause();
   if (remedy !== 'rejoinAtOnce' && (await ledger.write(name))) {
-    stage.fail(`${name} has acknowledged a write on ${what}`);
+    context.fail(`${name} has acknowledged a write on ${what}`);
   }
   order?.end();
   if (isFirst) release();
 
-  if (remedy === 'putBack') await stage.withMember(name, () => loss.putBack());
-  if (remedy === 'rejoin') await stage.withMember(name, () => loss.rejoin());
+  if (remedy === 'putBack') await context.withMember(name, () => loss.putBack());
+  if (remedy === 'rejoin') await context.withMember(name, () => loss.rejoin());
   await loss.end();
-  if (remedy !== 'putBack') stage.undecided.delete(name);
+  if (remedy !== 'putBack') context.undecided.delete(name);
   noteEnd();
 }

@@ -6,11 +6,11 @@ import { nextInteger } from '../../raft/index.ts';
 import { membersFile } from '../../store/server/directory/files.ts';
 import { runClone } from './clones.ts';
 import { isKnownOld, type MemberCopy, takeCopy } from './copying.ts';
+import type { FaultContext, Span } from './fault-context.ts';
 import type { IdentityFault } from './fault-kinds.ts';
 import { forget, Loss } from './forgetting.ts';
 import { isHealthyVoter } from './gateway.ts';
 import { sleep, until } from './sleep.ts';
-import type { Span, Stage } from './fault-context.ts';
 import type { Stranger } from './stranger.ts';
 
 /** How long a step of such a fault lasts, in milliseconds. An election fits into it. */
@@ -25,11 +25,11 @@ const maxDelayPower = 9;
 /** Starts the members. Resolves when the fault is over. */
 export async function foundWith(
   fault: IdentityFault,
-  stage: Stage,
+  context: FaultContext,
   stranger: Stranger,
 ): Promise<void> {
-  const { members, clock } = stage;
-  const span: Span = { pause: () => sleep(clock, stepMs), isOver: stage.isStopped };
+  const { members, clock } = context;
+  const span: Span = { pause: () => sleep(clock, stepMs), isOver: context.isStopped };
   if (fault === 'stranger') {
     await stranger.found();
     const pause = (): Promise<void> => {
@@ -38,64 +38,64 @@ export async function foundWith(
     };
     return await stranger.cross({ ...span, pause });
   }
-  const name = stage.one(members.names);
-  if (fault === 'wipe') return await wipeFounder(stage, name);
+  const name = context.one(members.names);
+  if (fault === 'wipe') return await wipeFounder(context, name);
   members.startAll();
   // Without writes, a copy stays current. Only the connections of the real member keep such a clone out.
-  if (fault === 'clone' && stage.one([true, false])) await stage.untilHealthy(members.names);
-  else await untilFounding(stage, name);
+  if (fault === 'clone' && context.one([true, false])) await context.untilHealthy(members.names);
+  else await untilFounding(context, name);
   let copy: MemberCopy | null = null;
-  while (copy === null && !stage.isStopped()) {
-    copy = await takeCopy(stage, name, fault === 'clone' ? 'clone' : 'older');
-    await stage.untilHealthy(members.names);
+  while (copy === null && !context.isStopped()) {
+    copy = await takeCopy(context, name, fault === 'clone' ? 'clone' : 'older');
+    await context.untilHealthy(members.names);
   }
-  if (copy !== null) await useCopy(fault, stage, copy, span);
+  if (copy !== null) await useCopy(fault, context, copy, span);
 }
 
 async function useCopy(
   fault: 'clone' | 'rollback',
-  stage: Stage,
+  context: FaultContext,
   copy: MemberCopy,
   span: Span,
 ): Promise<void> {
   const { name } = copy;
-  if (fault === 'clone') return await runClone(stage, copy, span);
+  if (fault === 'clone') return await runClone(context, copy, span);
   const isOld = async (): Promise<boolean> => {
-    if (await isKnownOld(stage, copy)) return true;
-    await stage.ledger.write(name);
+    if (await isKnownOld(context, copy)) return true;
+    await context.ledger.write(name);
     return false;
   };
-  if (await until(stage.clock, isOld, stage.isStopped)) await forget(stage, name, copy, span);
+  if (await until(context.clock, isOld, context.isStopped)) await forget(context, name, copy, span);
 }
 
 /** Resolves at some moment after a member has begun to look for the others. */
-async function untilFounding(stage: Stage, name: string): Promise<void> {
-  const file = join(stage.members.dataOf(name), membersFile);
-  await until(stage.clock, () => existsSync(file), stage.isStopped, lookMs);
-  await sleep(stage.clock, 2 ** nextInteger(stage.random, 0, maxDelayPower + 1) - 1);
+async function untilFounding(context: FaultContext, name: string): Promise<void> {
+  const file = join(context.members.dataOf(name), membersFile);
+  await until(context.clock, () => existsSync(file), context.isStopped, lookMs);
+  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayPower + 1) - 1);
 }
 
 /**
  * The cluster may have counted on the member, or not yet. The members that it has met stay up: with
  * the others alone, it would found a second cluster, and nobody could know.
  */
-async function wipeFounder(stage: Stage, name: string): Promise<void> {
-  const { members, clock } = stage;
-  const late = stage.one([[], [stage.one(stage.othersThan(name))]]);
+async function wipeFounder(context: FaultContext, name: string): Promise<void> {
+  const { members, clock } = context;
+  const late = context.one([[], [context.one(context.othersThan(name))]]);
   for (const other of members.names) if (!late.includes(other)) members.restart(other);
-  await untilFounding(stage, name);
-  if (stage.isStopped()) return;
+  await untilFounding(context, name);
+  if (context.isStopped()) return;
   const order = late.length === 0 ? '' : `, before ${late.join()} has started`;
-  const noteEnd = stage.note('wipe', `${name} loses its directory${order}`, [name]);
+  const noteEnd = context.note('wipe', `${name} loses its directory${order}`, [name]);
   await members.kill(name);
-  const loss = new Loss(stage, name, null);
+  const loss = new Loss(context, name, null);
   for (const other of [name, ...late]) members.restart(other);
   const isHealthy = (other: string): Promise<boolean> => isHealthyVoter(members.endpointOf(other));
   const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
-  await until(clock, isDecided, stage.isStopped);
+  await until(clock, isDecided, context.isStopped);
   if (members.wasRefused(name)) {
     // The others cannot replace it, if they need it for a majority.
-    const health = stage.one([true, false]) ? stage.othersThan(name).map(isHealthy) : [false];
+    const health = context.one([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
     await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
   }
   await loss.end();

@@ -5,6 +5,12 @@ import { allPartitionShapes, drawPartition } from '../testbed/partitions.ts';
 import { drawTarget } from '../testbed/targets.ts';
 import { clone } from './clones.ts';
 import {
+  FaultContext,
+  type FaultContextOptions,
+  type Injected,
+  type Span,
+} from './fault-context.ts';
+import {
   identityFaults,
   minorityFaults,
   type ProcessFault,
@@ -16,7 +22,6 @@ import { changeMember, isLeader } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
-import { type Injected, type Span, Stage, type StageOptions } from './fault-context.ts';
 import { Stranger } from './stranger.ts';
 import type { TimeLimit } from './time-limit.ts';
 
@@ -28,7 +33,7 @@ const maxDelayMs = 1000;
 /** How long to look for the leader, in milliseconds. */
 const lookMs = 300;
 
-export interface NemesisOptions extends StageOptions {
+export interface NemesisOptions extends FaultContextOptions {
   readonly names: readonly string[];
   readonly faults: readonly StoreFault[];
   readonly nemesisIntervalSeconds: number;
@@ -39,35 +44,35 @@ type End = () => Promise<void>;
 export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #members: StoreMembers;
-  readonly #stage: Stage;
+  readonly #context: FaultContext;
   readonly #stranger: Stranger;
   readonly #faults: readonly StoreFault[];
 
   constructor(options: NemesisOptions, members: StoreMembers, ledger: Ledger) {
     this.#options = options;
     this.#members = members;
-    this.#stage = new Stage(options, members, ledger);
-    this.#stranger = new Stranger(this.#stage);
-    const { minority } = this.#stage;
+    this.#context = new FaultContext(options, members, ledger);
+    this.#stranger = new Stranger(this.#context);
+    const { minority } = this.#context;
     this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
   }
 
   get injected(): readonly Injected[] {
-    return this.#stage.injected;
+    return this.#context.injected;
   }
 
   /** Resolves when a member has taken part that must not. */
   get isBroken(): Promise<void> {
-    return this.#stage.isBroken;
+    return this.#context.isBroken;
   }
 
   /** Starts the members, with a fault if one of those chosen can strike then. Resolves when that is over. */
   async found(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
     if (possible.length === 0) return this.#members.startAll();
-    await foundWith(this.#stage.one(possible), this.#stage, this.#stranger);
+    await foundWith(this.#context.one(possible), this.#context, this.#stranger);
     // Later faults rest on this: a member that has never met the others cannot tell who has forgotten.
-    await this.#stage.untilHealthy(this.#members.names);
+    await this.#context.untilHealthy(this.#members.names);
   }
 
   /** Resolves when the time is over, and all faults have ended. */
@@ -77,24 +82,24 @@ export class Nemesis {
 
   /** Resolves when all members, also those of a second cluster, have caught up and vote. */
   async untilHealthy(): Promise<void> {
-    await this.#stage.untilHealthy(this.#members.names);
+    await this.#context.untilHealthy(this.#members.names);
     await this.#stranger.untilHealthy();
   }
 
   /** Gives up all that is still not done. */
   stop(): void {
-    this.#stage.stop();
+    this.#context.stop();
   }
 
   /** What the faults themselves have seen. Call it when they are over. */
   async judge(): Promise<string[]> {
-    return [...(await this.#stranger.judge()), ...this.#stage.faults];
+    return [...(await this.#stranger.judge()), ...this.#context.faults];
   }
 
   async #repeat(fault: StoreFault, limit: TimeLimit): Promise<void> {
     const { nemesisIntervalSeconds } = this.#options;
     const pause = (): Promise<void> =>
-      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#stage.random, 500, 1500));
+      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
     // Its copy must get old first.
     if (fault !== 'rollback') await pause();
@@ -105,11 +110,11 @@ export class Nemesis {
   async #inject(fault: StoreFault, span: Span): Promise<void> {
     switch (fault) {
       case 'wipe':
-        return wipe(this.#stage, span);
+        return wipe(this.#context, span);
       case 'rollback':
-        return rollBack(this.#stage, span);
+        return rollBack(this.#context, span);
       case 'clone':
-        return clone(this.#stage, span);
+        return clone(this.#context, span);
       case 'stranger':
         await this.#stranger.cross(span);
         // It cuts links as a partition does. With both so often, members could hardly rejoin.
@@ -126,7 +131,7 @@ export class Nemesis {
 
   /** Tells of a fault. Returns what ends it, and notes when. */
   #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
-    const noteEnd = this.#stage.note(kind, text, members);
+    const noteEnd = this.#context.note(kind, text, members);
     return async () => {
       await end();
       noteEnd();
@@ -136,15 +141,15 @@ export class Nemesis {
   /** Begins a fault. Returns what ends it. */
   async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<End> {
     if (fault === 'partition') return this.#partition();
-    const stage = this.#stage;
+    const context = this.#context;
     const { names } = this.#options;
-    if (fault === 'slow') return this.#slow(stage.one(names));
+    if (fault === 'slow') return this.#slow(context.one(names));
     const leader = await this.#perhapsLeader();
-    if (fault === 'clock') return this.#setClock(leader || stage.one(names));
-    const { free } = stage.turns;
+    if (fault === 'clock') return this.#setClock(leader || context.one(names));
+    const { free } = context.memberLocks;
     if (free.length === 0) return async () => {};
-    const nodes = free.includes(leader) ? [leader] : drawTarget(free, stage.random).nodes;
-    const release = stage.turns.take(nodes);
+    const nodes = free.includes(leader) ? [leader] : drawTarget(free, context.random).nodes;
+    const release = context.memberLocks.take(nodes);
     const end = await this.#strike(fault, nodes);
     return async () => {
       await end();
@@ -154,7 +159,7 @@ export class Nemesis {
 
   /** Half of the faults aim at it. A new leader takes over leases, clients and half-finished commands. */
   async #perhapsLeader(): Promise<string> {
-    return this.#stage.one([true, false]) ? await this.#findLeader() : '';
+    return this.#context.one([true, false]) ? await this.#findLeader() : '';
   }
 
   /** Its name, or '' if no member says that it leads. */
@@ -170,22 +175,23 @@ export class Nemesis {
 
   #partition(): End {
     const { links } = this.#members;
-    const shape = allPartitionShapes[nextInteger(this.#stage.random, 0, allPartitionShapes.length)];
-    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#stage.random));
+    const shape =
+      allPartitionShapes[nextInteger(this.#context.random, 0, allPartitionShapes.length)];
+    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#context.random));
     return this.#note('partition', `${shape}`, [], async () => links.cut(new Map()));
   }
 
   #slow(member: string): End {
     const { links } = this.#members;
-    const ms = nextInteger(this.#stage.random, 10, maxDelayMs);
+    const ms = nextInteger(this.#context.random, 10, maxDelayMs);
     links.slow({ member, ms });
     return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
   }
 
   /** Jumps by a second up to twelve days, and at the end back again. */
   #setClock(member: string): End {
-    const seconds = 2 ** nextInteger(this.#stage.random, 0, 21);
-    const isAhead = nextInteger(this.#stage.random, 0, 2) === 0;
+    const seconds = 2 ** nextInteger(this.#context.random, 0, 21);
+    const isAhead = nextInteger(this.#context.random, 0, 2) === 0;
     this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
     const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
     return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
@@ -208,7 +214,7 @@ export class Nemesis {
 
   #breakDisks(nodes: readonly string[]): End {
     const members = this.#members;
-    const state = diskStates[nextInteger(this.#stage.random, 0, diskStates.length)] ?? 'full';
+    const state = diskStates[nextInteger(this.#context.random, 0, diskStates.length)] ?? 'full';
     for (const name of nodes) members.breakDisk(name, state);
     const mend = async (name: string): Promise<void> => {
       if (state !== 'lost') return members.mendDisk(name);
@@ -222,15 +228,15 @@ export class Nemesis {
 
   /** Removes a member, and adds it again without its data. */
   async #replace({ pause, isOver }: Span): Promise<void> {
-    const [stage, members] = [this.#stage, this.#members];
-    const releaseLoss = await stage.losses.wait(isOver);
+    const [context, members] = [this.#context, this.#members];
+    const releaseLoss = await context.losses.wait(isOver);
     if (releaseLoss === null) return;
     const leader = await this.#perhapsLeader();
-    const name = stage.intact.includes(leader) ? leader : stage.one(stage.intact);
-    stage.forgetful.add(name);
-    const release = await stage.turns.wait([name], isOver);
+    const name = context.intact.includes(leader) ? leader : context.one(context.intact);
+    context.forgetful.add(name);
+    const release = await context.memberLocks.wait([name], isOver);
     if (release !== null) {
-      const noteEnd = stage.note('member', `${name} is replaced`, [name]);
+      const noteEnd = context.note('member', `${name} is replaced`, [name]);
       members.letEnd(name);
       members.endLife(name);
       await this.#change('remove', name);
@@ -239,10 +245,10 @@ export class Nemesis {
       await this.#change('add', name);
       members.replace(name);
       release();
-      await stage.untilHealthy([name]);
+      await context.untilHealthy([name]);
       noteEnd();
     }
-    stage.forgetful.delete(name);
+    context.forgetful.delete(name);
     releaseLoss();
   }
 
@@ -250,7 +256,7 @@ export class Nemesis {
   async #change(what: 'add' | 'remove', name: string): Promise<void> {
     const { endpoints } = this.#members;
     const peerURLs = [this.#members.peerUrlOf(name)];
-    for (let at = 0; !this.#stage.isStopped(); at++) {
+    for (let at = 0; !this.#context.isStopped(); at++) {
       const endpoint = endpoints[at % endpoints.length] as string;
       const change = changeMember(endpoint, what, peerURLs);
       const isDone = await change.then(

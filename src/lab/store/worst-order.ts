@@ -4,25 +4,25 @@
  */
 
 import { shuffle } from '../testbed/targets.ts';
-import type { Stage } from './fault-context.ts';
+import type { FaultContext } from './fault-context.ts';
 
 /** How often to try the write. Other faults may prevent it. */
 const maxWrites = 4;
 
 /** Only for a fault that has all members. */
 export class WorstOrder {
-  readonly #stage: Stage;
+  readonly #context: FaultContext;
   readonly #name: string;
   /** Those that lack the write, and those that have it. */
   readonly #behind: readonly string[];
   readonly #witnesses: readonly string[];
 
-  constructor(stage: Stage, name: string) {
-    const others = shuffle(stage.othersThan(name), stage.random);
-    this.#stage = stage;
+  constructor(context: FaultContext, name: string) {
+    const others = shuffle(context.othersThan(name), context.random);
+    this.#context = context;
     this.#name = name;
-    this.#behind = others.slice(0, stage.minority);
-    this.#witnesses = others.slice(stage.minority);
+    this.#behind = others.slice(0, context.minority);
+    this.#witnesses = others.slice(context.minority);
   }
 
   get text(): string {
@@ -31,7 +31,7 @@ export class WorstOrder {
 
   /** Leaves the member and the witnesses down, and starts those that are behind. */
   async begin(): Promise<void> {
-    const { members, ledger } = this.#stage;
+    const { members, ledger } = this.#context;
     await Promise.all(this.#behind.map((other) => members.kill(other)));
     for (let at = 0; at < maxWrites; at++) if (await ledger.write(this.#name)) break;
     await Promise.all([this.#name, ...this.#witnesses].map((other) => members.kill(other)));
@@ -40,6 +40,6 @@ export class WorstOrder {
 
   /** Starts the witnesses. */
   end(): void {
-    for (const other of this.#witnesses) this.#stage.members.restart(other);
+    for (const other of this.#witnesses) this.#context.members.restart(other);
   }
 }

@@ -1,7 +1,7 @@
 /** Finds in a history when faults were in force. The report shades and lists these times. */
 
 import type { HistoryEvent, NemesisEvent } from './history.ts';
-import { describeGrudge, type FaultKind, turnOf } from './nemesis.ts';
+import { describeGrudge, type FaultKind, transitionOf } from './nemesis.ts';
 
 export interface FaultBand {
   readonly kind: FaultKind;
@@ -21,12 +21,12 @@ export function faultBands(events: readonly HistoryEvent[], durationMs: number):
     open.delete(kind);
   };
   for (const event of events) {
-    const turn = event.process === 'nemesis' ? turnOf(event.f) : null;
-    if (event.process !== 'nemesis' || turn === null) continue;
-    const { kind } = turn;
+    const transition = event.process === 'nemesis' ? transitionOf(event.f) : null;
+    if (event.process !== 'nemesis' || transition === null) continue;
+    const { kind } = transition;
     const fromMs = event.time / 1e6;
     close(kind, fromMs);
-    if (turn.isBeginning) open.set(kind, { kind, fromMs, who: whoIsHit(event) });
+    if (transition.isBeginning) open.set(kind, { kind, fromMs, who: whoIsHit(event) });
   }
   for (const kind of open.keys()) close(kind, durationMs);
   return bands.sort((a, b) => a.fromMs - b.fromMs);

@@ -1,6 +1,6 @@
 /** Describes the faults in force in a few words, for the end of a progress line. */
 
-import { describeGrudge, type FaultEvent, type FaultKind, turnOf } from './nemesis.ts';
+import { describeGrudge, type FaultEvent, type FaultKind, transitionOf } from './nemesis.ts';
 
 interface Told {
   readonly kind: FaultKind;
@@ -19,14 +19,14 @@ export class FaultsInForce {
   }
 
   note(event: FaultEvent): void {
-    const turn = turnOf(event.f);
-    if (turn === null) return;
-    for (const fault of this.#faults) fault.isOver ||= fault.kind === turn.kind;
+    const transition = transitionOf(event.f);
+    if (transition === null) return;
+    for (const fault of this.#faults) fault.isOver ||= fault.kind === transition.kind;
     if (event.f === 'start-partition') {
       const detail = `: ${describeGrudge(event.grudge, this.#nodes)}`;
-      this.#begin(turn.kind, `partition (${event.shape})`, detail);
+      this.#begin(transition.kind, `partition (${event.shape})`, detail);
     } else if (event.f === 'kill' || event.f === 'pause') {
-      this.#begin(turn.kind, [event.f, ...event.nodes].join(' '), '');
+      this.#begin(transition.kind, [event.f, ...event.nodes].join(' '), '');
     }
   }
 

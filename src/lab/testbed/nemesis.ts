@@ -138,7 +138,7 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
 };
 
 /** Whether an event begins or ends a fault; null when it does neither. */
-export function turnOf(
+export function transitionOf(
   f: FaultEvent['f'],
 ): { readonly kind: FaultKind; readonly isBeginning: boolean } | null {
   switch (f) {

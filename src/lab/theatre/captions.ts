@@ -1,9 +1,9 @@
-/** The captions at the edges of the stage: open requests of clients, and the members. */
+/** The captions at the edges of the cluster view: open requests of clients, and the members. */
 
 import { html, replace } from './dom.ts';
 import type { Picture, RequestPicture } from './picture.ts';
 
-/** Only the newest requests; the list beside the stage has all. */
+/** Only the newest requests; the list beside the cluster view has all. */
 const shownMax = 6;
 
 export function renderRequests(root: HTMLElement, { requests }: Picture): void {

@@ -71,7 +71,7 @@ function storyNow(session: Session, { playbill, isOwn }: CardState): readonly st
   return [
     'Let time pass until somebody calls an election, deliver messages one by one or all at once, ' +
       'and choose a node to crash it or to send it a request.',
-    'A stroke across the stage cuts the links that it crosses. Whatever you do can be taken back.',
+    'A stroke across the picture cuts the links that it crosses. Whatever you do can be taken back.',
   ];
 }
 

@@ -1,13 +1,13 @@
-/** The stage: nodes on a ring, the links between them, and the messages in flight. */
+/** The view of the cluster: nodes on a ring, the links between them, and the messages in flight. */
 
 import { type Child, replace, svg } from './dom.ts';
+import { drawNode } from './draw-node.ts';
 import { arrange, type Geometry, onLane, type Point, placeOf } from './geometry.ts';
 import { emptyPicture, type MessagePicture, type Picture } from './picture.ts';
 import { envelopeSize, restPlaces } from './resting.ts';
-import { drawNode } from './draw-node.ts';
 import { describe, shortName } from './wording.ts';
 
-export class Stage {
+export class ClusterView {
   readonly svg: SVGSVGElement;
   readonly #cast: SVGGElement = svg('g');
   /** The layer for moving messages, above all others. */
@@ -38,14 +38,14 @@ export class Stage {
     }
   }
 
-  /** Scrolls the stage into view, which may be necessary on a small screen. */
+  /** Scrolls to the view, which may be necessary on a small screen. */
   comeIntoView(): void {
     const { top, bottom } = this.svg.getBoundingClientRect();
     const isSeen = bottom > (bottom - top) / 2 && top < innerHeight / 2;
     if (!isSeen) this.svg.parentElement?.scrollIntoView({ block: 'start', behavior: 'smooth' });
   }
 
-  /** The place of the pointer on the stage. */
+  /** The place of the pointer in the cluster view. */
   pointOf({ clientX, clientY }: { readonly clientX: number; readonly clientY: number }): Point {
     const { left, top } = this.svg.getBoundingClientRect();
     return { x: clientX - left, y: clientY - top };

@@ -1,4 +1,4 @@
-/** Draws a node on the stage. */
+/** Draws a node in the cluster view. */
 
 import { type Child, svg } from './dom.ts';
 import { type Geometry, type Point, placeOf } from './geometry.ts';

@@ -1,4 +1,4 @@
-/** Positions on the stage: nodes on a ring, and messages on the lines between them. */
+/** Positions in the cluster view: nodes on a ring, and messages on the lines between them. */
 
 export interface Point {
   readonly x: number;
@@ -14,7 +14,7 @@ export interface Geometry {
   readonly places: ReadonlyMap<string, Point>;
 }
 
-/** @param width and `height` of the stage in pixels */
+/** @param width and `height` of the cluster view in pixels */
 export function arrange(ids: readonly string[], width: number, height: number): Geometry {
   const isSmall = width < 520 || height < 330;
   const count = Math.max(ids.length, 1);
@@ -66,7 +66,7 @@ function sideOf(a: Point, b: Point, point: Point): boolean {
 }
 
 /**
- * The cut made by a stroke across the stage: two groups of nodes if it separates them completely,
+ * The cut made by a stroke across the cluster view: two groups of nodes if it separates them completely,
  * otherwise single links.
  */
 export function cutBy(

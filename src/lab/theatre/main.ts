@@ -45,4 +45,4 @@ addEventListener('keydown', (event) => {
   event.preventDefault();
 });
 
-element('#stage').setAttribute('data-ready', 'true');
+element('#cluster-view').setAttribute('data-ready', 'true');

@@ -1,4 +1,4 @@
-/** Lists the messages in flight and the open requests: the content of the stage as text. */
+/** Lists the messages in flight and the open requests: the content of the cluster view as text. */
 
 import { longOutcome } from './captions.ts';
 import { aboutMessage } from './commands.ts';

@@ -1,12 +1,12 @@
 /** Animates the messages of a step. The reader can continue without waiting for the animation. */
 
+import { type ClusterView, drawEnvelope } from './cluster-view.ts';
 import { svg } from './dom.ts';
 import { type Flight, flightsOf } from './flights.ts';
 import { onLane, type Point } from './geometry.ts';
 import type { Picture } from './picture.ts';
 import { restPlaces } from './resting.ts';
 import type { Frame } from './session.ts';
-import { drawEnvelope, type Stage } from './cluster-view.ts';
 
 /** More waves than this are shortened, so that all together take as long as this many. */
 const wavesAtFullLength = 4;
@@ -14,12 +14,12 @@ const wavesAtFullLength = 4;
 const wavesMax = 14;
 
 export class Motion {
-  readonly #stage: Stage;
+  readonly #view: ClusterView;
   #animations: readonly Animation[] = [];
   #turn = 0;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(view: ClusterView) {
+    this.#view = view;
   }
 
   /** Whether an animation is running. */
@@ -31,7 +31,7 @@ export class Motion {
     this.#turn++;
     for (const animation of this.#animations) animation.cancel();
     this.#animations = [];
-    this.#stage.sky.replaceChildren();
+    this.#view.sky.replaceChildren();
   }
 
   /** Resolves with true when all messages have arrived, with false when it was interrupted. */
@@ -43,7 +43,7 @@ export class Motion {
     const isStill = matchMedia('(prefers-reduced-motion: reduce)').matches || document.hidden;
     if (waves === 0 || waves > wavesMax || isStill) return true;
     const waveMs = fullWaveMs * Math.min(1, wavesAtFullLength / waves);
-    this.#stage.hideMessages(new Set(flights.map(({ number }) => number)));
+    this.#view.hideMessages(new Set(flights.map(({ number }) => number)));
     this.#animations = flights.map((flight) => this.#fly(flight, before, frame.picture, waveMs));
     await Promise.allSettled(this.#animations.map(({ finished }) => finished));
     if (turn !== this.#turn) return false;
@@ -52,11 +52,11 @@ export class Motion {
   }
 
   #isHere(...ids: readonly string[]): boolean {
-    return ids.every((id) => this.#stage.geometry.places.has(id));
+    return ids.every((id) => this.#view.geometry.places.has(id));
   }
 
   #fly(flight: Flight, before: Picture, after: Picture, waveMs: number): Animation {
-    const { geometry, sky } = this.#stage;
+    const { geometry, sky } = this.#view;
     const { message, number, fields, fate, wave } = flight;
     const { kind, from, to, term } = message;
     const along = (share: number) => onLane(geometry, from, to, share);

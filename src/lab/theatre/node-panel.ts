@@ -26,7 +26,7 @@ export function renderNodePanel(
     ),
   );
   if (node === undefined) {
-    replace(root, choice, html('p', { class: 'soft' }, 'Choose a node, here or on the stage.'));
+    replace(root, choice, html('p', { class: 'soft' }, 'Choose a node, here or in the picture.'));
     return;
   }
   replace(

@@ -11,7 +11,7 @@ import { type Command, formatMembership } from '../scenario/notation.ts';
 import type { Outcome } from '../scenario/requests.ts';
 import type { World } from '../scenario/world.ts';
 
-/** The stage has no space for more nodes. */
+/** The cluster view has no space for more nodes. */
 const nodesMax = 9;
 
 /** Only the last entries of a log are shown. */

@@ -1,4 +1,4 @@
-/** Opens a menu for the clicked item on the stage or in the logs. */
+/** Opens a menu for the clicked item in the cluster view or in the logs. */
 
 import { aboutMessage } from './commands.ts';
 import { Menu } from './menu.ts';
@@ -18,9 +18,9 @@ export class Pointing {
   readonly #theatre: Pointed;
   readonly #menu = new Menu();
 
-  constructor(theatre: Pointed, stage: SVGSVGElement, logs: HTMLElement) {
+  constructor(theatre: Pointed, view: SVGSVGElement, logs: HTMLElement) {
     this.#theatre = theatre;
-    this.#listenTo(stage);
+    this.#listenTo(view);
     logs.addEventListener('click', ({ target, clientX, clientY }) => {
       const cell = target instanceof Element ? target.closest('[data-index]') : null;
       if (cell !== null) this.#openCell(cell, clientX, clientY);

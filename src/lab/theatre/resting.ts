@@ -1,5 +1,5 @@
 /**
- * Positions of waiting messages on the stage: on the line between their nodes, if possible
+ * Positions of waiting messages in the cluster view: on the line between their nodes, if possible
  * without covering a node, a name or another message.
  */
 

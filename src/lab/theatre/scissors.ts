@@ -1,8 +1,8 @@
-/** Cuts the links that a stroke across the stage crosses. */
+/** Cuts the links that a stroke across the cluster view crosses. */
 
+import type { ClusterView } from './cluster-view.ts';
 import { svg } from './dom.ts';
 import { cutBy, type Point } from './geometry.ts';
-import type { Stage } from './cluster-view.ts';
 
 /** Shorter strokes are clicks. */
 const strokeMin = 24;
@@ -10,16 +10,16 @@ const strokeMin = 24;
 export type OnCut = (links: readonly (readonly [string, string])[], isSplit: boolean) => void;
 
 export class Scissors {
-  readonly #stage: Stage;
+  readonly #view: ClusterView;
   readonly #line = svg('line', { class: 'stroke', visibility: 'hidden' });
   readonly #onCut: OnCut;
   #start: Point | null = null;
   #isReady = false;
 
-  constructor(stage: Stage, onCut: OnCut) {
-    this.#stage = stage;
+  constructor(view: ClusterView, onCut: OnCut) {
+    this.#view = view;
     this.#onCut = onCut;
-    const root = stage.svg;
+    const root = view.svg;
     root.append(this.#line);
     root.addEventListener('pointerdown', (event) => this.#begin(event));
     root.addEventListener('pointermove', (event) => this.#go(event));
@@ -34,7 +34,7 @@ export class Scissors {
 
   set isReady(isReady: boolean) {
     this.#isReady = isReady;
-    this.#stage.svg.classList.toggle('cutting', isReady);
+    this.#view.svg.classList.toggle('cutting', isReady);
   }
 
   #begin(event: PointerEvent): void {
@@ -42,16 +42,16 @@ export class Scissors {
       event.target instanceof Element && event.target.closest('.node, .envelope') === null;
     if (event.button !== 0 || (!this.#isReady && (event.pointerType === 'touch' || !isFree)))
       return;
-    this.#start = this.#stage.pointOf(event);
+    this.#start = this.#view.pointOf(event);
   }
 
   #go(event: PointerEvent): void {
     if (this.#start === null) return;
-    const { x, y } = this.#stage.pointOf(event);
+    const { x, y } = this.#view.pointOf(event);
     // Capturing the pointer earlier would keep clicks from their target.
     if (Math.hypot(x - this.#start.x, y - this.#start.y) < strokeMin / 3) return;
-    this.#stage.svg.setPointerCapture(event.pointerId);
-    const { links } = cutBy(this.#stage.geometry, this.#start, { x, y });
+    this.#view.svg.setPointerCapture(event.pointerId);
+    const { links } = cutBy(this.#view.geometry, this.#start, { x, y });
     this.#line.setAttribute('x1', String(this.#start.x));
     this.#line.setAttribute('y1', String(this.#start.y));
     this.#line.setAttribute('x2', String(x));
@@ -62,7 +62,7 @@ export class Scissors {
 
   #mark(links: readonly (readonly [string, string])[]): void {
     const names = links.map((link) => link.join(' '));
-    for (const link of this.#stage.svg.querySelectorAll('[data-link]')) {
+    for (const link of this.#view.svg.querySelectorAll('[data-link]')) {
       link.classList.toggle('doomed', names.includes(link.getAttribute('data-link') ?? ''));
     }
   }
@@ -70,10 +70,10 @@ export class Scissors {
   #end(event: PointerEvent): void {
     const start = this.#start;
     if (start === null) return;
-    const end = this.#stage.pointOf(event);
+    const end = this.#view.pointOf(event);
     this.#stop();
     if (Math.hypot(end.x - start.x, end.y - start.y) < strokeMin) return;
-    const { links, isSplit } = cutBy(this.#stage.geometry, start, end);
+    const { links, isSplit } = cutBy(this.#view.geometry, start, end);
     if (links.length > 0) this.#onCut(links, isSplit);
   }
 

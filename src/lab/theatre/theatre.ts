@@ -4,6 +4,7 @@ import { element } from '../../observe/pages/browser/parts/data.ts';
 import { formatFragment, type Place, parseFragment } from './address.ts';
 import { renderMembers, renderRequests } from './captions.ts';
 import { renderCard } from './card.ts';
+import { ClusterView } from './cluster-view.ts';
 import { cutLinks, nextMove } from './commands.ts';
 import { type Controlled, Controls } from './controls.ts';
 import { showNewCluster, showProgramme, showScript, showSplit } from './dialogs.ts';
@@ -18,14 +19,13 @@ import { guides, type Playbill, Programme, type ScenarioFile } from './programme
 import { Scissors } from './scissors.ts';
 import { renderScript } from './script-view.ts';
 import { Session } from './session.ts';
-import { Stage } from './cluster-view.ts';
 
 const ownCluster = 'cluster n1 n2 n3 n4 n5';
 
 export class Theatre implements Controlled, Pointed {
   readonly #programme: Programme;
-  readonly #stage = new Stage(element<SVGSVGElement>('#stage'));
-  readonly #motion = new Motion(this.#stage);
+  readonly #view = new ClusterView(element<SVGSVGElement>('#cluster-view'));
+  readonly #motion = new Motion(this.#view);
   readonly #pointing: Pointing;
   readonly #dialog = element<HTMLDialogElement>('#dialog');
   readonly #scissors: Scissors;
@@ -36,7 +36,7 @@ export class Theatre implements Controlled, Pointed {
   /** The step at which the reader left the scenario by an own action. */
   #leftAt: number | null = null;
   #selected: string | null = null;
-  /** The picture on the stage. */
+  /** The picture in the cluster view. */
   #shown: Picture = emptyPicture;
   #notice = '';
 
@@ -46,13 +46,13 @@ export class Theatre implements Controlled, Pointed {
       () => this.#playOn(),
       () => this.#renderControls(),
     );
-    this.#scissors = new Scissors(this.#stage, (links, isSplit) => {
+    this.#scissors = new Scissors(this.#view, (links, isSplit) => {
       const ids = this.#shown.nodes.map(({ id }) => id);
       this.#scissors.isReady = false;
       this.act(...cutLinks(links, isSplit, ids));
     });
     this.#controls = new Controls(this);
-    this.#pointing = new Pointing(this, this.#stage.svg, element('#logs'));
+    this.#pointing = new Pointing(this, this.#view.svg, element('#logs'));
   }
 
   /** Whether a menu is open or the reader is cutting links. Tips would be in the way. */
@@ -261,9 +261,9 @@ export class Theatre implements Controlled, Pointed {
   /** Animates the last step. */
   async #show(): Promise<void> {
     const { frame } = this.#session;
-    this.#stage.comeIntoView();
+    this.#view.comeIntoView();
     this.#motion.stop();
-    this.#stage.render(this.#shown, this.#selected);
+    this.#view.render(this.#shown, this.#selected);
     this.#renderWords();
     const isOver = await this.#motion.play(this.#shown, frame, this.pace.waveMs);
     if (isOver) this.#render();
@@ -277,7 +277,7 @@ export class Theatre implements Controlled, Pointed {
   #render(): void {
     this.#motion.stop();
     this.#shown = this.picture;
-    this.#stage.render(this.#shown, this.#selected);
+    this.#view.render(this.#shown, this.#selected);
     renderLogs(element('#logs'), this.#shown, this.#selected);
     renderRequests(element('#requests'), this.#shown);
     renderMembers(element('#members'), this.#shown);

@@ -1,4 +1,4 @@
-/** Short and long names of nodes, messages and entries on the stage. */
+/** Short and long names of nodes, messages and entries in the cluster view. */
 
 import type { MessageKind } from '../../raft/index.ts';
 import { entryOf } from '../scenario/fault.ts';

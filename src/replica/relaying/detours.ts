@@ -26,8 +26,8 @@ export function tryNextDetour(peer: Peer, peers: readonly Peer[]): void {
   const period = 2 * helpers.length >= peers.length ? 1 : triesPerUnlikelyDetour;
   peer.tries++;
   // The position of the peer spreads the detours of a leader over its followers.
-  const turn = peers.indexOf(peer) + peer.tries / period;
-  const helper = peer.tries % period === 0 ? helpers[turn % helpers.length] : undefined;
+  const rotation = peers.indexOf(peer) + peer.tries / period;
+  const helper = peer.tries % period === 0 ? helpers[rotation % helpers.length] : undefined;
   peer.path = helper === undefined ? [peer.id] : [helper.id, peer.id];
 }
 

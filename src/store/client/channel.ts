@@ -98,8 +98,8 @@ export class Channel {
 
   async #open(): Promise<GrpcClient> {
     const first = this.#next++ % this.#endpoints.length;
-    const inTurn = [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)];
-    const client = await connectToAny(inTurn, this.closed);
+    const inOrder = [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)];
+    const client = await connectToAny(inOrder, this.closed);
     this.#current?.retire();
     this.#current = client;
     return client;

@@ -15,7 +15,7 @@ import { StoreError } from './errors.ts';
 import type { Hold } from './lease.ts';
 import type { Watching } from './watching.ts';
 
-export interface TurnOptions {
+export interface OwnershipOptions {
   readonly channel: Channel;
   readonly watching: Watching;
   readonly name: string;
@@ -33,7 +33,7 @@ const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
  *
  * @throws StoreError when the lease has ended, or the reason of the signal
  */
-export async function waitForTurn(options: TurnOptions): Promise<number> {
+export async function waitForOwnership(options: OwnershipOptions): Promise<number> {
   const { name, hold, signal } = options;
   const prefix = toByteString(`${name}/`);
   const key = toByteString(hold.key);
@@ -58,7 +58,7 @@ export async function waitForTurn(options: TurnOptions): Promise<number> {
 }
 
 /** Returns the revision that has created the key. If it is asked twice, the key stays the same. */
-async function enter({ channel, hold, value }: TurnOptions): Promise<number> {
+async function enter({ channel, hold, value }: OwnershipOptions): Promise<number> {
   const { key } = hold;
   const commit = {
     if: [{ key, createRevision: 0 }],
@@ -77,7 +77,7 @@ async function enter({ channel, hold, value }: TurnOptions): Promise<number> {
 }
 
 async function read(
-  { channel }: TurnOptions,
+  { channel }: OwnershipOptions,
   request: Partial<RangeRequest>,
 ): Promise<RangeResponse> {
   const encoded = rangeRequest.encode(request);

@@ -44,9 +44,9 @@ import { Watch } from './events.ts';
 import { forms } from './forms.ts';
 import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
 import { grantHold, grantLease, type Hold, type Lease, leaseIdOf, secondsOf } from './lease.ts';
+import { waitForOwnership } from './ownership.ts';
 import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
 import { type Transaction, transact } from './transaction.ts';
-import { waitForTurn } from './ownership.ts';
 import { Watching } from './watching.ts';
 
 /** How to read. */
@@ -350,7 +350,7 @@ export class StoreClient<Value> {
   async #take(name: string, value: Uint8Array, { ttlSeconds, signal }: Holding): Promise<Hold> {
     const hold = await grantHold(this.#channel, ttlSeconds, name);
     try {
-      const fencingToken = await waitForTurn({
+      const fencingToken = await waitForOwnership({
         channel: this.#channel,
         watching: this.#watching,
         name,

@@ -77,7 +77,7 @@ export interface Thresholds {
 
   /**
    * The limit of a batch. LevelDB has the same one after a small write. Batches pass larger writes that wait at the
-   * replica: see replica/turns.ts.
+   * replica: see replica/send-queues.ts.
    */
   readonly batchBytes: number;
   /** Commands that delete or read more keys than this are applied in steps. */

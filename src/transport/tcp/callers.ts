@@ -218,7 +218,7 @@ export class Callers {
       // The gate also hears a node that is no peer, because this node may have forgotten it.
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
-        tell: (credentials) => void socket.write(frame('credentials', Buffer.from(credentials))),
+        tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
         refuse: turnAway,
         onOpen: () => {},
       });
@@ -308,7 +308,7 @@ export class Callers {
   #take({ name, checkpoint }: Caller, { kind, body }: Frame): void {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
-    } else if (kind === 'credentials') checkpoint?.hear(Buffer.from(body).toString());
+    } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
     else if (kind !== 'ping') throw new FrameFault(`a ${kind} from a caller`);
   }
 

@@ -12,7 +12,7 @@
  * time. The called node sends a `pong` from time to time while data arrives, and nothing else. If
  * it does not accept the caller, it sends `refused` with the reason.
  *
- * If the hello has credentials (see gate.ts), the called node sends its own `credentials` before its
+ * If the hello has a greeting (see gate.ts), the called node sends its own `greeting` before its
  * verdict, and both sides send new ones after changes. Earlier versions do not know this frame, so they
  * never get it.
  *
@@ -24,7 +24,7 @@ export type FrameKind =
   | 'hello'
   | 'welcome'
   | 'refused'
-  | 'credentials'
+  | 'greeting'
   | 'message'
   | 'ping'
   | 'pong'
@@ -35,7 +35,7 @@ const letters: { readonly [K in FrameKind]: string } = {
   hello: 'H',
   welcome: 'W',
   refused: 'R',
-  credentials: 'C',
+  greeting: 'C',
   message: 'M',
   ping: 'P',
   pong: 'O',

@@ -33,7 +33,7 @@ export interface Hello {
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. Earlier versions do not know it. */
   readonly about?: string | undefined;
-  /** See `Gate`. Earlier versions do not know them. */
+  /** The caller's greeting: see `Gate`. Versions before 0.3.0 do not know it. */
   readonly credentials?: string | undefined;
 }
 

@@ -56,7 +56,7 @@ export class OutgoingLink {
   #socket: Socket | null = null;
   /** Of the current connection; undefined without a gate. */
   #checkpoint: Checkpoint | undefined;
-  #hasCredentials = false;
+  #hasGreeting = false;
   #isWelcome = false;
   #isClosed = false;
   /** Messages were lost since `onLost` was last called. */
@@ -134,8 +134,8 @@ export class OutgoingLink {
     const wasWelcome = this.#isWelcome;
     if (socket !== null) this.#flush(socket);
     // So the peer recognises every copy from before the end of this node.
-    const last = wasWelcome && this.#hasCredentials ? this.#checkpoint?.greeting() : undefined;
-    if (last !== undefined) socket?.write(frame('credentials', Buffer.from(last)));
+    const last = wasWelcome && this.#hasGreeting ? this.#checkpoint?.greeting() : undefined;
+    if (last !== undefined) socket?.write(frame('greeting', Buffer.from(last)));
     this.#socket = null;
     this.#checkpoint?.close();
     return new Promise((resolve) => {
@@ -167,13 +167,13 @@ export class OutgoingLink {
     });
     const checkpoint = gate?.watch(to, {
       isOutgoing: true,
-      tell: (credentials) => void socket.write(frame('credentials', Buffer.from(credentials))),
+      tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
       refuse: (reason) => void socket.destroy(new Error(reason)),
       onOpen: () => this.#caughtUp(),
     });
     this.#socket = socket;
     this.#checkpoint = checkpoint;
-    this.#hasCredentials = false;
+    this.#hasGreeting = false;
     this.#isWelcome = false;
     const reader = new FrameReader(maxHelloBytes);
     let failure: Error | null = null;
@@ -206,11 +206,11 @@ export class OutgoingLink {
     if (this.#socket !== socket) return;
     this.#silentLooks = 0;
     switch (kind) {
-      case 'credentials':
-        this.#hasCredentials = true;
+      case 'greeting':
+        this.#hasGreeting = true;
         return this.#hear(Buffer.from(body).toString());
       case 'welcome':
-        if (!this.#hasCredentials) this.#hear(null);
+        if (!this.#hasGreeting) this.#hear(null);
         this.#isWelcome = true;
         this.#retryMs = firstRetryMs;
         this.#cancelTimer();
@@ -233,10 +233,10 @@ export class OutgoingLink {
   }
 
   /** @throws Error when the gate refuses the node that was called */
-  #hear(credentials: string | null): void {
+  #hear(greeting: string | null): void {
     const { observer, to, address } = this.#options;
     try {
-      this.#checkpoint?.hear(credentials);
+      this.#checkpoint?.hear(greeting);
     } catch (error) {
       const { host, port } = address();
       this.#retryMs = maxRetryMs;

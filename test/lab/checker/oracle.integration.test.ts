@@ -77,19 +77,19 @@ deepTest(
       vicinityFactor: 2,
       refutation: 20,
       refutationFactor: 4,
-      checkpoint: 1,
+      saved: 1,
     };
     const cramped = { ...exhaustive, levels: 3 };
     const counts = { ordered: 0, contradiction: 0, harder: 0 };
     for (let seed = 0; seed < 500; seed += 1) {
-      const { turns } = scheduleOf(registerOf(unansweredHistory(seed), {}).steps);
-      const truth = search(turns, 1_000_000, exhaustive);
-      const found = search(turns, 1_000_000, cramped);
+      const { segments } = scheduleOf(registerOf(unansweredHistory(seed), {}).steps);
+      const truth = search(segments, 1_000_000, exhaustive);
+      const found = search(segments, 1_000_000, cramped);
       assert.ok(truth.kind !== 'exhausted');
       assert.equal(found.kind, truth.kind, `seed ${seed}`);
       if (found.kind !== 'ordered') {
         assert.ok(truth.kind === 'contradiction');
-        assert.equal(found.turn, truth.turn, `seed ${seed}`);
+        assert.equal(found.segment, truth.segment, `seed ${seed}`);
       }
       counts[truth.kind] += 1;
       if (found.configurations > truth.configurations) counts.harder += 1;

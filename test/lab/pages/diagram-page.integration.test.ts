@@ -58,13 +58,13 @@ async function visit(
       { name: 'prefers-color-scheme', value: viewport.scheme },
     ],
   });
-  await page.until('globalThis.diagram !== undefined && diagram.stage.frames > 0');
+  await page.until('globalThis.diagram !== undefined && diagram.canvases.frames > 0');
   await act(page);
   assert.deepEqual(page.errors, []);
   await page.close();
 }
 
-const scene = 'diagram.stage.scene';
+const scene = 'diagram.canvases.scene';
 
 /** Waits until what was asked for has been drawn. */
 async function drawn(page: Page): Promise<void> {

@@ -1,20 +1,20 @@
-/** Faults take turns, so that a majority keeps its data and no fault waits for ever. */
+/** Faults wait for each other, so that a majority keeps its data and no fault waits for ever. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Permits, Turns } from '../../../src/lab/store/fault-locks.ts';
+import { MemberLocks, Permits } from '../../../src/lab/store/fault-locks.ts';
 import { realClock } from '../../../src/replica/index.ts';
 
 const never = (): boolean => false;
 
 test('while a fault waits for members, no other one finds them free', async () => {
-  const turns = new Turns(['n1', 'n2', 'n3'], realClock);
-  const releaseFirst = turns.take(['n1']);
-  const waiting = turns.wait(['n1', 'n2'], never);
+  const memberLocks = new MemberLocks(['n1', 'n2', 'n3'], realClock);
+  const releaseFirst = memberLocks.take(['n1']);
+  const waiting = memberLocks.wait(['n1', 'n2'], never);
   releaseFirst();
-  assert.deepEqual(turns.free, ['n3']);
+  assert.deepEqual(memberLocks.free, ['n3']);
   (await waiting)?.();
-  assert.deepEqual(turns.free, ['n1', 'n2', 'n3']);
+  assert.deepEqual(memberLocks.free, ['n1', 'n2', 'n3']);
 });
 
 test('permits go in the order of asking, and one that gives up blocks nobody', async () => {

@@ -23,7 +23,7 @@ const patientClock: Clock = {
 };
 
 /** A cluster of puppets, and a client that pulls their strings. */
-class Stage {
+class PuppetCluster {
   readonly clock = new TimerScope(patientClock);
   readonly events: NetworkEvent[] = [];
   readonly badLines: string[] = [];
@@ -101,23 +101,23 @@ class Stage {
 
 async function onStage(
   nodes: readonly string[],
-  play: (stage: Stage) => Promise<void>,
+  play: (puppets: PuppetCluster) => Promise<void>,
 ): Promise<void> {
-  const stage = new Stage(nodes);
+  const puppets = new PuppetCluster(nodes);
   try {
-    await stage.cluster.start();
-    await play(stage);
+    await puppets.cluster.start();
+    await play(puppets);
   } finally {
-    stage.clock.end();
-    await stage.cluster.stop();
+    puppets.clock.end();
+    await puppets.cluster.stop();
   }
 }
 
 /** Lets a node print something, of which this process has read nothing yet. */
-async function letPrint(stage: Stage, node: string, text: string): Promise<void> {
-  const file = join(stage.logs, 'printed');
-  stage.network.send({ src: 'c9', dest: node, body: { type: 'print', text, file } });
-  await stage.turn();
+async function letPrint(puppets: PuppetCluster, node: string, text: string): Promise<void> {
+  const file = join(puppets.logs, 'printed');
+  puppets.network.send({ src: 'c9', dest: node, body: { type: 'print', text, file } });
+  await puppets.turn();
   const moment = new Int32Array(new SharedArrayBuffer(4));
   for (let waitedMs = 0; !existsSync(file); waitedMs += 10) {
     assert.ok(waitedMs < hangMs, 'it prints nothing');
@@ -139,39 +139,41 @@ function isAlive(pid: Json | undefined): boolean {
 }
 
 test('a killed node starts again with its arguments and environment, and a new init', () =>
-  onStage(['n1', 'n2'], async (stage) => {
-    const { cluster } = stage;
-    const before = await stage.ask('n1', 'who');
+  onStage(['n1', 'n2'], async (puppets) => {
+    const { cluster } = puppets;
+    const before = await puppets.ask('n1', 'who');
     assert.deepEqual(cluster.kill(['n1']), ['n1']);
     assert.deepEqual(cluster.kill(['n1']), [], 'it is down already');
     assert.deepEqual(cluster.pause(['n1']), [], 'and cannot be paused');
     assert.deepEqual(cluster.startAll(), ['n1']);
-    await stage.untilRestarted(1);
-    const now = await stage.ask('n1', 'who');
+    await puppets.untilRestarted(1);
+    const now = await puppets.ask('n1', 'who');
     assert.notEqual(now['pid'], before['pid']);
     assert.equal(isAlive(before['pid']), false);
     assert.deepEqual(now['heard'], ['init', 'who']);
     assert.deepEqual(now['args'], ['--colour', 'red']);
     assert.equal(now['run'], 'this run');
-    assert.deepEqual((await stage.ask('n2', 'who'))['heard'], ['init', 'who'], 'n2 ran on');
+    assert.deepEqual((await puppets.ask('n2', 'who'))['heard'], ['init', 'who'], 'n2 ran on');
   }));
 
 test('a message to a client that has left silences its node, which knows nothing of it', () =>
-  onStage(['n1', 'n2'], async (stage) => {
-    const { client } = stage;
+  onStage(['n1', 'n2'], async (puppets) => {
+    const { client } = puppets;
     const late = JSON.stringify({
       src: 'n1',
       dest: 'c0',
       body: { type: 'init_ok', in_reply_to: 1 },
     });
-    await letPrint(stage, 'n1', `${late}\n${messageLine('n1', 'unheard')}`);
-    while (stage.lateLines.length === 0) await stage.turn();
-    assert.deepEqual(stage.lateLines, ['n1 sent init_ok to c0, which had its answer and was gone']);
+    await letPrint(puppets, 'n1', `${late}\n${messageLine('n1', 'unheard')}`);
+    while (puppets.lateLines.length === 0) await puppets.turn();
+    assert.deepEqual(puppets.lateLines, [
+      'n1 sent init_ok to c0, which had its answer and was gone',
+    ]);
     void client.call('n1', { type: 'echo' }, 60_000);
-    await stage.wait(50);
+    await puppets.wait(50);
     client.giveUp();
-    assert.equal((await stage.ask('n2', 'who')).type, 'who_ok');
-    assert.deepEqual([stage.said, stage.badLines], [[], []]);
+    assert.equal((await puppets.ask('n2', 'who')).type, 'who_ok');
+    assert.deepEqual([puppets.said, puppets.badLines], [[], []]);
   }));
 
 /** A program in sh that does something with the line of init, and how its start ends. */
@@ -249,7 +251,7 @@ test('a node that cannot answer init any more is not waited for', async () => {
 });
 
 test('a message arrives with an id of the network, and the same in all else, however it was printed', () =>
-  onStage(['n1', 'n2'], async (stage) => {
+  onStage(['n1', 'n2'], async (puppets) => {
     const body = '{"type":"note","text":"é }","number":1.0}';
     const spellings = [
       `{"src":"n1","dest":"n2","body":${body}}`,
@@ -259,9 +261,9 @@ test('a message arrives with an id of the network, and the same in all else, how
       `{ "body": ${body}, "dest": "n2", "src": "n1" }`,
       `{"src":"\\u006e1","dest":"n2","body":${body}}`,
     ];
-    stage.tell('n1', 'print', `${spellings.join('\n')}\n`);
-    await stage.ask('n1', 'echo');
-    const { lines } = await stage.ask('n2', 'lines');
+    puppets.tell('n1', 'print', `${spellings.join('\n')}\n`);
+    await puppets.ask('n1', 'echo');
+    const { lines } = await puppets.ask('n2', 'lines');
     const [, ...notes] = (lines as string[]).slice(0, -1).map((line) => line.split(',"src"'));
     assert.deepEqual(
       notes.map(([, ...rest]) => rest.join(',"src"')),
@@ -273,131 +275,131 @@ test('a message arrives with an id of the network, and the same in all else, how
   }));
 
 test('the new process first hears init, then the first messages that came meanwhile', () =>
-  onStage(['n1'], async (stage) => {
-    stage.cluster.kill(['n1']);
-    for (let number = 0; number < 15; number++) stage.tell('n1', `m${number}`, '');
-    stage.cluster.startAll();
-    await stage.untilRestarted(1);
+  onStage(['n1'], async (puppets) => {
+    puppets.cluster.kill(['n1']);
+    for (let number = 0; number < 15; number++) puppets.tell('n1', `m${number}`, '');
+    puppets.cluster.startAll();
+    await puppets.untilRestarted(1);
     const kept = Array.from({ length: 10 }, (_, number) => `m${number}`);
-    assert.deepEqual((await stage.ask('n1', 'who'))['heard'], ['init', ...kept, 'who']);
+    assert.deepEqual((await puppets.ask('n1', 'who'))['heard'], ['init', ...kept, 'who']);
   }));
 
 test('what a node had printed before it was killed counts; a line cut short is no fault', () =>
-  onStage(['n1'], async (stage) => {
-    await letPrint(stage, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
-    stage.cluster.kill(['n1']);
-    stage.cluster.startAll();
-    await stage.untilRestarted(1);
-    assert.deepEqual(stage.said, ['my last words']);
-    assert.deepEqual(stage.badLines, []);
-    assert.equal((await stage.ask('n1', 'echo', 'hello'))['text'], 'hello');
+  onStage(['n1'], async (puppets) => {
+    await letPrint(puppets, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
+    puppets.cluster.kill(['n1']);
+    puppets.cluster.startAll();
+    await puppets.untilRestarted(1);
+    assert.deepEqual(puppets.said, ['my last words']);
+    assert.deepEqual(puppets.badLines, []);
+    assert.equal((await puppets.ask('n1', 'echo', 'hello'))['text'], 'hello');
   }));
 
 test('a bad line that is whole is a fault, even of one who has been killed since', () =>
-  onStage(['n1'], async (stage) => {
-    await letPrint(stage, 'n1', 'no message\n');
-    stage.cluster.kill(['n1']);
-    stage.cluster.startAll();
-    await stage.untilRestarted(1);
-    assert.equal(stage.badLines.length, 1);
-    assert.match(stage.badLines[0] ?? '', /not JSON/);
+  onStage(['n1'], async (puppets) => {
+    await letPrint(puppets, 'n1', 'no message\n');
+    puppets.cluster.kill(['n1']);
+    puppets.cluster.startAll();
+    await puppets.untilRestarted(1);
+    assert.equal(puppets.badLines.length, 1);
+    assert.match(puppets.badLines[0] ?? '', /not JSON/);
   }));
 
 test('of several messages in one line the first is read, and the node is still heard', () =>
-  onStage(['n1'], async (stage) => {
+  onStage(['n1'], async (puppets) => {
     const [first, second] = ['a "}" in a text', 'the next'].map((text) =>
       messageLine('n1', text).trimEnd(),
     );
-    stage.tell('n1', 'print', `${first}${second}\n`);
-    stage.tell('n1', 'print', `${first} {"sent": 1`);
-    stage.tell('n1', 'print', '\n');
-    await stage.ask('n1', 'echo');
-    assert.deepEqual(stage.said, ['a "}" in a text', 'a "}" in a text']);
-    assert.deepEqual(stage.surplus, [second, ' {"sent": 1']);
-    assert.deepEqual(stage.badLines, []);
+    puppets.tell('n1', 'print', `${first}${second}\n`);
+    puppets.tell('n1', 'print', `${first} {"sent": 1`);
+    puppets.tell('n1', 'print', '\n');
+    await puppets.ask('n1', 'echo');
+    assert.deepEqual(puppets.said, ['a "}" in a text', 'a "}" in a text']);
+    assert.deepEqual(puppets.surplus, [second, ' {"sent": 1']);
+    assert.deepEqual(puppets.badLines, []);
   }));
 
 test('a node that a bad line silenced is heard again in its next life', () =>
-  onStage(['n1'], async (stage) => {
-    stage.tell('n1', 'print', '\n');
-    stage.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
-    while (stage.badLines.length === 0) await stage.turn();
-    stage.cluster.kill(['n1']);
-    stage.cluster.startAll();
-    await stage.untilRestarted(1);
-    stage.tell('n1', 'print', messageLine('n1', 'from the next one'));
-    await stage.ask('n1', 'echo');
-    assert.deepEqual(stage.said, ['from the next one']);
+  onStage(['n1'], async (puppets) => {
+    puppets.tell('n1', 'print', '\n');
+    puppets.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
+    while (puppets.badLines.length === 0) await puppets.turn();
+    puppets.cluster.kill(['n1']);
+    puppets.cluster.startAll();
+    await puppets.untilRestarted(1);
+    puppets.tell('n1', 'print', messageLine('n1', 'from the next one'));
+    await puppets.ask('n1', 'echo');
+    assert.deepEqual(puppets.said, ['from the next one']);
   }));
 
 test('a paused node says nothing, and afterwards answers what it was asked', () =>
-  onStage(['n1', 'n2'], async (stage) => {
-    assert.deepEqual(stage.cluster.pause(['n1']), ['n1']);
-    stage.tell('n1', 'print', messageLine('n1', 'late'));
-    for (let count = 0; count < 5; count++) await stage.ask('n2', 'echo');
-    assert.deepEqual(stage.said, []);
-    assert.deepEqual(stage.cluster.resumeAll(), ['n1']);
-    await stage.ask('n1', 'echo');
-    assert.deepEqual(stage.said, ['late']);
+  onStage(['n1', 'n2'], async (puppets) => {
+    assert.deepEqual(puppets.cluster.pause(['n1']), ['n1']);
+    puppets.tell('n1', 'print', messageLine('n1', 'late'));
+    for (let count = 0; count < 5; count++) await puppets.ask('n2', 'echo');
+    assert.deepEqual(puppets.said, []);
+    assert.deepEqual(puppets.cluster.resumeAll(), ['n1']);
+    await puppets.ask('n1', 'echo');
+    assert.deepEqual(puppets.said, ['late']);
   }));
 
 test('what waits for a paused node is bounded; the rest is lost, and counted', () =>
-  onStage(['n1'], async (stage) => {
-    stage.cluster.pause(['n1']);
+  onStage(['n1'], async (puppets) => {
+    puppets.cluster.pause(['n1']);
     const text = 'x'.repeat(10_000);
     for (let count = 0; count < 400; count++) {
-      stage.tell('n1', 'other', text);
-      await stage.turn();
+      puppets.tell('n1', 'other', text);
+      await puppets.turn();
     }
-    const lost = stage.events.filter((event) => event === 'lose').length;
-    assert.equal(lost, stage.overflowed);
+    const lost = puppets.events.filter((event) => event === 'lose').length;
+    assert.equal(lost, puppets.overflowed);
     // A pipe holds something, too.
     assert.ok(lost > 200 && lost < 300, `${lost} of 400 lost`);
-    stage.cluster.resumeAll();
-    const { heard } = await stage.ask('n1', 'who');
+    puppets.cluster.resumeAll();
+    const { heard } = await puppets.ask('n1', 'who');
     assert.ok(Array.isArray(heard));
     assert.equal(heard.filter((type) => type === 'other').length, 400 - lost);
   }));
 
 test('who is killed while paused is gone, and runs when started again', () =>
-  onStage(['n1'], async (stage) => {
-    const { pid } = await stage.ask('n1', 'who');
-    stage.cluster.pause(['n1']);
-    assert.deepEqual(stage.cluster.kill(['n1']), ['n1']);
-    assert.deepEqual(stage.cluster.resumeAll(), []);
-    stage.cluster.startAll();
-    await stage.untilRestarted(1);
+  onStage(['n1'], async (puppets) => {
+    const { pid } = await puppets.ask('n1', 'who');
+    puppets.cluster.pause(['n1']);
+    assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
+    assert.deepEqual(puppets.cluster.resumeAll(), []);
+    puppets.cluster.startAll();
+    await puppets.untilRestarted(1);
     assert.equal(isAlive(pid), false);
-    await stage.ask('n1', 'echo');
+    await puppets.ask('n1', 'echo');
   }));
 
 test('a node may be killed again before it has answered init', () =>
-  onStage(['n1', 'n2'], async (stage) => {
-    writeFileSync(stage.silentWhile, '');
+  onStage(['n1', 'n2'], async (puppets) => {
+    writeFileSync(puppets.silentWhile, '');
     for (let times = 0; times < 4; times++) {
-      assert.deepEqual(stage.cluster.kill(['n1']), ['n1']);
-      assert.deepEqual(stage.cluster.startAll(), ['n1']);
-      assert.deepEqual(stage.cluster.pause(['n1']), [], 'it is not there yet');
+      assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
+      assert.deepEqual(puppets.cluster.startAll(), ['n1']);
+      assert.deepEqual(puppets.cluster.pause(['n1']), [], 'it is not there yet');
       // The first two come before the old process is gone, the others when a new one is there.
-      if (times > 1) await stage.wait(times * 5);
+      if (times > 1) await puppets.wait(times * 5);
     }
-    rmSync(stage.silentWhile);
-    await stage.untilRestarted(1);
-    assert.deepEqual((await stage.ask('n1', 'who'))['heard'], ['init', 'who']);
-    assert.deepEqual(stage.restarted, ['n1']);
+    rmSync(puppets.silentWhile);
+    await puppets.untilRestarted(1);
+    assert.deepEqual((await puppets.ask('n1', 'who'))['heard'], ['init', 'who']);
+    assert.deepEqual(puppets.restarted, ['n1']);
   }));
 
 test('all nodes at once, and stderr of all lives in one file', async () => {
   let logs = '';
-  await onStage(['n1', 'n2', 'n3'], async (stage) => {
+  await onStage(['n1', 'n2', 'n3'], async (puppets) => {
     const all = ['n1', 'n2', 'n3'];
-    assert.deepEqual(stage.cluster.kill(all), all);
-    assert.deepEqual(stage.cluster.startAll(), all);
-    await stage.untilRestarted(3);
-    assert.deepEqual(stage.cluster.pause(all), all);
-    assert.deepEqual(stage.cluster.resumeAll(), all);
-    for (const node of all) await stage.ask(node, 'echo');
-    logs = stage.logs;
+    assert.deepEqual(puppets.cluster.kill(all), all);
+    assert.deepEqual(puppets.cluster.startAll(), all);
+    await puppets.untilRestarted(3);
+    assert.deepEqual(puppets.cluster.pause(all), all);
+    assert.deepEqual(puppets.cluster.resumeAll(), all);
+    for (const node of all) await puppets.ask(node, 'echo');
+    logs = puppets.logs;
   });
   // It is complete when the nodes are gone.
   const log = readFileSync(join(logs, 'n1.log'), 'utf8');
@@ -406,11 +408,11 @@ test('all nodes at once, and stderr of all lives in one file', async () => {
 
 test('at the end nobody is left, whether paused, down, or about to start', async () => {
   const pids: Json[] = [];
-  await onStage(['n1', 'n2', 'n3'], async (stage) => {
-    for (const node of ['n1', 'n2', 'n3']) pids.push((await stage.ask(node, 'who'))['pid'] ?? 0);
-    stage.cluster.pause(['n1']);
-    stage.cluster.kill(['n2', 'n3']);
-    stage.cluster.startAll();
+  await onStage(['n1', 'n2', 'n3'], async (puppets) => {
+    for (const node of ['n1', 'n2', 'n3']) pids.push((await puppets.ask(node, 'who'))['pid'] ?? 0);
+    puppets.cluster.pause(['n1']);
+    puppets.cluster.kill(['n2', 'n3']);
+    puppets.cluster.startAll();
   });
   assert.deepEqual(
     pids.filter((pid) => isAlive(pid)),

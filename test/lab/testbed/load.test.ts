@@ -11,7 +11,7 @@ import type { Body } from '../../../src/maelstrom/message.ts';
 import { createRandom } from '../../../src/raft/index.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 
-interface Stage {
+interface Conditions {
   readonly rate: number;
   readonly concurrency: number;
   /** How long the one node takes for an answer. */
@@ -23,8 +23,8 @@ interface Stage {
 }
 
 /** How many operations start in each of some seconds. */
-async function startsEachSecond(stage: Stage): Promise<number[]> {
-  const { rate, concurrency, answerMs, startMs = 0, beforeStartMs } = stage;
+async function startsEachSecond(conditions: Conditions): Promise<number[]> {
+  const { rate, concurrency, answerMs, startMs = 0, beforeStartMs } = conditions;
   const virtual = new VirtualClock();
   let startingMs = 0;
   // Node.js rounds up to whole milliseconds, and calls late.

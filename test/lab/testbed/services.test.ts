@@ -7,7 +7,7 @@ import type { Body } from '../../../src/maelstrom/message.ts';
 import { createRandom } from '../../../src/raft/index.ts';
 
 /** Two nodes beside the services. Without latency, answers are there at once. */
-function stage(seed: number, onUnknownType?: Parameters<typeof addServices>[2]) {
+function withServices(seed: number, onUnknownType?: Parameters<typeof addServices>[2]) {
   const random = createRandom(seed);
   const network = new MaelstromNetwork({
     clock: new VirtualClock(),
@@ -25,7 +25,7 @@ function stage(seed: number, onUnknownType?: Parameters<typeof addServices>[2]) 
 
 /** Asks a service and returns its answer. */
 function start(seed = 1): (service: string, body: Body, client?: string) => Body {
-  const { network, answers } = stage(seed);
+  const { network, answers } = withServices(seed);
   let msgId = 0;
   return (service, body, client = 'n0') => {
     network.send({ src: client, dest: service, body: { ...body, msg_id: ++msgId } });
@@ -50,7 +50,7 @@ test('lin-kv: read, write, cas with the codes that Maelstrom documents', () => {
 
 test('a request of an unknown type gets no answer, and one without msg_id gets null', () => {
   const unknown: string[] = [];
-  const { network, answers } = stage(1, (...told) => unknown.push(told.join(' ')));
+  const { network, answers } = withServices(1, (...told) => unknown.push(told.join(' ')));
   network.send({ src: 'n0', dest: 'seq-kv', body: { type: 'sing', msg_id: 1 } });
   assert.deepEqual([answers, unknown], [[], ['seq-kv n0 sing']]);
   network.send({ src: 'n0', dest: 'lin-kv', body: { type: 'write', key: 1, value: 1 } });

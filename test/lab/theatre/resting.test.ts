@@ -1,4 +1,4 @@
-/** Waiting messages on a small stage do not cover nodes and their names. */
+/** Waiting messages in a small view do not cover nodes and their names. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

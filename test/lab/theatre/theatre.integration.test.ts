@@ -71,7 +71,7 @@ const shownTrace = (page: Page): Promise<string> =>
 /** All that is drawn and said. */
 const shownState = (page: Page): Promise<string> =>
   page.evaluate(
-    `['#stage', '#logs', '#card', '#script', '#messages', '#judge', '#count']
+    `['#cluster-view', '#logs', '#card', '#script', '#messages', '#judge', '#count']
       .map((part) => document.querySelector(part).outerHTML).join('\\n')`,
   );
 
@@ -157,7 +157,7 @@ test('messages travel, and who goes on does not wait for them', { skip }, () =>
       })()`);
       assert.equal(flying, 8, 'four questions and their answers');
       await page.until(`document.querySelector('.sky').childElementCount === 0`);
-      await page.until(`document.querySelectorAll('#stage .envelope').length === 4`);
+      await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 4`);
       await page.click('#do-next');
       await page.click('#do-next');
       await page.until(`document.querySelector('.sky').childElementCount === 0`);
@@ -238,7 +238,7 @@ test('a stroke with the mouse splits the network', { skip }, () =>
       right: number;
       y: number;
     }>(`(() => {
-      const box = document.querySelector('#stage').getBoundingClientRect();
+      const box = document.querySelector('#cluster-view').getBoundingClientRect();
       const [n2, n3] = ['n2', 'n3'].map((id) =>
         document.querySelector('[data-node="' + id + '"] .disc').getBoundingClientRect());
       return { left: box.left + 8, right: box.right - 8, y: (n2.bottom + n3.top) / 2 };
@@ -269,7 +269,7 @@ test('a finger cuts with the scissors, and scrolls without them', { skip }, () =
       const { left, right, y } = await page.evaluate<
         Record<'left' | 'right' | 'y', number>
       >(`(() => {
-        const box = document.querySelector('#stage').getBoundingClientRect();
+        const box = document.querySelector('#cluster-view').getBoundingClientRect();
         return { left: box.left + 4, right: box.right - 4, y: box.top + box.height / 2 };
       })()`);
       const across = async () => {
@@ -327,7 +327,7 @@ deepTest('without a mouse: a message is dropped, a link cut, and the network spl
       `[...document.querySelectorAll('.menu button')].find((it) => it.textContent === 'Drop').focus()`,
     );
     await press(page, 'Enter');
-    await page.until(`document.querySelectorAll('#stage .envelope').length === 1`);
+    await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 1`);
     await page.click('#do-split');
     await page.evaluate(`[...document.querySelectorAll('dialog button')].at(-1).focus()`);
     await press(page, 'Enter');

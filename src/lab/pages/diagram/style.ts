@@ -26,7 +26,7 @@ fieldset legend { float: left; color: var(--soft); margin-right: .4rem; padding:
   text-decoration: line-through; }
 .kinds label:has(input:not(:checked)) svg { opacity: .3; }
 .kinds b { font-weight: 500; color: var(--soft); font-variant-numeric: tabular-nums; }
-.stage { display: grid; grid-template-columns: minmax(0, 1fr) 21rem; gap: 1rem; }
+.drawing { display: grid; grid-template-columns: minmax(0, 1fr) 21rem; gap: 1rem; }
 .pictures { min-width: 0; position: relative; }
 canvas { display: block; width: 100%; border-radius: .3rem; }
 #overview { cursor: grab; touch-action: pan-y; background: var(--panel); }
@@ -63,7 +63,7 @@ canvas { display: block; width: 100%; border-radius: .3rem; }
 .events [aria-current] td { background: var(--mark); }
 .sr { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); }
 .tip { font-variant-numeric: tabular-nums; }
-@media (max-width: 1000px) { .stage { grid-template-columns: minmax(0, 1fr); }
+@media (max-width: 1000px) { .drawing { grid-template-columns: minmax(0, 1fr); }
   #detail { position: static; max-height: none; } }
 @media (min-width: 601px) { #tools summary { display: none; } }
 @media (max-width: 600px) { .kinds { position: relative; flex-wrap: nowrap; overflow-x: auto; padding-bottom: .2rem; }

@@ -6,7 +6,7 @@
  */
 
 import type { Message } from '../../../raft/index.ts';
-import { type Commands, type Stage, takeNode, takeRestAsNodes } from '../command.ts';
+import { type Commands, type ScenarioState, takeNode, takeRestAsNodes } from '../command.ts';
 import { demand } from '../fault.ts';
 import type { ScenarioNode } from '../node.ts';
 import type { Command } from '../notation.ts';
@@ -94,7 +94,7 @@ function tellCommit({ network }: World, node: ScenarioNode): void {
   }
 }
 
-function outcome({ world }: Stage, text: string): readonly string[] {
+function outcome({ world }: ScenarioState, text: string): readonly string[] {
   world.journal.leaveOut();
   return [text];
 }
@@ -103,21 +103,21 @@ export const elections: Commands = {
   campaign: {
     usage: 'campaign NODE [by NODE...]',
     does: 'Makes the node a candidate; its requests for votes are on their way.',
-    run(stage, words) {
-      const campaign = takeCampaign(stage.world, words);
-      becomeCandidate(stage.world, campaign);
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeCandidate(state.world, campaign);
       const { id, role, currentTerm } = campaign.node.status;
-      return outcome(stage, `${id} is ${role} of term ${currentTerm}`);
+      return outcome(state, `${id} is ${role} of term ${currentTerm}`);
     },
   },
   win: {
     usage: 'win NODE [by NODE...]',
     does: 'Makes the node leader; its first appends are on their way.',
-    run(stage, words) {
-      const campaign = takeCampaign(stage.world, words);
-      becomeLeader(stage.world, campaign);
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeLeader(state.world, campaign);
       const { id, currentTerm } = campaign.node.status;
-      return outcome(stage, `${id} is leader of term ${currentTerm}`);
+      return outcome(state, `${id} is leader of term ${currentTerm}`);
     },
   },
   elect: {
@@ -125,14 +125,14 @@ export const elections: Commands = {
     does:
       'Makes the node leader, and delivers until all of them know it, and that its first entry ' +
       'is committed.',
-    run(stage, words) {
-      const campaign = takeCampaign(stage.world, words);
-      becomeLeader(stage.world, campaign);
-      stage.world.settle(campaign.isAmongThem);
-      tellCommit(stage.world, campaign.node);
-      stage.world.settle(campaign.isAmongThem);
+    run(state, words) {
+      const campaign = takeCampaign(state.world, words);
+      becomeLeader(state.world, campaign);
+      state.world.settle(campaign.isAmongThem);
+      tellCommit(state.world, campaign.node);
+      state.world.settle(campaign.isAmongThem);
       const { id, currentTerm, commitIndex } = campaign.node.status;
-      return outcome(stage, `${id} is leader of term ${currentTerm}, commit ${commitIndex}`);
+      return outcome(state, `${id} is leader of term ${currentTerm}, commit ${commitIndex}`);
     },
   },
 };

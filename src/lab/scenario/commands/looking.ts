@@ -1,7 +1,7 @@
 /** Commands that print the state of the cluster, or select what traces show. */
 
 import { asLogIndex } from '../../../raft/index.ts';
-import { type Commands, type Stage, takeNode, takeNodes } from '../command.ts';
+import { type Commands, type ScenarioState, takeNode, takeNodes } from '../command.ts';
 import { drawLogs, drawStatus } from '../draw.ts';
 import { demand } from '../fault.ts';
 import { messageKinds } from '../messages.ts';
@@ -81,7 +81,7 @@ export const looking: Commands = {
   hide: {
     usage: 'hide TOPIC...',
     does: 'Traces leave out such events from here on: kinds of messages or effects, `disk`, `all`.',
-    run({ hidden }: Stage, words) {
+    run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.add(topic);
       return undefined;
     },
@@ -89,7 +89,7 @@ export const looking: Commands = {
   show: {
     usage: 'show TOPIC...',
     does: 'Traces show such events again.',
-    run({ hidden }: Stage, words) {
+    run({ hidden }: ScenarioState, words) {
       for (const topic of takeTopics(words)) hidden.delete(topic);
       return undefined;
     },

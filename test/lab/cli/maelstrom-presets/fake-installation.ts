@@ -19,7 +19,7 @@ import { type Ended, repositoryFile } from '../../../process.ts';
 const fakeMaelstrom = fileURLToPath(new URL('fake-maelstrom.js', import.meta.url));
 const java17 = 'openjdk version "17.0.15" 2025-04-15';
 
-export class Stage {
+export class FakeInstallation {
   readonly directory: string;
   readonly #programs: string;
 

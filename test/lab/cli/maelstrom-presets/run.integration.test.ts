@@ -5,7 +5,7 @@ import { existsSync, watch } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { test } from 'node:test';
 import { type Ended, repositoryFile } from '../../../process.ts';
-import { Stage } from './fake-installation.ts';
+import { FakeInstallation } from './fake-installation.ts';
 
 /** The rows of the table, which comes last, each as its cells. */
 function table(stdout: string): string[][] {
@@ -16,7 +16,7 @@ function table(stdout: string): string[][] {
 }
 
 test('a valid run is good: verdict, counts, availability, latency and messages are told', async (t) => {
-  const { status, stdout, stderr } = await new Stage(t).run(['tutorial']);
+  const { status, stdout, stderr } = await new FakeInstallation(t).run(['tutorial']);
   assert.equal(status, 0, stdout + stderr);
   assert.match(stdout, /tutorial: valid/);
   assert.match(stdout, /100 operations: 60 ok \(60\.0 %\), 38 fail, 2 info/);
@@ -32,21 +32,23 @@ test('a valid run is good: verdict, counts, availability, latency and messages a
 });
 
 test('an invalid run is bad, and the part that is not valid is named', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['tutorial'], { fake: 'invalid' });
+  const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'invalid' });
   assert.equal(status, 1);
   assert.match(stdout, /workload is invalid/);
   assert.equal(table(stdout)[0]?.[0], 'BAD');
 });
 
 test('an unknown verdict is bad, and says what kept Maelstrom from deciding', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['tutorial'], { fake: 'unknown' });
+  const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'unknown' });
   assert.equal(status, 1);
   assert.match(stdout, /perf is unknown: .*verify gnuplot is installed and reachable\n/);
   assert.equal(table(stdout)[0]?.[5], 'unknown');
 });
 
 test('a warning of a node makes a valid run bad', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['tutorial'], { fake: 'node-warning' });
+  const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], {
+    fake: 'node-warning',
+  });
   assert.equal(status, 1);
   assert.match(stdout, /tutorial: valid, but Maelstrom warns about a node/);
   assert.match(stdout, /WARNING about a node, 2 times: n1 stdout .*Invalid dest.*"c10"/);
@@ -55,13 +57,15 @@ test('a warning of a node makes a valid run bad', async (t) => {
 });
 
 test('other warnings are told, and leave a run good', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['tutorial'], { fake: 'harmless-warnings' });
+  const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], {
+    fake: 'harmless-warnings',
+  });
   assert.equal(status, 0, stdout);
   assert.match(stdout, /3 other warnings, not about nodes/);
 });
 
 test('a Maelstrom that breaks off is bad: its last words are shown, and that a node has crashed', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['tutorial'], { fake: 'crash' });
+  const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'crash' });
   assert.equal(status, 1);
   assert.match(stdout, /\| clojure.lang.ExceptionInfo: Node n2 crashed with exit status 1/);
   assert.match(stdout, /WARNING about a node, 1 time: .*Node n2 crashed/);
@@ -70,23 +74,23 @@ test('a Maelstrom that breaks off is bad: its last words are shown, and that a n
 });
 
 test('a Maelstrom that leaves nothing at all is bad', async (t) => {
-  const stage = new Stage(t);
-  stage.program('maelstrom', 'exit 3');
-  const { status, stdout } = await stage.run(['tutorial']);
+  const installation = new FakeInstallation(t);
+  installation.program('maelstrom', 'exit 3');
+  const { status, stdout } = await installation.run(['tutorial']);
   assert.equal(status, 1);
   assert.deepEqual(table(stdout)[0]?.slice(5), ['broke off', '-', '-', '-', '0', '-']);
 });
 
 test('every run of --test-count has a row', async (t) => {
-  const { stdout } = await new Stage(t).run(['soak', '--', '--test-count', '3']);
+  const { stdout } = await new FakeInstallation(t).run(['soak', '--', '--test-count', '3']);
   assert.equal(table(stdout).length, 3);
 });
 
 test('one bad run among several makes the whole bad', async (t) => {
-  const stage = new Stage(t);
-  await stage.run(['tutorial']);
+  const installation = new FakeInstallation(t);
+  await installation.run(['tutorial']);
   // Only what this call has run counts.
-  const { status, stdout } = await stage.run(['calm3', 'tutorial'], { fake: 'invalid' });
+  const { status, stdout } = await installation.run(['calm3', 'tutorial'], { fake: 'invalid' });
   assert.equal(status, 1);
   assert.deepEqual(
     table(stdout).map((row) => row[1]),
@@ -95,78 +99,85 @@ test('one bad run among several makes the whole bad', async (t) => {
 });
 
 test('without Maelstrom it says where to get it, and what it needs', async (t) => {
-  const stage = new Stage(t);
-  stage.remove('maelstrom');
-  const { status, stderr } = await stage.run(['tutorial']);
+  const installation = new FakeInstallation(t);
+  installation.remove('maelstrom');
+  const { status, stderr } = await installation.run(['tutorial']);
   assert.equal(status, 254);
   assert.match(stderr, /github\.com\/jepsen-io\/maelstrom\/releases/);
   assert.match(stderr, /openjdk-17-jdk-headless gnuplot graphviz/);
-  const elsewhere = await stage.run(['tutorial'], { env: { MAELSTROM: '/nowhere' } });
+  const elsewhere = await installation.run(['tutorial'], { env: { MAELSTROM: '/nowhere' } });
   assert.match(elsewhere.stderr, /MAELSTROM=\/nowhere: \/nowhere is not an executable file/);
 });
 
 test('MAELSTROM may be the script, or the directory with it', async (t) => {
-  const stage = new Stage(t);
-  const directory = stage.path('programs');
+  const installation = new FakeInstallation(t);
+  const directory = installation.path('programs');
   for (const MAELSTROM of [directory, `${directory}/maelstrom`]) {
-    const { status, stdout } = await stage.run(['tutorial'], { env: { MAELSTROM } });
+    const { status, stdout } = await installation.run(['tutorial'], { env: { MAELSTROM } });
     assert.equal(status, 0);
     assert.ok(stdout.includes(`Maelstrom: ${directory}/maelstrom\n`));
   }
 });
 
 test('what Maelstrom needs is looked for before the run', async (t) => {
-  const stage = new Stage(t);
-  stage.remove('dot');
-  assert.match((await stage.run(['tutorial'])).stdout, /warning: dot is missing/);
-  stage.program('java', `echo 'java version "1.8.0_362"' >&2`);
-  stage.remove('gnuplot');
-  const { status, stderr } = await stage.run(['calm3']);
+  const installation = new FakeInstallation(t);
+  installation.remove('dot');
+  assert.match((await installation.run(['tutorial'])).stdout, /warning: dot is missing/);
+  installation.program('java', `echo 'java version "1.8.0_362"' >&2`);
+  installation.remove('gnuplot');
+  const { status, stderr } = await installation.run(['calm3']);
   assert.equal(status, 254);
   assert.match(stderr, /java is version 8\. Maelstrom needs a JDK, 11 or newer/);
   assert.match(stderr, /gnuplot is missing/);
-  stage.remove('java');
-  assert.match((await stage.run(['calm3'])).stderr, /java is missing/);
+  installation.remove('java');
+  assert.match((await installation.run(['calm3'])).stderr, /java is missing/);
 });
 
 test('flags after -- win over those of the preset; those after a second -- go to the node', async (t) => {
-  const stage = new Stage(t);
-  await stage.run(['hard', '--', '--node-count', '3', '--', '--metrics-port', '0']);
-  assert.match(stage.maelstromArguments, /^test -w lin-kv --bin \S+\/bin\/lin-kv --node-count 5 /);
-  assert.match(stage.maelstromArguments, / --node-count 3 -- --metrics-port 0$/);
+  const installation = new FakeInstallation(t);
+  await installation.run(['hard', '--', '--node-count', '3', '--', '--metrics-port', '0']);
+  assert.match(
+    installation.maelstromArguments,
+    /^test -w lin-kv --bin \S+\/bin\/lin-kv --node-count 5 /,
+  );
+  assert.match(installation.maelstromArguments, / --node-count 3 -- --metrics-port 0$/);
 });
 
 test('faults that this Maelstrom does not know: skipped in a group, bad when asked for', async (t) => {
-  const stage = new Stage(t);
-  const named = await stage.run(['kill5'], { fake: 'old' });
+  const installation = new FakeInstallation(t);
+  const named = await installation.run(['kill5'], { fake: 'old' });
   assert.equal(named.status, 1);
   assert.match(
     named.stdout,
     /Must be one of partition; kill and pause came to Maelstrom in July 2026/,
   );
   assert.equal(table(named.stdout)[0]?.[0], 'BAD');
-  const { status, stdout } = await stage.run(['tutorial', 'restarts'], { fake: 'old' });
+  const { status, stdout } = await installation.run(['tutorial', 'restarts'], { fake: 'old' });
   assert.equal(status, 0, stdout);
   assert.deepEqual(
     table(stdout).map((row) => [row[0], row[5]]),
     [['good', 'valid'], ...Array.from({ length: 3 }, () => ['-', 'not supported'])],
   );
-  const alone = await stage.run(['restarts'], { fake: 'old' });
+  const alone = await installation.run(['restarts'], { fake: 'old' });
   assert.equal(alone.status, 1, 'nothing has run, and so nothing is good');
   assert.match(alone.stdout, /Nothing ran: this Maelstrom supports none of these presets/);
 });
 
 test('Ctrl-C ends it with a table of what has run', async (t) => {
-  const stage = new Stage(t);
-  await stage.run(['calm3']);
-  await mkdir(stage.path('store'), { recursive: true });
-  const { status, stdout } = await stage.run(['tutorial', 'calm3'], { fake: 'slow' }, (pid) => {
-    const watcher = watch(stage.path('store'), () => {
-      if (!existsSync(stage.path('store', 'began'))) return;
-      watcher.close();
-      process.kill(pid, 'SIGINT');
-    });
-  });
+  const installation = new FakeInstallation(t);
+  await installation.run(['calm3']);
+  await mkdir(installation.path('store'), { recursive: true });
+  const { status, stdout } = await installation.run(
+    ['tutorial', 'calm3'],
+    { fake: 'slow' },
+    (pid) => {
+      const watcher = watch(installation.path('store'), () => {
+        if (!existsSync(installation.path('store', 'began'))) return;
+        watcher.close();
+        process.kill(pid, 'SIGINT');
+      });
+    },
+  );
   assert.equal(status, 130);
   assert.deepEqual(
     table(stdout).map((row) => [row[1], row[5]]),
@@ -176,18 +187,18 @@ test('Ctrl-C ends it with a table of what has run', async (t) => {
 });
 
 test('a wrong name or flag is refused, and says what to do', async (t) => {
-  const stage = new Stage(t);
-  const name = await stage.run(['gentle']);
+  const installation = new FakeInstallation(t);
+  const name = await installation.run(['gentle']);
   assert.equal(name.status, 254);
   assert.match(name.stderr, /unknown preset: gentle; maelstrom\/run --list shows them/);
-  const flag = await stage.run(['tutorial', '--rate', '5']);
+  const flag = await installation.run(['tutorial', '--rate', '5']);
   assert.match(flag.stderr, /unknown flag: --rate; flags of Maelstrom come after --/);
-  const workload = await stage.run(['tutorial', '--', '-w', 'kafka']);
+  const workload = await installation.run(['tutorial', '--', '-w', 'kafka']);
   assert.match(workload.stderr, /-w is set by the preset/);
 });
 
 test('an exercise that a Raft cannot pass says so before and after, and fails if it is named', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['glomers-6c']);
+  const { status, stdout } = await new FakeInstallation(t).run(['glomers-6c']);
   assert.equal(status, 1);
   assert.match(stdout, /expect it to be invalid: .*majority.*\nglomers-6c: invalid\n/);
   assert.match(stdout, /^LIMIT +glomers-6c .* invalid /m);
@@ -195,33 +206,37 @@ test('an exercise that a Raft cannot pass says so before and after, and fails if
 });
 
 test('a group is good when its exercises fail only as a Raft must', async (t) => {
-  const { status, stdout } = await new Stage(t).run(['glomers']);
+  const { status, stdout } = await new FakeInstallation(t).run(['glomers']);
   assert.equal(status, 0, stdout);
   assert.equal(stdout.match(/^LIMIT +glomers/gm)?.length, 3);
 });
 
 test('an expected failure excuses nothing else', async (t) => {
-  const stage = new Stage(t);
+  const installation = new FakeInstallation(t);
   for (const fake of ['invalid', 'unknown', 'node-warning']) {
-    assert.equal(table((await stage.run(['glomers-6c'], { fake })).stdout)[0]?.[0], 'BAD', fake);
+    assert.equal(
+      table((await installation.run(['glomers-6c'], { fake })).stdout)[0]?.[0],
+      'BAD',
+      fake,
+    );
   }
-  const { stdout } = await stage.run(['hard', '--', '--availability', 'total']);
+  const { stdout } = await installation.run(['hard', '--', '--availability', 'total']);
   assert.equal(table(stdout)[0]?.[0], 'BAD');
 });
 
 test('the goals of an exercise are shown as met or missed', async (t) => {
-  const { stdout } = await new Stage(t).run(['glomers-3d']);
+  const { stdout } = await new FakeInstallation(t).run(['glomers-3d']);
   assert.match(stdout, /messages for each operation below 30: met, 2\.2/);
   assert.match(stdout, /median stable latency in ms below 400: MISSED, 452/);
   assert.match(stdout, /longest stable latency in ms below 600: met, 594/);
 });
 
 test('--bench runs the same preset without Maelstrom', async (t) => {
-  const stage = new Stage(t);
-  for (const program of ['maelstrom', 'java', 'gnuplot', 'dot']) stage.remove(program);
+  const installation = new FakeInstallation(t);
+  for (const program of ['maelstrom', 'java', 'gnuplot', 'dot']) installation.remove(program);
   const runFor = async (seconds: number): Promise<Ended> => {
     const flags = ['--time-limit', `${seconds}`, '--rate', '200', '--seed', '1'];
-    const ended = await stage.run(['partition3', '--bench', '--', ...flags]);
+    const ended = await installation.run(['partition3', '--bench', '--', ...flags]);
     // On a busy machine there may be too little to judge by, or nodes that start too slowly.
     const isTooShort = ['unknown', 'broke off'].includes(table(ended.stdout)[0]?.[5] ?? '');
     return isTooShort && seconds < 60 ? runFor(2 * seconds) : ended;

@@ -2,6 +2,7 @@
 
 import { element } from '../../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../../observe/pages/browser/parts/tip.ts';
+import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
 import { Controls, makeJumps } from './controls.ts';
 import { Detail } from './detail.ts';
@@ -13,14 +14,13 @@ import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
 import { firstAbove, type Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
-import { Stage } from './canvases.ts';
 import { moment, stretch } from './times.ts';
 
 /** How much time is seen when one comes to a moment from far away, in milliseconds. */
 const closeMs = 400;
 
 export class Application {
-  readonly stage: Stage;
+  readonly canvases: Canvases;
   readonly #scene: Scene;
   readonly #controls: Controls;
   readonly #detail: Detail;
@@ -32,9 +32,9 @@ export class Application {
   #fragment = location.hash;
 
   constructor(model: Model) {
-    this.stage = new Stage(model);
-    this.#scene = this.stage.scene;
-    this.#controls = new Controls(model, (filter) => this.stage.filter(filter));
+    this.canvases = new Canvases(model);
+    this.#scene = this.canvases.scene;
+    this.#controls = new Controls(model, (filter) => this.canvases.filter(filter));
     const show = (selection: Selection): void => this.show(selection);
     this.#detail = new Detail(element('#detail'), this.#scene, show);
     this.#table = new EventsTable(element('#events'), this.#scene, show);
@@ -45,7 +45,7 @@ export class Application {
     this.#detail.show(null);
     this.#open(readFragment(location.hash));
     this.#scene.view.arrive();
-    this.stage.onChange = () => this.#settle();
+    this.canvases.onChange = () => this.#settle();
     this.#settle();
   }
 
@@ -57,7 +57,7 @@ export class Application {
     const said = element('#detail').querySelector('h2')?.textContent ?? 'nothing selected';
     element('#status').textContent = said;
     this.#writeFragment();
-    this.stage.change();
+    this.canvases.change();
   }
 
   /** Selects something and brings it into the middle, close enough to be seen. */
@@ -108,7 +108,7 @@ export class Application {
   }
 
   #listen(): void {
-    const { canvas, overview } = this.stage;
+    const { canvas, overview } = this.canvases;
     listenToCanvas(canvas, this.#scene, {
       onHover: (at) => this.#hover(at),
       onClick: (x, y) => {
@@ -135,7 +135,7 @@ export class Application {
     const cone = element<HTMLInputElement>('#cone');
     cone.addEventListener('change', () => {
       this.#scene.isConeShown = cone.checked;
-      this.stage.change();
+      this.canvases.change();
     });
     element('#go').addEventListener('submit', (event) => {
       event.preventDefault();
@@ -149,7 +149,7 @@ export class Application {
   }
 
   #hover(at: { readonly x: number; readonly y: number } | null): void {
-    const { canvas } = this.stage;
+    const { canvas } = this.canvases;
     const hit = at === null ? null : hitAt(this.#scene, at.x, at.y);
     canvas.classList.toggle('on', hit?.selection != null);
     if (at === null || hit === null) return this.#tip.hide();

@@ -16,7 +16,7 @@ import { View } from './view.ts';
 
 const maxFaultRows = 4;
 
-export class Stage {
+export class Canvases {
   readonly canvas: HTMLCanvasElement = element('#plot');
   readonly overview: Overview;
   readonly scene: Scene;

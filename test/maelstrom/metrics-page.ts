@@ -37,7 +37,7 @@ const topics: readonly Topic[] = [
   { title: 'The other nodes', names: /^raft_peer_|^raft_append_rejections_total$/ },
   {
     title: 'Messages between nodes',
-    note: 'The types are those of [protocol.md](protocol.md), in snake_case: `append_request`.',
+    note: 'The types are those of [the protocol](../internals/protocol/README.md), in snake_case: `append_request`.',
     names: /^raft_(messages|append_batch)_/,
   },
   {

@@ -33,8 +33,10 @@ export function commitByQuorum(state: RaftState<unknown>, leader: Leader): void 
     hasQuorum(membership, (voter) => matchIndex(voter) >= index),
     'what is committed is durable at a quorum',
   );
-  leader.uncommittedBytes -= bytesBetween(state.log, asLogIndex(state.commitIndex + 1), index);
+  const first = asLogIndex(state.commitIndex + 1);
   commitTo(state, index);
+
+  leader.uncommittedBytes -= bytesBetween(state.log, first, index);
 }
 
 /** Whether an entry of the leader's own term is committed. */
@@ -49,7 +51,10 @@ export function commitTo(state: RaftState<unknown>, index: LogIndex): void {
   state.commitIndex = index;
 }
 
-/** The entries to apply now: those committed since the last drain. Null if there are none. */
+/**
+ * The entries to apply now: those committed since the last drain. Null if there are none. (Figure
+ * 2, all servers: "if commitIndex > lastApplied")
+ */
 export function takeApply<Command>(
   state: RaftState<Command>,
 ): Extract<Effect<Command>, { kind: 'apply' }> | null {

@@ -97,16 +97,22 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   // Read each field once: with messages of many kinds, each property access needs a lookup.
   const { kind, from, to, term } = message;
   if (from === state.id || to !== state.id) return drop(state, message, 'impossible');
+
+  // Two exceptions to the rules of Figure 2 below.
   // No node has entered the term of a pre-vote yet, so it is not adopted. (Dissertation 9.6)
   if (kind === 'preVoteRequest') return dispatch(state, message, kind);
   // Ignore a request that could depose a live leader, unless the leader itself asked for it.
-  // (4.2.3)
+  // (Dissertation 4.2.3)
   if (kind === 'voteRequest' && protectsLeader(state, message as VoteRequest)) {
     return drop(state, message, 'leaderIsAlive');
   }
+
+  // Figure 2, all servers: a higher term makes this node a follower of that term.
   if (term > state.currentTerm) adoptTerm(state, term);
   if (term === state.currentTerm) return dispatch(state, message, kind);
-  // A node with an older term may grant a pre-vote.
+
+  // Figure 2, step 1 of each RPC: refuse an older term. Only a pre-vote may be granted by a node
+  // of an older term.
   if (kind === 'preVoteResponse') return dispatch(state, message, kind);
   refuseOldTerm(state, message);
   drop(state, message, 'stale');

@@ -20,9 +20,11 @@ export function acceptAppend<Command>(
   message: AppendRequest<Command>,
 ): void {
   const { log } = state;
-  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
   if (isImpossibleAppend(state, message)) return drop(state, message, 'impossible');
   followElectionTicks(state, message.electionTicks);
+
+  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
+  // So the sender leads this term: follow it, and reset the election timer. (Paper 5.2)
   hearLeader(state, message.from);
 
   // 2. Refuse if the log has no entry at `prevIndex` whose term is `prevTerm`.
@@ -121,6 +123,7 @@ function answerAppend(
   );
 }
 
+/** Notes that the leader is alive and how far it has committed, and responds. (Paper 5.2) */
 export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatRequest): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
   followElectionTicks(state, message.electionTicks);

@@ -15,28 +15,44 @@ import { hasQuorum, isVoter, membersOf } from './quorum.ts';
 import { replicate, tickProgress } from './replication.ts';
 import { becomeFollower, changeRole } from './roles.ts';
 import type { Candidate, Leader, RaftState } from './state.ts';
-import { adaptToNetwork, startWithStalls } from './timing/adaptive-timeout.ts';
-import { heartbeatInterval, quietTime, silenceLimit } from './timing/heartbeats.ts';
+import { adaptToNetwork, startLeaderTiming } from './timing/adaptive-timeout.ts';
+import { silenceLimit, tickBroadcast } from './timing/heartbeats.ts';
 import { advanceTransfer, readySuccessor, tickTransfer } from './transfer.ts';
 import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.ts';
 
-/**
- * Becomes leader, after a majority has voted for this node. The votes say where each voter's log
- * may agree with this one, so the first append starts there and is usually accepted.
- */
-export function startLeading(state: RaftState<unknown>, { matchHints }: Candidate): void {
+/** Becomes leader, after a majority has voted for this node. (Paper 5.2) */
+export function startLeading(state: RaftState<unknown>, candidate: Candidate): void {
   assert(state.votedFor === state.id, 'a leader has voted for itself');
   assert(state.termLeader === null, 'a term has one leader');
   state.termLeader = state.id;
-  state.campaigns = 0;
+  const leader = createLeader(state, candidate);
+  changeRole(state, leader, 'electionWon');
+  // Committing the first entry of the new term also commits everything before it. (Paper 8)
+  // Its append also serves as the initial heartbeat of Figure 2.
+  appendOwn(state, leader, {
+    kind: 'noop',
+    index: leader.termStart,
+    term: state.currentTerm,
+    bytes: 0,
+  });
+
+  startLeaderTiming(state);
+}
+
+/**
+ * The state of a new leader. In Figure 2, each `nextIndex` starts after the leader's last entry.
+ * Here it starts after the voter's match hint, if there is one, so the first append is usually
+ * accepted.
+ */
+function createLeader(state: RaftState<unknown>, { matchHints }: Candidate): Leader {
   const last = lastIndex(state.log);
-  const reachOf = (member: NodeId): LogIndex =>
+  const matchHintOf = (member: NodeId): LogIndex =>
     matchHints.find(({ peer }) => peer === member)?.index ?? last;
-  const leader: Leader = {
+  return {
     kind: 'leader',
     progress: membersOf(membershipInEffect(state))
       .filter((member) => member !== state.id)
-      .map((member) => createProgress(member, asLogIndex(reachOf(member) + 1))),
+      .map((member) => createProgress(member, asLogIndex(matchHintOf(member) + 1))),
     termStart: asLogIndex(last + 1),
     uncommittedBytes: bytesBetween(state.log, asLogIndex(state.commitIndex + 1), last),
     isAnnounced: false,
@@ -55,18 +71,12 @@ export function startLeading(state: RaftState<unknown>, { matchHints }: Candidat
     transfer: null,
     transferEndTicks: state.ticks,
   };
-  changeRole(state, leader, 'electionWon');
-  startWithStalls(state);
-  // Committing the first entry of the new term also commits everything before it. (Paper 8)
-  appendOwn(state, leader, {
-    kind: 'noop',
-    index: leader.termStart,
-    term: state.currentTerm,
-    bytes: 0,
-  });
 }
 
-/** Appends a command to the log, or refuses it. */
+/**
+ * Appends a client's command to the log, or refuses it. The `apply` effect later tells the driver
+ * which request to answer. (Figure 2, leaders)
+ */
 export function propose<Command>(
   state: RaftState<Command>,
   requestId: RequestId,
@@ -76,24 +86,28 @@ export function propose<Command>(
   if (!Number.isSafeInteger(bytes) || bytes < 0) violated(`bytes must be a whole number: ${bytes}`);
   const leader = admit(state, requestId);
   if (leader === null) return;
-  const { settings } = state;
-  const last = lastIndex(state.log);
-  const isFull =
-    last - state.commitIndex >= settings.maxUncommittedEntries ||
-    leader.uncommittedBytes >= settings.maxUncommittedBytes ||
-    isDiskBehind(state);
-  if (isFull) {
-    refuse(state, requestId, { kind: 'overloaded', definite: true });
-    return;
+  if (isOverloaded(state, leader)) {
+    return refuse(state, requestId, { kind: 'overloaded', definite: true });
   }
+
   appendOwn(state, leader, {
     kind: 'command',
-    index: asLogIndex(last + 1),
+    index: asLogIndex(lastIndex(state.log) + 1),
     term: state.currentTerm,
     command,
     bytes,
   });
   trackProposal(state, requestId);
+}
+
+/** Whether too many entries wait to be committed, or to be written to this node's disk. */
+function isOverloaded(state: RaftState<unknown>, leader: Leader): boolean {
+  const { settings } = state;
+  return (
+    lastIndex(state.log) - state.commitIndex >= settings.maxUncommittedEntries ||
+    leader.uncommittedBytes >= settings.maxUncommittedBytes ||
+    isDiskBehind(state)
+  );
 }
 
 /** Advances time by one tick for a leader. */
@@ -105,11 +119,7 @@ export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks:
   }
   tickChange(state, leader);
   tickTransfer(state, leader);
-  leader.ticksSinceBroadcast++;
-  const isAskingAlways = quietTime(state) === 0;
-  if (isAskingAlways && leader.ticksSinceBroadcast >= heartbeatInterval(state)) {
-    leader.broadcastDue = true;
-  }
+  tickBroadcast(state, leader);
   adaptToNetwork(state, leader);
 }
 

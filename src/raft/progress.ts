@@ -184,11 +184,10 @@ export function noteMatch(progress: Progress, matchIndex: LogIndex, round: numbe
   if (matchIndex < progress.matchIndex) return; // an answer that was overtaken
   if (matchIndex > progress.matchIndex) progress.ticksSinceAccept = 0;
   progress.matchIndex = matchIndex;
-  if (round > progress.matchRound) progress.matchRound = round;
   progress.nextIndex = later(progress.nextIndex, asLogIndex(matchIndex + 1));
-  if (progress.mode.kind === 'replicate') {
-    dropInflight(progress.mode, matchIndex);
-  }
+
+  if (round > progress.matchRound) progress.matchRound = round;
+  if (progress.mode.kind === 'replicate') dropInflight(progress.mode, matchIndex);
 }
 
 /** The logs agree up to `matchIndex`, so the leader changes from probing to replicating. */

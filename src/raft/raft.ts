@@ -27,7 +27,7 @@ import { commitByQuorum, noteApplied, takeApply } from './commitment.ts';
 import type { Effect, Input } from './contract.ts';
 import { receive } from './dispatch.ts';
 import { createDurability, initialHardState, notePersisted, takePersist } from './durability.ts';
-import { countOwnVote, idleTicksOf, tickElection } from './elections.ts';
+import { countOwnVote, tickElection } from './elections.ts';
 import { explain } from './explaining/explain.ts';
 import { type RaftStatus, statusOf } from './explaining/status.ts';
 import { checkStep, createMarks, type Marks } from './invariants.ts';
@@ -39,7 +39,13 @@ import { changeMembership } from './membership-change.ts';
 import { refuse, takeEffects } from './outbox.ts';
 import { membershipFault, membersOf } from './quorum.ts';
 import { createRandom } from './random.ts';
-import { requestReadIndex, startRead, takeReadsReady } from './reads.ts';
+import {
+  requestReadIndex,
+  startRead,
+  takeReadsReady,
+  tickFollowerReads,
+  ticksToReadRequest,
+} from './reads.ts';
 import { notePeerUnreachable } from './replication.ts';
 import { createFollower } from './roles.ts';
 import { checkSettings, defaultSettings, type Settings } from './settings.ts';
@@ -54,7 +60,7 @@ import {
   takeSnapshot,
   wantSnapshot,
 } from './snapshots.ts';
-import type { RaftState, RaftView } from './state.ts';
+import type { Follower, RaftState, RaftView } from './state.ts';
 import { noteStall } from './timing/adaptive-timeout.ts';
 import { resetElectionTimer } from './timing/election-timer.ts';
 import { transferLeadership } from './transfer.ts';
@@ -333,8 +339,17 @@ function tick(state: RaftState<unknown>, lateTicks: number): void {
   if (!(lateTicks >= 0)) violated(`lateTicks must be a number from 0 on: ${lateTicks}`);
   state.ticks++;
   noteStall(state, lateTicks);
+  if (state.role.kind === 'follower') tickFollowerReads(state, state.role);
   if (state.role.kind === 'leader') tickLeader(state, state.role, lateTicks);
   else tickElection(state, state.role);
+}
+
+/** The number of ticks until a follower may campaign or ask for a read index again. */
+function idleTicksOf(state: RaftState<unknown>, follower: Follower): number {
+  // Without a leader, a single voter need not wait for its timeout.
+  if (follower.leader === null) return 1;
+  const untilTimeout = state.electionTimeoutTicks - state.electionElapsedTicks;
+  return Math.max(1, Math.min(untilTimeout, ticksToReadRequest(state, follower)));
 }
 
 /** Stops the core. After a failed write, no waiting effect or message may be handed out. */

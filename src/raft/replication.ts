@@ -16,7 +16,6 @@ import type {
   SnapshotResponse,
 } from './messages.ts';
 import { drop, send } from './outbox.ts';
-import { unboxed } from './parsing/fields.ts';
 import {
   becomeProbe,
   becomeReplicate,
@@ -33,97 +32,59 @@ import {
 import { confirmReads } from './reads.ts';
 import { notePartAnswered, requestPart, tickSnapshot } from './snapshots.ts';
 import type { Leader, RaftState } from './state.ts';
-import { isCommitHintDue, isHeartbeatDue, silenceLimit } from './timing/heartbeats.ts';
-import { noteAppendAnswered, noteRoundStart, noteRoundTrip } from './timing/round-trips.ts';
-import { asLogIndex, type Entry, earlier, type LogIndex, type NodeId } from './types.ts';
+import {
+  isAnyHeartbeatDue,
+  isCommitHintDue,
+  isHeartbeatDue,
+  noteAppendSent,
+  noteCommitSent,
+  noteRequestSent,
+  silenceLimit,
+} from './timing/heartbeats.ts';
+import {
+  noteAppendAnswered,
+  noteRoundStart,
+  noteRoundTrip,
+  timeAppend,
+} from './timing/round-trips.ts';
+import { asLogIndex, type Entry, type LogIndex, type NodeId, unboxed } from './types.ts';
 
-/**
- * Sends each follower one of these: the entries it lacks; otherwise a heartbeat, if the leader
- * needs an answer; otherwise a commit hint, if the follower was sent nothing for an interval.
- */
+// ---- Figure 2: rules for leaders ----
+
+/** Sends each follower the message that is due, if there is one. */
 export function replicate<Command>(state: RaftState<Command>, leader: Leader): void {
   const isBroadcast = leader.broadcastDue;
-  const isAsking = (progress: Progress): boolean => isHeartbeatDue(state, leader, progress);
-  if (isBroadcast || leader.progress.some(isAsking)) beginRound(state, leader, isBroadcast);
-  const isHintDue = leader.hintDue || state.settings.promptCommits === true;
-  for (const progress of leader.progress) {
-    if (progress.nextIndex <= state.log.baseIndex) sendSnapshot(state, progress);
-    requestPart(state, progress);
-    const hasNews = progress.mode.kind === 'probe' || progress.nextIndex <= lastIndex(state.log);
-    if (hasNews && hasRoom(progress, state.settings)) {
-      sendAppend(state, leader, progress);
-    } else if (isBroadcast || isAsking(progress)) {
-      sendHeartbeat(state, leader, progress);
-    } else if (
-      isCommitHintDue(state, leader, progress) ||
-      (isHintDue && lacksOnlyCommit(state, progress))
-    ) {
-      sendCommitHint(state, progress);
-    }
-  }
+  if (isBroadcast || isAnyHeartbeatDue(state, leader)) beginRound(state, leader, isBroadcast);
+
+  for (const progress of leader.progress) replicateTo(state, leader, progress, isBroadcast);
+
   leader.hintDue = false;
   dropDeparted(state, leader);
   // A leader that is the only voter can confirm reads without any answer.
   confirmReads(state, leader);
 }
 
-/** @param isBroadcast ask every follower, because reads wait or resent appends need a new round */
-function beginRound(state: RaftState<unknown>, leader: Leader, isBroadcast: boolean): void {
-  leader.round++;
-  noteRoundStart(state, leader);
-  if (!isBroadcast) return;
-  leader.broadcastDue = false;
-  leader.ticksSinceBroadcast = 0;
-  leader.hasTraffic = true;
-}
+/** The rules of Figure 2 for what a leader sends to one follower. */
+function replicateTo<Command>(
+  state: RaftState<Command>,
+  leader: Leader,
+  progress: Progress,
+  isBroadcast: boolean,
+): void {
+  // If the entry at `nextIndex` was compacted, send a snapshot first. (Paper 7)
+  if (progress.nextIndex <= state.log.baseIndex) sendSnapshot(state, progress);
+  requestPart(state, progress);
 
-/** Starts to send a snapshot, because the follower lacks entries that were compacted. (Paper 7) */
-function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
-  const { latest } = state.snapshots;
-  assert(latest !== null && latest.index >= state.log.baseIndex, 'a snapshot covers what is gone');
-  becomeSnapshot(progress, latest);
-}
-
-/** Whether a follower has every entry but does not know yet that they are committed. */
-function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean {
-  const { mode } = progress;
-  return (
-    mode.kind === 'replicate' &&
-    mode.inflight.length === 0 &&
-    progress.toldCommit < earlier(state.commitIndex, progress.matchIndex)
-  );
-}
-
-function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
-  const { id, currentTerm, commitIndex } = state;
-  send(state, {
-    kind: 'commitHint',
-    from: id,
-    to: progress.peer,
-    term: currentTerm,
-    commitIndex,
-    electionTicks: state.electionTicks,
-  });
-  noteCommitSent(state, progress);
-}
-
-/** Drops removed peers once they were told that their removal is committed, or are unreachable. */
-function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
-  if (!leader.progress.some((progress) => progress.isDeparting)) return;
-  const { index } = latestMembership(state);
-  const isDone = ({ isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
-    isDeparting && (toldCommit >= index || ticksSinceContact >= silenceLimit(state));
-  const staying = leader.progress.filter((progress) => !isDone(progress));
-  leader.progress.splice(0, leader.progress.length, ...staying);
-}
-
-/** The entries of the next append. None, if the follower may have them already. */
-function nextEntries<Command>(
-  { log, settings }: RaftState<Command>,
-  { mode, nextIndex }: Progress,
-): Entry<Command>[] {
-  if (mode.kind === 'probe' && mode.isBare) return [];
-  return entriesFrom(log, nextIndex, settings.maxAppendEntries, settings.maxAppendBytes);
+  // If the log has an entry at `nextIndex`, send the entries from there on. A probe is sent even
+  // without entries. Otherwise send a heartbeat, or a commit hint, so that no election starts.
+  const needsAppend = lastIndex(state.log) >= progress.nextIndex || progress.mode.kind === 'probe';
+  if (needsAppend && hasRoom(progress, state.settings)) {
+    sendAppend(state, leader, progress);
+  } else if (isBroadcast || isHeartbeatDue(state, leader, progress)) {
+    sendHeartbeat(state, leader, progress);
+  } else if (isCommitHintDue(state, leader, progress)) {
+    sendCommitHint(state, progress);
+  }
 }
 
 function sendAppend<Command>(state: RaftState<Command>, leader: Leader, progress: Progress): void {
@@ -145,10 +106,9 @@ function sendAppend<Command>(state: RaftState<Command>, leader: Leader, progress
   });
   const last = asLogIndex(prevIndex + entries.length);
   noteSent(progress, { prevIndex, lastIndex: last, bytes: bytesOf(entries) }, leader.round);
-  if (entries.length > 0) progress.timedAppend ??= { lastIndex: last, ticks: state.ticks };
-  leader.hasTraffic = true;
-  progress.ticksSinceAsked = 0;
-  noteCommitSent(state, progress);
+
+  if (entries.length > 0) timeAppend(state, progress, last);
+  noteAppendSent(state, leader, progress);
 }
 
 function sendHeartbeat(state: RaftState<unknown>, leader: Leader, progress: Progress): void {
@@ -161,42 +121,125 @@ function sendHeartbeat(state: RaftState<unknown>, leader: Leader, progress: Prog
     round: leader.round,
     electionTicks: state.electionTicks,
   });
-  progress.ticksSinceAsked = 0;
-  noteCommitSent(state, progress);
+  noteRequestSent(state, progress);
 }
 
-/** Records that the follower was sent the current commit index and election timeout. */
-function noteCommitSent(state: RaftState<unknown>, progress: Progress): void {
-  progress.toldCommit = state.commitIndex;
-  progress.toldElectionTicks = state.electionTicks;
-  progress.ticksSinceSent = 0;
-}
-
+/** Handles a follower's response to an append, by the rules of Figure 2 for leaders. */
 export function acceptAppendResponse(
   state: RaftState<unknown>,
   leader: Leader,
   message: AppendResponse,
 ): void {
   const { result } = message;
-  const isImpossible =
-    (result.kind === 'accepted' && result.matchIndex > lastIndex(state.log)) ||
-    (result.kind === 'inconsistent' && result.hintIndex > result.prevIndex) ||
-    message.round > leader.round;
-  if (isImpossible) return drop(state, message, 'impossible');
+  if (isImpossibleResponse(state, leader, message)) return drop(state, message, 'impossible');
   const progress = progressOf(leader, message.from);
   if (progress === null) return drop(state, message, 'stale');
-
   noteContact(state, leader, progress, message.round);
+  noteAppendAnswered(state, progress, result);
+
   if (result.kind === 'accepted') {
-    noteAppendAnswered(state, progress, result.matchIndex);
-    foundMatch(state, progress, result.matchIndex);
+    // If successful, update `nextIndex` and `matchIndex`. Then commit what a majority has.
     noteMatch(progress, result.matchIndex, message.round);
     commitByQuorum(state, leader);
+    foundMatch(state, progress, result.matchIndex);
   } else if (isAwaited(progress, result.prevIndex, message.round)) {
+    // If the logs differ, move `nextIndex` back. The next drain tries again.
     backtrack(state, leader, progress, result);
   } else {
     drop(state, message, 'stale');
   }
+}
+
+/**
+ * Moves `nextIndex` back after a refusal. Figure 2 moves it by one entry. Here the follower's
+ * conflict hint and the leader's own log both limit where the logs can agree, so each exchange
+ * skips at least one whole term in one of the logs. (Paper 5.3)
+ */
+function backtrack(
+  state: RaftState<unknown>,
+  leader: Leader,
+  progress: Progress,
+  result: Extract<AppendResult, { kind: 'inconsistent' }>,
+): void {
+  const { log } = state;
+  const isBeforeLog = result.hintIndex < log.baseIndex || result.hintTerm < log.baseTerm;
+  if (isBeforeLog && progress.matchIndex < log.baseIndex) return sendSnapshot(state, progress);
+  const agreed = lastWithTermAtMost(log, result.hintIndex, result.hintTerm).index;
+  if (agreed > progress.matchIndex) {
+    becomeProbe(progress, asLogIndex(agreed + 1));
+  } else if (progress.mode.kind === 'replicate') {
+    rewindToMatch(progress, leader.round + 1);
+    leader.broadcastDue = true;
+  } else {
+    becomeProbe(progress, asLogIndex(progress.matchIndex + 1));
+  }
+}
+
+// ---- Beyond Figure 2: flow control, rounds, snapshots, removed members ----
+
+/** The entries of the next append. None, if the follower may have them already. */
+function nextEntries<Command>(
+  { log, settings }: RaftState<Command>,
+  { mode, nextIndex }: Progress,
+): Entry<Command>[] {
+  if (mode.kind === 'probe' && mode.isBare) return [];
+  return entriesFrom(log, nextIndex, settings.maxAppendEntries, settings.maxAppendBytes);
+}
+
+function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
+  const { id, currentTerm, commitIndex } = state;
+  send(state, {
+    kind: 'commitHint',
+    from: id,
+    to: progress.peer,
+    term: currentTerm,
+    commitIndex,
+    electionTicks: state.electionTicks,
+  });
+  noteCommitSent(state, progress);
+}
+
+/**
+ * Begins a round. Requests carry its number, and responses repeat it; see reads.ts.
+ *
+ * @param isBroadcast ask every follower, because reads wait or resent appends need a new round
+ */
+function beginRound(state: RaftState<unknown>, leader: Leader, isBroadcast: boolean): void {
+  leader.round++;
+  noteRoundStart(state, leader);
+  if (!isBroadcast) return;
+  leader.broadcastDue = false;
+  leader.ticksSinceBroadcast = 0;
+  leader.hasTraffic = true;
+}
+
+/** Starts to send a snapshot, because the follower lacks entries that were compacted. (Paper 7) */
+function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
+  const { latest } = state.snapshots;
+  assert(latest !== null && latest.index >= state.log.baseIndex, 'a snapshot covers what is gone');
+  becomeSnapshot(progress, latest);
+}
+
+/** Drops removed peers once they were told that their removal is committed, or are unreachable. */
+function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
+  if (!leader.progress.some((progress) => progress.isDeparting)) return;
+  const { index } = latestMembership(state);
+  const isDone = ({ isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
+    isDeparting && (toldCommit >= index || ticksSinceContact >= silenceLimit(state));
+  const staying = leader.progress.filter((progress) => !isDone(progress));
+  leader.progress.splice(0, leader.progress.length, ...staying);
+}
+
+/** Whether no correct follower can have sent this response. */
+function isImpossibleResponse(
+  state: RaftState<unknown>,
+  leader: Leader,
+  { result, round }: AppendResponse,
+): boolean {
+  if (round > leader.round) return true;
+  return result.kind === 'accepted'
+    ? result.matchIndex > lastIndex(state.log)
+    : result.hintIndex > result.prevIndex;
 }
 
 /** Records an answer of this term, which shows that the follower accepts this leader. */
@@ -216,36 +259,14 @@ function noteContact(
 }
 
 /**
- * The logs agree up to `matchIndex`, so the leader can replicate what follows, if its log still has
- * it. It waits while a bare probe asks how much the follower has, because an answer to an earlier
- * append does not tell that.
+ * Changes from probing to replicating, because the logs agree up to `matchIndex`. There are two
+ * exceptions. The entries after it may be compacted. Or a probe without entries is asking how much
+ * the follower has, and a response to an earlier append does not tell that.
  */
 function foundMatch(state: RaftState<unknown>, progress: Progress, matchIndex: LogIndex): void {
   const { mode, nextIndex } = progress;
   const isAsked = mode.kind === 'probe' && mode.isBare && matchIndex < nextIndex - 1;
   if (matchIndex >= state.log.baseIndex && !isAsked) becomeReplicate(progress, matchIndex);
-}
-
-/**
- * Handles a refusal: the follower lacks the entry before those that were sent. Its conflict hint
- * and the leader's own log both limit where the logs can agree. Each exchange skips at least one
- * whole term in one of the logs. (Paper 5.3)
- */
-function backtrack(
-  state: RaftState<unknown>,
-  leader: Leader,
-  progress: Progress,
-  result: Extract<AppendResult, { kind: 'inconsistent' }>,
-): void {
-  const { log } = state;
-  const isBeforeLog = result.hintIndex < log.baseIndex || result.hintTerm < log.baseTerm;
-  if (isBeforeLog && progress.matchIndex < log.baseIndex) return sendSnapshot(state, progress);
-  const agreed = lastWithTermAtMost(log, result.hintIndex, result.hintTerm).index;
-  if (agreed > progress.matchIndex) becomeProbe(progress, asLogIndex(agreed + 1));
-  else if (progress.mode.kind === 'replicate') {
-    rewindToMatch(progress, leader.round + 1);
-    leader.broadcastDue = true;
-  } else becomeProbe(progress, asLogIndex(progress.matchIndex + 1));
 }
 
 /**

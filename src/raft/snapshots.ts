@@ -127,7 +127,10 @@ export function noteSnapshotFailed(state: RaftState<unknown>, index: LogIndex): 
   snapshots.taking = null;
 }
 
-/** A part of a snapshot from the current term's leader. (Figure 13, receiver implementation) */
+/**
+ * Handles a part of a snapshot from the current term's leader. The numbers are the steps of Figure
+ * 13. Step 6 comes early here, so that a follower need not receive a snapshot of entries that it has.
+ */
 export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotRequest): void {
   const { snapshot, offset, data, isLast } = message;
   const isEmpty = data.length === 0 && !isLast;
@@ -139,15 +142,22 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
   // Up to here the log equals the leader's, so a snapshot with another entry there is impossible.
   const contradicts = !isCovered && snapshot.index <= state.verifiedIndex;
   if (contradicts) return drop(state, message, 'impossible');
+
+  // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
   hearLeader(state, message.from);
+
+  // 6. If the log has the snapshot's last entry, keep the log and respond.
   if (isCovered) {
     snapshots.receiving = null;
     verifyTo(state, snapshot.index, snapshot.index);
     const installed = answer(state, message, { kind: 'installed' });
     return sendWhenDurable(state, installed, snapshot.index);
   }
-  // Each write holds one part. The leader sends parts again that arrive before the write began.
+
+  // A write holds only one part. If the next write has one already, the leader must send this again.
   if (durability.snapshotChunk !== null) return drop(state, message, 'stale');
+
+  // 2. A new snapshot begins at offset 0, and each later part must follow the one before.
   const { receiving } = snapshots;
   const isSame =
     receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;
@@ -156,15 +166,20 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
     const expects = answer(state, message, { kind: 'expects', offset: expected });
     return sendWhenDurable(state, expects);
   }
+
+  // 3, 4. Write the data. If it is not the last part, respond and wait for more.
   const chunk = { snapshot, offset, data, isLast };
-  if (isLast) {
-    install(state, chunk);
-    return sendWithNextWrite(state, answer(state, message, { kind: 'installed' }));
+  if (!isLast) {
+    const nextOffset = offset + data.length;
+    snapshots.receiving = { snapshot, nextOffset };
+    durability.snapshotChunk = chunk;
+    const expects = answer(state, message, { kind: 'expects', offset: nextOffset });
+    return sendWithNextWrite(state, expects);
   }
-  const nextOffset = offset + data.length;
-  snapshots.receiving = { snapshot, nextOffset };
-  durability.snapshotChunk = chunk;
-  sendWithNextWrite(state, answer(state, message, { kind: 'expects', offset: nextOffset }));
+
+  // 5, 7. Save the snapshot, and discard the log. Step 8, the restore, follows in `takeRestore`.
+  install(state, chunk);
+  sendWithNextWrite(state, answer(state, message, { kind: 'installed' }));
 }
 
 /**

@@ -45,6 +45,15 @@ export const asWriteToken = (value: number): WriteToken => value as WriteToken;
 export const earlier = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const later = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
 
+/**
+ * The same whole number, as a small integer of V8 if it fits. Arithmetic with large numbers boxes
+ * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
+ * index would spread to every entry and message.
+ */
+export function unboxed(whole: number): number {
+  return Math.trunc(whole);
+}
+
 /** A client's command at its place in the log. */
 export interface CommandEntry<Command> {
   readonly kind: 'command';

@@ -155,6 +155,6 @@ export function writeU64(buffer: Buffer, offset: number, value: number): void {
 export function readU64(bytes: Buffer, offset: number): number {
   const low = bytes.readUInt32LE(offset);
   const high = bytes.readUInt32LE(offset + 4);
-  // The product would box even a small number: see `unboxed` in raft/parsing/fields.ts.
+  // The product would box even a small number: see `unboxed` in raft/types.ts.
   return high === 0 ? low : low + high * 2 ** 32;
 }

@@ -1,5 +1,7 @@
 /** Reads and checks the fields of a message that came from outside. */
 
+import { unboxed } from '../types.ts';
+
 /** An unchecked object from outside: field names, and values of any type. */
 export type Fields = { readonly [name: string]: unknown };
 
@@ -41,13 +43,4 @@ export function flag(fields: Fields, name: string): boolean {
 /** A value from outside, shortened for an error message. Only strings are shown as they are. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, 40) : typeof value;
-}
-
-/**
- * The same whole number, as a small integer of V8 if it fits. Arithmetic with large numbers boxes
- * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
- * index would spread to every entry and message.
- */
-export function unboxed(whole: number): number {
-  return Math.trunc(whole);
 }

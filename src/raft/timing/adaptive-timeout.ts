@@ -117,8 +117,12 @@ export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
   state.alarmTicks *= 1 - (isBusy ? alarmFading.busy : alarmFading.quiet);
 }
 
-/** A new leader starts with a T that allows for stalls, instead of growing to it slowly. */
-export function startWithStalls(state: RaftState<unknown>): void {
+/**
+ * Ends the backoff of a node that has won an election. It starts with a T that allows for stalls,
+ * instead of growing to it slowly.
+ */
+export function startLeaderTiming(state: RaftState<unknown>): void {
+  state.campaigns = 0;
   const wanted = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
   if (wanted > state.electionTicks) state.electionTicks = clampElectionTicks(state, wanted);
 }

@@ -10,15 +10,40 @@
 
 import { hasUnanswered, type Progress } from '../progress.ts';
 import type { Leader, RaftState } from '../state.ts';
+import { earlier } from '../types.ts';
 
 /** A follower that sends requests but no responses gets a heartbeat after this many quiet times. */
 const quietTimesUnanswered = 4;
 
 /**
- * Whether a follower needs a commit hint now. One is due after the leader's interval, and at the
- * latest after the T that the follower was last sent, minus the allowance for a delayed message.
+ * Whether a follower needs a commit hint now: it was sent nothing for an interval, or it should
+ * learn the commit index at once.
  */
 export function isCommitHintDue(
+  state: RaftState<unknown>,
+  leader: Leader,
+  progress: Progress,
+): boolean {
+  if (isIntervalOver(state, leader, progress)) return true;
+  const isPrompt = leader.hintDue || state.settings.promptCommits === true;
+  return isPrompt && lacksOnlyCommit(state, progress);
+}
+
+/** Whether a follower has every entry but does not know yet that they are committed. */
+function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean {
+  const { mode } = progress;
+  return (
+    mode.kind === 'replicate' &&
+    mode.inflight.length === 0 &&
+    progress.toldCommit < earlier(state.commitIndex, progress.matchIndex)
+  );
+}
+
+/**
+ * Whether a follower's election timer needs a message now. One is due after the leader's interval,
+ * and at the latest after the T that the follower was last sent, minus the allowance for a delay.
+ */
+function isIntervalOver(
   state: RaftState<unknown>,
   leader: Leader,
   { ticksSinceSent, toldElectionTicks }: Progress,
@@ -44,7 +69,7 @@ export function isHeartbeatDue(
   const quiet = quietTime(state);
   if (quiet === 0 || progress.ticksSinceAsked < heartbeatInterval(state)) return false;
   if (progress.ticksSinceContact >= silenceLimit(state)) {
-    return isCommitHintDue(state, leader, progress);
+    return isIntervalOver(state, leader, progress);
   }
   return (
     progress.ticksSinceContact >= quiet ||
@@ -52,6 +77,44 @@ export function isHeartbeatDue(
     (hasUnanswered(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
     progress.priority === null
   );
+}
+
+/** Whether any follower needs a heartbeat now. */
+export function isAnyHeartbeatDue(state: RaftState<unknown>, leader: Leader): boolean {
+  for (const progress of leader.progress) if (isHeartbeatDue(state, leader, progress)) return true;
+  return false;
+}
+
+/** Without a quiet time, the leader asks all followers for an answer in each heartbeat interval. */
+export function tickBroadcast(state: RaftState<unknown>, leader: Leader): void {
+  leader.ticksSinceBroadcast++;
+  const isAskingAlways = quietTime(state) === 0;
+  if (isAskingAlways && leader.ticksSinceBroadcast >= heartbeatInterval(state)) {
+    leader.broadcastDue = true;
+  }
+}
+
+/** Records that the follower was sent an append. Appends count as the leader's traffic. */
+export function noteAppendSent(
+  state: RaftState<unknown>,
+  leader: Leader,
+  progress: Progress,
+): void {
+  leader.hasTraffic = true;
+  noteRequestSent(state, progress);
+}
+
+/** Records that the follower was sent an append or a heartbeat, which it must answer. */
+export function noteRequestSent(state: RaftState<unknown>, progress: Progress): void {
+  progress.ticksSinceAsked = 0;
+  noteCommitSent(state, progress);
+}
+
+/** Records that the follower was sent the current commit index and election timeout. */
+export function noteCommitSent(state: RaftState<unknown>, progress: Progress): void {
+  progress.toldCommit = state.commitIndex;
+  progress.toldElectionTicks = state.electionTicks;
+  progress.ticksSinceSent = 0;
 }
 
 /** The ticks between heartbeats while the leader needs an answer. */

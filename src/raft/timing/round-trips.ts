@@ -4,6 +4,7 @@
  */
 
 import { membershipInEffect } from '../membership.ts';
+import type { AppendResult } from '../messages.ts';
 import { type Progress, progressOf } from '../progress.ts';
 import { hasQuorum, membersThatDecide } from '../quorum.ts';
 import type { Leader, RaftState, RoundStart } from '../state.ts';
@@ -56,14 +57,24 @@ export function noteRoundTrip(
   if (start !== null) addSample(progress, state.ticks - start);
 }
 
-/** Measures the round trip of an append. Appends that were sent again are not measured. */
+/** Starts to measure the round trip of an append, unless that of another one is being measured. */
+export function timeAppend(
+  state: RaftState<unknown>,
+  progress: Progress,
+  lastIndex: LogIndex,
+): void {
+  progress.timedAppend ??= { lastIndex, ticks: state.ticks };
+}
+
+/** Measures the round trip of an accepted append. Appends that were sent again are not measured. */
 export function noteAppendAnswered(
   state: RaftState<unknown>,
   progress: Progress,
-  matchIndex: LogIndex,
+  result: AppendResult,
 ): void {
   const { timedAppend } = progress;
-  if (timedAppend === null || matchIndex < timedAppend.lastIndex) return;
+  if (timedAppend === null || result.kind !== 'accepted') return;
+  if (result.matchIndex < timedAppend.lastIndex) return;
   progress.timedAppend = null;
   addSample(progress, state.ticks - timedAppend.ticks);
 }

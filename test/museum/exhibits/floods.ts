@@ -40,7 +40,7 @@ export const floods: readonly Exhibit[] = [
     number: 197,
     title: 'every granted pre-vote starts a new wait',
     note: 'A node that can send but not receive then keeps all others from campaigning.',
-    file: 'raft/elections.ts',
+    file: 'raft/timing/campaigns.ts',
     find: 'if (state.campaigns > 0 || crowdingOf(state) === 1) return;',
     replace: 'if (crowdingOf(state) === 1) return;',
     caughtBy: { rules: 'prevote/many-voters-yield-once' },

@@ -58,7 +58,7 @@ export type Input<Command> =
   | { readonly kind: 'storageFailed'; readonly reason: string }
   /** The state machine has applied everything up to and including this index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
-  /** Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied. */
+  /** Makes a snapshot due. It is taken when an entry after the last snapshot has been applied. */
   | { readonly kind: 'snapshotWanted' }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
@@ -72,7 +72,10 @@ export type Input<Command> =
     }
   /** The snapshot that `readSnapshot` asked for is gone, replaced by a newer one. */
   | { readonly kind: 'snapshotLost'; readonly peer: NodeId; readonly snapshotIndex: LogIndex }
-  /** The driver already has these bytes of the snapshot that is arriving. They follow the part that it has just written. */
+  /**
+   * The driver already has the bytes `from` to `to` of the snapshot that is arriving. They follow
+   * the part that it has just written, and the leader need not send them.
+   */
   | {
       readonly kind: 'snapshotKnown';
       readonly index: LogIndex;
@@ -154,7 +157,7 @@ export type Effect<Command> =
       readonly message: MessageKind;
       readonly reason: DropReason;
     }
-  /** The core has stopped for good. It refuses all later requests. */
+  /** The core has stopped permanently. It refuses all later requests. */
   | { readonly kind: 'halt'; readonly reason: string };
 
 /**
@@ -236,7 +239,7 @@ export type Refusal =
   | { readonly kind: 'invalid'; readonly definite: true; readonly problem: string }
   /** A new voter did not catch up with the log; it stays a learner. (Dissertation 4.2.1) */
   | { readonly kind: 'learnerTooSlow'; readonly definite: true; readonly learner: NodeId }
-  /** A snapshot has replaced the entry, and does not tell whose command it was. */
+  /** A snapshot has replaced the entry, and does not tell which request the entry came from. */
   | { readonly kind: 'outcomeUnknown'; readonly definite: false }
   /** The target did not take over in time. It still may. */
   | { readonly kind: 'transferTimedOut'; readonly definite: false }

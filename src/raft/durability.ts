@@ -59,8 +59,8 @@ export function isHardStateDurable(state: RaftState<unknown>): boolean {
 }
 
 /**
- * Whether so much waits for this node's disk that a leader must accept no more, even if the others
- * commit it. Otherwise its memory would fill.
+ * Whether too many entries wait for this node's disk. A leader must then refuse proposals, even if
+ * the followers commit them without it. Otherwise its memory would fill.
  */
 export function isDiskBehind({ durability, log, settings }: RaftState<unknown>): boolean {
   return (
@@ -111,7 +111,7 @@ export function truncate(state: RaftState<unknown>, from: LogIndex): void {
   withdrawAcknowledgements(state, kept);
 }
 
-/** Beyond this index, the disk and the writes in flight differ from the log. */
+/** Records that, beyond this index, the disk and the writes in flight differ from the log. */
 function distrustAfter(durability: Durability, index: LogIndex): void {
   durability.durableIndex = earlier(durability.durableIndex, index);
   for (const write of durability.inFlight) {
@@ -120,8 +120,8 @@ function distrustAfter(durability: Durability, index: LogIndex): void {
 }
 
 /**
- * Drops waiting acknowledgements of entries that were deleted. Even the leader of an older term
- * does not get them, though that would be harmless.
+ * Drops waiting acknowledgements of entries that were deleted. This includes those for the leader
+ * of an older term, although they would be harmless.
  */
 function withdrawAcknowledgements({ outbox }: RaftState<unknown>, kept: LogIndex): void {
   outbox.gated = outbox.gated.filter((message) => acknowledged(message) <= kept);

@@ -11,7 +11,7 @@ import { latestMembership } from './membership.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId, Term } from './types.ts';
 
-/** Values that a step may only increase, or not change. Each core reuses one object for all. */
+/** Values from before a step, to compare with the state after it. A core reuses one object. */
 export interface Marks {
   currentTerm: Term;
   votedFor: NodeId | null;
@@ -57,7 +57,7 @@ export function checkStep(state: RaftState<unknown>, marks: Marks): void {
   marks.isLeader = state.role.kind === 'leader';
 }
 
-/** One function that reads each part of the state once, because it takes a good part of a step. */
+/** All checks are in one function that reads each field once, because they run after every step. */
 function checkInvariants(state: RaftState<unknown>, before: Marks): void {
   const { currentTerm, votedFor, termLeader, commitIndex, applyingIndex, appliedIndex } = state;
   const { durability, snapshots, role, log } = state;
@@ -99,7 +99,7 @@ function checkInvariants(state: RaftState<unknown>, before: Marks): void {
 
   // What must hold in each role.
   if (role.kind === 'leader' || role.kind === 'candidate') {
-    assert(votedFor === state.id, 'whoever campaigns has voted for itself');
+    assert(votedFor === state.id, 'a candidate or leader has voted for itself');
   }
   if (role.kind === 'leader') {
     assert(termOfLast === currentTerm, 'a leader has an entry of its own term');

@@ -1,5 +1,5 @@
 /**
- * The replicated log, in memory. (Paper 5.3)
+ * The replicated log, in memory. (Paper 5.3; Figure 2: `log[]`)
  *
  * Invariants:
  *
@@ -121,7 +121,7 @@ export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): n
   return bytes;
 }
 
-/** The position before the last entries up to `index`, which are at most so many and so large. */
+/** Steps back from `index` over at most `maxEntries` and `maxBytes`, and returns the position. */
 export function indexBefore(
   log: Log<unknown>,
   index: LogIndex,
@@ -162,8 +162,8 @@ export function replaceBySnapshot(log: Log<unknown>, index: LogIndex, term: Term
 }
 
 /**
- * Whether a log that ends in (otherTerm, otherIndex) is at least as complete as this one. The log
- * with the later last term is more complete; if the terms are equal, the longer log is. (Paper
+ * Whether a log that ends in (otherTerm, otherIndex) is at least as up to date as this one. The log
+ * with the later last term is more up to date; if the terms are equal, the longer log is. (Paper
  * 5.4.1)
  */
 export function isUpToDate(log: Log<unknown>, otherTerm: Term, otherIndex: LogIndex): boolean {
@@ -173,7 +173,7 @@ export function isUpToDate(log: Log<unknown>, otherTerm: Term, otherIndex: LogIn
 
 /**
  * Counts how many of `entries` the log already has. `entries[n]` is then the first one that it
- * lacks or has with another term. Compacted entries count, because they were committed.
+ * lacks or has with another term. Compacted entries are included, because they were committed.
  */
 export function countKnown<Command>(log: Log<Command>, entries: readonly Entry<Command>[]): number {
   let known = 0;
@@ -185,8 +185,8 @@ export function countKnown<Command>(log: Log<Command>, entries: readonly Entry<C
 }
 
 /**
- * The last position at or before `index` whose term is at most `term`. Used by both sides to find
- * where two logs may agree, a whole term at a time: (paper 5.3, its last paragraphs)
+ * The last position at or before `index` whose term is at most `term`. Both sides use it to find
+ * where two logs may agree, a whole term at a time. (Paper 5.3, last paragraphs)
  *
  * ```
  *             index  1  2  3  4  5  6  7  8

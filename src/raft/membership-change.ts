@@ -91,7 +91,7 @@ function decide(state: RaftState<unknown>, leader: Leader, change: MembershipCha
 
 /**
  * A new voter has caught up when it received everything that the log had at the round's start in
- * less than an election timeout. So little is missing then that it will not delay commitment.
+ * less than an election timeout. It then lacks too little to delay commitment.
  */
 function isCaughtUp(state: RaftState<unknown>, leader: Leader, catchUp: CatchUp): boolean {
   const progress = progressOf(leader, catchUp.peer);

@@ -1,5 +1,5 @@
 /**
- * Which membership is in effect: the last one in the log, committed or not. (Paper 6, dissertation
+ * The membership in effect is the last one in the log, committed or not. (Paper 6, dissertation
  * 4.1: "each server adopts a configuration as soon as it is added to its log")
  *
  * `state.memberships` holds what the log says about it, oldest first:
@@ -27,7 +27,10 @@ export function membershipInEffect(state: RaftState<unknown>): Membership {
   return latestMembership(state).membership;
 }
 
-/** The latest membership known to be committed. That of a snapshot is, even before it is durable here. */
+/**
+ * The latest membership known to be committed. A snapshot's membership is always committed, even
+ * before the snapshot is durable here.
+ */
 export function committedMembership(state: RaftState<unknown>): Membership {
   const known = state.memberships.findLast((it, at) => at === 0 || it.index <= state.commitIndex);
   assert(known !== undefined, 'a log begins with a membership');

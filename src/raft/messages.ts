@@ -4,12 +4,14 @@
  * Every message carries the sender's term. Every response repeats a part of its request (a round,
  * the refused `prevIndex`), so that the receiver recognises a late response. The network may lose,
  * duplicate, delay and reorder messages.
+ *
+ * A field that has another name in the paper cites that name.
  */
 
 import type { Entry, LogIndex, NodeId, SnapshotChunk, SnapshotMeta, Term } from './types.ts';
 
 interface Envelope {
-  /** The sender. */
+  /** The sender. (Figures 2 and 13: `leaderId`, or `candidateId` in a request for a vote) */
   readonly from: NodeId;
   /** The receiver. */
   readonly to: NodeId;
@@ -55,22 +57,23 @@ export interface VoteRequest extends Envelope {
   readonly isTransfer: boolean;
 }
 
-/** The answer to a vote request, sent once the vote is durable. (Paper 5.2, Figure 2) */
+/** The results of RequestVote, sent once the vote is durable. (Paper 5.2, Figure 2) */
 export interface VoteResponse extends Envelope {
   readonly kind: 'voteResponse';
   /** The campaign's term. */
   readonly term: Term;
-  /** Whether the sender has voted for the candidate. */
+  /** Whether the sender has voted for the candidate. (Figure 2: `voteGranted`) */
   readonly granted: boolean;
   /** Index of the last entry in the voter's log. A new leader starts to replicate there. */
   readonly lastLogIndex: LogIndex;
+  /** The term of that entry. */
   readonly lastLogTerm: Term;
 }
 
 /**
- * Answers a request of an older term: there is a newer term. (Paper 5.1) It is a message of its
- * own, not a refusal, because its receiver may lead the newer term by now and must not take it for
- * a response to a request of that term.
+ * Answers a request of an older term: there is a newer term. (Paper 5.1; Figure 2: "reply false if
+ * term < currentTerm") It is a message of its own, not a refusal, because its receiver may lead the
+ * newer term by now and must not mistake it for a response to a request of that term.
  */
 export interface NewerTerm extends Envelope {
   readonly kind: 'newerTerm';
@@ -83,13 +86,16 @@ export interface AppendRequest<Command> extends Envelope {
   readonly kind: 'appendRequest';
   /** The leader's term. */
   readonly term: Term;
-  /** The entry just before `entries`. The receiver refuses the request if its log lacks it. */
+  /**
+   * The index of the entry just before `entries`. The receiver refuses the request if its log lacks
+   * that entry. (Figure 2: `prevLogIndex`)
+   */
   readonly prevIndex: LogIndex;
-  /** The term of the entry at `prevIndex`. */
+  /** The term of the entry at `prevIndex`. (Figure 2: `prevLogTerm`) */
   readonly prevTerm: Term;
   /** The entries after `prevIndex`, without gaps. May be empty. */
   readonly entries: readonly Entry<Command>[];
-  /** The leader's commit index. It may lie beyond what this request verifies. */
+  /** The leader's commit index. It may lie beyond `entries`. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
   /** The leader's current round of confirmation. The response repeats it. */
   readonly round: number;
@@ -97,7 +103,7 @@ export interface AppendRequest<Command> extends Envelope {
   readonly electionTicks: number;
 }
 
-/** A follower's answer to an append. */
+/** A follower's answer to an append. (Figure 2: `success` is true for `accepted`) */
 export type AppendResult =
   /** Both logs agree up to `matchIndex`, and the follower has all of it on disk. */
   | { readonly kind: 'accepted'; readonly matchIndex: LogIndex }
@@ -112,13 +118,14 @@ export type AppendResult =
       readonly hintTerm: Term;
     };
 
-/** The answer to an append. If it accepts entries, it is sent once they are durable. (Paper 5.3) */
+/** The results of AppendEntries. If it accepts entries, it is sent once they are durable. (5.3) */
 export interface AppendResponse extends Envelope {
   readonly kind: 'appendResponse';
   /** The follower's current term, which is also the leader's. */
   readonly term: Term;
   /** Echo of the request's round. */
   readonly round: number;
+  /** Whether the follower accepted the entries. (Figure 2: `success`) */
   readonly result: AppendResult;
 }
 
@@ -130,7 +137,7 @@ export interface AppendResponse extends Envelope {
 export interface HeartbeatRequest extends Envelope {
   readonly kind: 'heartbeatRequest';
   readonly term: Term;
-  /** The leader's commit index. The follower's log may end before it. */
+  /** The leader's commit index. The follower's log may end before it. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
   /** The leader's round of confirmation. The response repeats it. */
   readonly round: number;
@@ -151,13 +158,14 @@ export interface HeartbeatResponse extends Envelope {
 }
 
 /**
- * Tells a follower that the leader is alive and how far the log is committed. The leader sends it
- * when it had nothing else to send for an interval. It has no response.
+ * A commit hint tells a follower that the leader is alive and how far the log is committed. The
+ * leader sends it when it had nothing else to send for an interval. Unlike a heartbeat, it has no
+ * response. The paper has no such message.
  */
 export interface CommitHint extends Envelope {
   readonly kind: 'commitHint';
   readonly term: Term;
-  /** The leader's commit index. */
+  /** The leader's commit index. (Figure 2: `leaderCommit`) */
   readonly commitIndex: LogIndex;
   /** The leader's shortest election timeout, in ticks; see timing/adaptive-timeout.ts. */
   readonly electionTicks: number;
@@ -182,13 +190,13 @@ export type SnapshotResult =
   /** The follower's log is durable and equal to the leader's up to the snapshot's end. */
   | { readonly kind: 'installed' };
 
-/** The answer to a part of a snapshot. */
+/** The results of InstallSnapshot. Figure 13 has only `term`. */
 export interface SnapshotResponse extends Envelope {
   readonly kind: 'snapshotResponse';
   readonly term: Term;
   /** Echo of the request's round, snapshot and offset. */
   readonly round: number;
-  /** The last entry that the snapshot covers. */
+  /** The last entry that the snapshot covers. (Figure 13: the request's `lastIncludedIndex`) */
   readonly snapshotIndex: SnapshotMeta['index'];
   /** Where the answered part began, in bytes. */
   readonly offset: number;

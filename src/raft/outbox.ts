@@ -27,7 +27,7 @@ function shortList<T>(): T[] {
   return new Array<T>();
 }
 
-/** Sends a message that needs no write. Most messages do: see `sendWhenDurable`. */
+/** Sends a message without waiting for a write. For the others, see `sendWhenDurable`. */
 export function send<Command>(state: RaftState<Command>, message: Message<Command>): void {
   state.outbox.effects.push({ kind: 'send', message });
 }

@@ -11,7 +11,7 @@ import { assert } from './assert.ts';
 import type { Settings } from './settings.ts';
 import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from './types.ts';
 
-/** Up to this size, in bytes, appends may be sent twice without harm. */
+/** Appends up to this size, in bytes, are cheap to send twice. */
 const lightBytes = 4096;
 
 /** An append that was sent and is not answered yet. */
@@ -24,9 +24,7 @@ export interface InflightAppend {
   readonly bytes: number;
 }
 
-/**
- * How a follower is sent entries: one append at a time, a window of them, or a snapshot first.
- */
+/** How a follower is sent entries: one append at a time, a window of them, or a snapshot first. */
 export type ProgressMode = ProbeMode | ReplicateMode | SnapshotMode;
 
 /** Sends one append at a time, to find where the logs agree. (Paper 5.3) */
@@ -58,7 +56,7 @@ export interface SnapshotMode {
   ticks: number;
 }
 
-/** A leader's record of one follower. `ticksSince…` counts the ticks since an event. */
+/** A leader's record of one follower. */
 export interface Progress {
   readonly peer: NodeId;
 
@@ -80,21 +78,21 @@ export interface Progress {
   ackedRound: number;
 
   // Timing; see timing/heartbeats.ts and timing/round-trips.ts.
-  /** Since the last message that shows that the follower accepts this leader. */
+  /** Ticks since the last message that shows that the follower accepts this leader. */
   ticksSinceContact: number;
-  /** Since the last response. */
+  /** Ticks since the last response. */
   ticksSinceAnswer: number;
-  /** Since the last message that tells the follower that its leader is alive. */
+  /** Ticks since the last message that tells the follower that its leader is alive. */
   ticksSinceSent: number;
-  /** Since the last message that needs a response. */
+  /** Ticks since the last message that needs a response. */
   ticksSinceAsked: number;
-  /** Since an append was accepted, the window was empty, or a snapshot part was sent. */
+  /** Ticks since an append was accepted, the window was empty, or a snapshot part was sent. */
   ticksSinceAccept: number;
   /** The election timeout, in ticks, that the follower was last told. */
   toldElectionTicks: number;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
-  /** The mean of the latest round trips in ticks, or null before the first; see timing/round-trips.ts. */
+  /** The mean of the latest round trips in ticks, or null before the first. */
   roundTrip: number | null;
 
   // Changes of membership and of leadership.
@@ -140,7 +138,7 @@ export function progressOf(
   return null;
 }
 
-/** Whether another append may be sent now. */
+/** Whether flow control allows another append now. */
 export function hasRoom(progress: Progress, settings: Settings): boolean {
   const { mode } = progress;
   if (mode.kind === 'probe') return mode.sentRound === null;
@@ -151,6 +149,7 @@ export function hasRoom(progress: Progress, settings: Settings): boolean {
   );
 }
 
+/** Records an append. Unlike in Figure 2, `nextIndex` advances at once, unless this is a probe. */
 export function noteSent(progress: Progress, sent: InflightAppend, round: number): void {
   const { mode } = progress;
   assert(sent.prevIndex === progress.nextIndex - 1, 'appends are sent in the order of the log');

@@ -98,7 +98,7 @@ function takeUpTo(run: ProposalRun, to: LogIndex): readonly RequestId[] {
   return run.requestIds.splice(0, count);
 }
 
-/** Refuses the proposals of terms before that of the last committed entry, which precedes them. */
+/** Refuses the proposals of terms before `committedTerm`. They cannot follow an entry of that term. */
 function refuseOutdated(state: RaftState<unknown>, committedTerm: Term): void {
   for (const { term, requestIds } of state.proposals) {
     if (term >= committedTerm) continue;
@@ -171,7 +171,7 @@ export function appendMembership(
   appendOwn(state, leader, entry);
   adoptMemberships(state, [entry]);
   followMembers(state, leader, membership);
-  // The quorum that would have confirmed them may not be enough any more.
+  // Waiting reads need a new round, because the quorum has changed.
   if (leader.reads.length > 0) leader.broadcastDue = true;
 }
 
@@ -181,7 +181,7 @@ export function appendMembership(
  */
 function followMembers(state: RaftState<unknown>, leader: Leader, membership: Membership): void {
   const members = membersOf(membership);
-  // A name that comes back may belong to a node with another log.
+  // A removed id that is added again may belong to a node with another log, so its progress resets.
   const kept = leader.progress.filter(
     ({ peer, isDeparting }) => !(isDeparting && members.includes(peer)),
   );

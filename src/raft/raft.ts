@@ -10,7 +10,7 @@
  * a majority has it on disk (commitment.ts).
  *
  * Committed entries are never lost, because every new leader has them all: a node votes only for a
- * candidate whose log is at least as complete as its own, and a candidate needs votes from a
+ * candidate whose log is at least as up to date as its own, and a candidate needs votes from a
  * majority.
  *
  * The core does no I/O. Inputs go in by `step`, effects come out by `drain` (contract.ts), and a
@@ -19,7 +19,7 @@
  *
  * The names are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm
  * (Extended Version)", cited as "paper", and of Ongaro's dissertation, "Consensus: Bridging Theory
- * and Practice".
+ * and Practice". README.md in this folder gives a reading order.
  */
 
 import { assert, violated } from './assert.ts';
@@ -177,8 +177,8 @@ export class Raft<Command> {
   }
 
   /**
-   * The number of ticks until one may have an effect, if no other input comes before. A driver may
-   * wait that long, and then give the core all of them.
+   * The number of ticks until a tick may have an effect, if no other input arrives first. A driver
+   * may wait that long, and then give the core all these ticks at once.
    */
   get idleTicks(): number {
     const { role } = this.#state;
@@ -196,8 +196,8 @@ export class Raft<Command> {
   }
 
   /**
-   * Explains in plain text what this node is waiting for, and why; see explaining/explain.ts. With an index,
-   * it explains why that index is not committed.
+   * Explains in plain text what this node is waiting for, and why. With an index, it explains
+   * why that index is not committed.
    */
   explain(index?: LogIndex): string {
     return explain(this.#state, index);

@@ -5,10 +5,10 @@
  *
  * 1. The leader has committed an entry of its own term, so it knows what is committed.
  * 2. The leader has saved its commit index after the read arrived. This is the read index.
- * 3. A quorum has answered a round that *began after the read arrived*. So no other leader can have
- * committed anything before the read that this leader does not know.
+ * 3. A quorum has answered a round that *began after the read arrived*. So no later leader can have
+ *    committed anything before the read arrived.
  * 4. The state machine has applied the read index. The driver ensures this: in each drain, `apply`
- * comes before `readReady`.
+ *    comes before `readReady`.
  *
  * One round confirms every read that waits for it. A follower asks the leader for a read index,
  * with one request for all its reads, and waits until it has applied that index.
@@ -43,7 +43,7 @@ import { ticksToRepeat } from './timing/backoff.ts';
 import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
-/** The share of a voter's promised time that a lease uses. It is below 1 because clocks differ. */
+/** A lease lasts this share of the time for which a voter refuses votes, because clocks differ. */
 const leaseShare = 7 / 8;
 
 /** Starts a read that this node's driver requested. */
@@ -58,7 +58,7 @@ export function startRead(
       return startOwnRead(state, role, requestId, consistency);
     case 'follower':
       if (role.leader === null) break;
-      // Reads with an index count too, because they wait until this node has those entries.
+      // The limit includes reads that have an index, because they wait until it is applied here.
       if (role.reads.length + state.outbox.readsReady.length >= settings.maxPendingReads) {
         return refuse(state, requestId, { kind: 'overloaded', definite: true });
       }
@@ -109,8 +109,8 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   if (!isPossible || !knowsCommitted(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
-  // Rounding: part of one more tick has passed here. A voter may have counted two ticks that took
-  // almost no time: one that was delayed, and the one during which it heard the leader.
+  // Ticks are whole numbers. Up to one more tick may have passed here. A voter may have counted two
+  // ticks that took almost no time: a delayed one, and the one during which it heard the leader.
   const mostPassed = state.ticks - start + 1;
   const leastBound = electionTimeoutTicks.min - 2;
   return mostPassed <= leaseShare * leastBound;

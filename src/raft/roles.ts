@@ -67,9 +67,9 @@ export function protectsLeaderFrom(state: RaftState<unknown>, asker: NodeId): bo
 }
 
 /**
- * Whether a leader's lease may depend on this node: the leader was heard so recently that it relies
- * on this node not to elect another one. This holds in any role and term, and after a restart,
- * because the node may have forgotten the leader. (Dissertation 6.4.1)
+ * Whether a leader's lease may depend on this node: it heard a leader within the least election
+ * timeout, so it must not elect another one. This holds in any role and term. It also holds after a
+ * restart, because the node may have forgotten the leader. (Dissertation 6.4.1)
  */
 export function isBoundByLease(state: RaftState<unknown>): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
@@ -127,7 +127,10 @@ export function enterTerm(state: RaftState<unknown>, term: Term, votedFor: NodeI
   state.snapshots.receiving = null;
 }
 
-/** Follows the leader of the current term, from which a message has arrived. */
+/**
+ * A message from the leader of the current term has arrived. A candidate becomes its follower, and
+ * the election timer restarts. (Figure 2, followers and candidates)
+ */
 export function hearLeader(state: RaftState<unknown>, leader: NodeId): void {
   const { role } = state;
   const isFirst = state.termLeader === null;

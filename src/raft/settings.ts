@@ -1,3 +1,5 @@
+/** The settings of a core, their defaults and their checks. */
+
 import { assert } from './assert.ts';
 
 /** The settings of a core. Bad values make it slow, but never unsafe, except for `leaseReads`. */
@@ -12,13 +14,13 @@ export interface Settings {
   readonly electionTimeoutTicks: { readonly min: number; readonly max: number };
   /**
    * The longest time between a busy leader's messages to a follower while T is `min`, in ticks. An
-   * idle leader may send up to three times less often, and T is then longer by as much.
+   * idle leader may send up to three times less often, and T then grows by the added time.
    */
   readonly heartbeatTicks: number;
   /**
    * How long a follower may be silent, while T is `min`, before the leader asks it for an answer,
-   * in ticks. Until then, commit hints need no answer. 0: the leader asks for one every
-   * `heartbeatTicks`, as leases need it.
+   * in ticks. Until then, the leader sends commit hints, which have no answer. 0: it asks every
+   * `heartbeatTicks`, as it always does with leases.
    */
   readonly quietTicks: number;
   /** The most entries in one append. An entry larger than `maxAppendBytes` is sent alone. */
@@ -29,7 +31,7 @@ export interface Settings {
   readonly maxInflightAppends: number;
   /** See `maxInflightAppends`; in bytes. */
   readonly maxInflightBytes: number;
-  /** A leader refuses proposals when so many entries are uncommitted, or not on its own disk yet. */
+  /** A leader refuses proposals when this many entries are uncommitted, or not on its own disk. */
   readonly maxUncommittedEntries: number;
   /** See `maxUncommittedEntries`; in bytes. */
   readonly maxUncommittedBytes: number;
@@ -40,8 +42,8 @@ export interface Settings {
   /** See `snapshotEntries`; in bytes. */
   readonly snapshotBytes: number;
   /**
-   * The number of entries kept before a snapshot's end, for followers that are a little behind. Large
-   * entries are fewer: together they have at most `trailingBytes`.
+   * The number of entries kept before a snapshot's end, for followers that are a little behind.
+   * Fewer are kept if their total size would exceed `trailingBytes`.
    */
   readonly trailingEntries: number;
   /** See `trailingEntries`. Default: `snapshotBytes`. */
@@ -96,14 +98,15 @@ export const defaultSettings: Settings = {
 /** The default times are made for clusters of up to this many nodes. */
 export const smallClusterSize = 7;
 
-/** How many times more peers a node has than in the largest small cluster; at least 1. */
+/** A node's number of peers, divided by that in a cluster of `smallClusterSize`; at least 1. */
 export function crowding(size: number): number {
   return Math.max(1, (size - 1) / (smallClusterSize - 1));
 }
 
 /**
  * The settings for a cluster of this size. Beyond seven nodes, all times grow with the number of
- * peers, so that a node sends no more heartbeats or requests for votes a second than one of seven.
+ * peers, so that a node sends no more heartbeats or requests for votes a second than in a cluster
+ * of seven.
  */
 export function settingsForSize(settings: Settings, size: number): Settings {
   if (size <= smallClusterSize) return settings;

@@ -53,7 +53,7 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
   };
 }
 
-/** While a snapshot is sent, the next is due this many times later, because it would replace it. */
+/** The limits for a new snapshot grow by this factor while one is sent, which it would replace. */
 const patienceWhileSending = 8;
 
 /** Whether a snapshot is being sent to a reachable follower. */
@@ -95,7 +95,7 @@ export function takeSnapshot(
   assert(term !== null, 'what was handed out to be applied is in the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // If one that is due by bytes is not taken, its entries still count towards the next.
+  // If a snapshot that is due by bytes fails, its entries still count towards `snapshotEntries`.
   if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }
@@ -183,8 +183,8 @@ export function acceptSnapshot(state: RaftState<unknown>, message: SnapshotReque
 }
 
 /**
- * The follower expects the part behind bytes that it has from an earlier snapshot. Under load, a large snapshot is
- * replaced before it has arrived. Without this, the leader would begin again for ever.
+ * Skips bytes that the follower already has from an earlier snapshot. Under load, the leader may
+ * replace a large snapshot before all of it has arrived. Without this, it would start again for ever.
  */
 export function skipKnown(
   { snapshots }: RaftState<unknown>,
@@ -221,7 +221,7 @@ function answer(
   };
 }
 
-/** A received snapshot that is durable and must be restored now, or null. */
+/** A received snapshot that is durable and must be restored now, or null. (Figure 13, step 8) */
 export function takeRestore(
   state: RaftState<unknown>,
 ): Extract<Effect<unknown>, { kind: 'restore' }> | null {
@@ -275,7 +275,7 @@ export function sendPart(
   });
 }
 
-/** The snapshot file is gone, so the newest snapshot is sent instead, from its beginning. */
+/** The driver has deleted the snapshot being sent. Sends the newest one, from its beginning. */
 export function restartSnapshot(
   state: RaftState<unknown>,
   leader: Leader,

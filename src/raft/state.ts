@@ -3,6 +3,8 @@
  *
  * A role is one of four variants. Data that only one role needs is a field of that variant: votes
  * belong to the candidates, progress and pending reads to the leader.
+ *
+ * Start with `RaftState` near the end. A field that has another name in the paper cites that name.
  */
 
 import type { Effect } from './contract.ts';
@@ -30,7 +32,7 @@ export interface Follower {
   leader: NodeId | null;
   /** This node's reads that wait for a read index from the leader; see reads.ts. */
   readonly reads: FollowerRead[];
-  /** Since the latest request was first sent. */
+  /** Ticks since the latest request was first sent. */
   ticksSinceReadRequest: number;
 }
 
@@ -59,7 +61,7 @@ export interface Candidate {
   readonly granted: NodeId[];
   /** The nodes that refused their vote. */
   readonly refused: NodeId[];
-  /** For each node that answered: the last index at which its log can agree with this one. */
+  /** Each voter's *match hint*: the last index at which its log can agree with this one. */
   readonly matchHints: { readonly peer: NodeId; readonly index: LogIndex }[];
   ticksSinceRequest: number;
 }
@@ -69,13 +71,13 @@ export interface Leader {
   readonly kind: 'leader';
 
   // Replication: the leader's state of Figure 2, and what this implementation adds to it.
-  /** The next index, match index and other state of each other member. (Figure 2) */
+  /** One record for each other member. (Figure 2: `nextIndex[]` and `matchIndex[]`) */
   readonly progress: Progress[];
   /** Index of this term's no-op. Once it is committed, the leader knows what is committed. */
   readonly termStart: LogIndex;
   /** Size of the uncommitted entries, in bytes. */
   uncommittedBytes: number;
-  /** Whether the driver was told that this node leads. Waiting requests may follow only then. */
+  /** Whether the driver was told that this node leads. It then passes on waiting requests. */
   isAnnounced: boolean;
   /** Whether the next drain sends commit hints to followers that lack only the commit index. */
   hintDue: boolean;
@@ -93,15 +95,15 @@ export interface Leader {
   isLeaseVoid: boolean;
 
   // Timing; see timing/heartbeats.ts and timing/adaptive-timeout.ts.
-  /** Since the last round that asked every follower. */
+  /** Ticks since the last round that asked every follower. */
   ticksSinceBroadcast: number;
-  /** The longest time without a message to a follower, in ticks. */
+  /** The commit hint interval: the longest time without a message to a follower, in ticks. */
   intervalTicks: number;
   /** Whether there was anything to send to the followers since the last tick. */
   hasTraffic: boolean;
   /** The share of the latest ticks with traffic, smoothed; see timing/adaptive-timeout.ts. */
   traffic: number;
-  /** Since the election timeout and `intervalTicks` were last chosen. */
+  /** Ticks since the election timeout and `intervalTicks` were last chosen. */
   ticksSinceAdapted: number;
 
   // Changes of membership and of leadership.
@@ -220,7 +222,10 @@ export interface Snapshots {
   latest: SnapshotMeta | null;
   /** The snapshot that the driver was asked to take, or null. */
   taking: SnapshotMeta | null;
-  /** The end of the last snapshot that was taken, received, or requested because of `snapshotEntries`. */
+  /**
+   * `snapshotEntries` counts from here: the end of the last snapshot that was taken or received, or
+   * that was requested because of `snapshotEntries`.
+   */
   askedIndex: LogIndex;
   /** Size of the entries applied since the last one was requested or received, in bytes. */
   bytesSince: number;
@@ -250,52 +255,67 @@ export interface Outbox<Command> {
 export interface RaftState<Command> {
   readonly id: NodeId;
   readonly settings: Settings;
-  /** The memberships in the log, oldest first; see membership.ts. */
+  /** The memberships in the log, oldest first; see membership.ts. (Paper 6: "configurations") */
   readonly memberships: MembershipAt[];
 
   // The persistent state of Figure 2. `durability` tracks how much of it is on disk.
   currentTerm: Term;
   /** The candidate that received this node's vote in the current term. */
   votedFor: NodeId | null;
-  /** The leader of the current term, even if it is no longer heard. */
-  termLeader: NodeId | null;
+  /** The entries since the last compaction. (Figure 2: `log[]`) */
   readonly log: Log<Command>;
   readonly durability: Durability;
   readonly snapshots: Snapshots;
 
-  /** The highest entry known to be committed. (Figure 2) */
+  // The volatile state of Figure 2. That of a leader is in `role`.
+  /** The highest entry known to be committed. */
   commitIndex: LogIndex;
-  /** The highest entry handed out to be applied. The driver reports `appliedIndex` later. */
+  /**
+   * The highest entry handed out to be applied. (Figure 2: `lastApplied`, which is two fields here,
+   * because the driver may apply entries later)
+   */
   applyingIndex: LogIndex;
-  /** The highest entry that the driver has reported as applied. (Figure 2) */
+  /** The highest entry that the driver has reported as applied. (Figure 2: `lastApplied`) */
   appliedIndex: LogIndex;
+
+  // What this node knows of the current term's leader.
+  /** The leader of the current term, even if it is no longer heard. */
+  termLeader: NodeId | null;
   /**
    * Up to here the log is known to equal that of the current leader. Entries beyond it may be left
-   * over from an older term, so the leader's commit index says nothing about them.
+   * over from an older term, so the leader's commit index says nothing about them. (Figure 2:
+   * "index of last new entry", here the greatest one of the term)
    */
   verifiedIndex: LogIndex;
   /** The greatest commit index that the current term's leader has announced. */
   leaderCommit: LogIndex;
 
+  /** The paper's "server state". (Paper 5.1, Figure 4) */
   role: Role;
+
+  // Time; see timing/.
   /** Ticks since a leader was heard, a vote was granted, or a campaign began. */
   electionElapsedTicks: number;
   /** A new random value for each wait, so that nodes rarely campaign together. (Paper 5.2) */
   electionTimeoutTicks: number;
-  /** The campaigns that this node has begun or yielded since it last knew a leader; see timing/backoff.ts. */
+  /**
+   * How often this node has begun a pre-vote, or let another node go first, since it last knew a
+   * leader; see timing/backoff.ts.
+   */
   campaigns: number;
   /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
-  /** The longest recent stall of this process. It fades; see timing/adaptive-timeout.ts. */
+  /** The longest recent stall of this process. It decays; see timing/adaptive-timeout.ts. */
   stallTicks: number;
-  /** The least T that seems to prevent false alarms. It fades; see timing/adaptive-timeout.ts. */
+  /** The least T that seems to prevent false alarms. It decays; see timing/adaptive-timeout.ts. */
   alarmTicks: number;
   /** When the latest pre-votes began, oldest first, to measure round trips. */
   readonly preVoteStarts: RoundStart[];
   /** Ticks since this node was started. This is the core's clock. */
   ticks: number;
-  /** When a leader of any term was last heard. After a restart: the start, because of leases. */
+  /** When a leader of any term was last heard. A restart counts as such, because of leases. */
   leaderHeardTicks: number;
+
   /** Numbers this node's requests for a read index. */
   readSequence: number;
   /** Numbers this node's pre-votes and their repetitions. */

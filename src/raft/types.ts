@@ -39,14 +39,14 @@ export const asRequestId = (value: number): RequestId => value as RequestId;
 export const asWriteToken = (value: number): WriteToken => value as WriteToken;
 
 /**
- * The earlier of two log positions. It compares, as `later` does, because V8 may represent the
- * result of `Math.min` as a double. Once a field has held a double, every access to it costs more.
+ * The earlier of two log positions. It and `later` avoid `Math.min` and `Math.max`, whose result V8
+ * may store as a double. Once a field has held a double, every access to it costs more.
  */
 export const earlier = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const later = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
 
 /**
- * The same whole number, as a small integer of V8 if it fits. Arithmetic with large numbers boxes
+ * The same whole number, stored as a V8 small integer if it fits. Arithmetic with large numbers boxes
  * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
  * index would spread to every entry and message.
  */
@@ -79,7 +79,7 @@ export interface NoopEntry {
   readonly bytes: 0;
 }
 
-/** A new membership. It takes effect as soon as it is in a log. (Paper 6, dissertation 4.1) */
+/** A new membership. It takes effect as soon as it is in a log. (Paper 6: "configuration entry") */
 export interface MembershipEntry {
   readonly kind: 'membership';
   readonly index: LogIndex;
@@ -92,11 +92,11 @@ export interface MembershipEntry {
 /** An entry of the log. (Paper 5.3) */
 export type Entry<Command> = CommandEntry<Command> | NoopEntry | MembershipEntry;
 
-/** The members of a cluster and their parts in it. quorum.ts defines its quorums. */
+/** The members of a cluster: the paper's "configuration". quorum.ts defines its quorums. */
 export interface Membership {
-  /** The voters. During a change, the new voters. */
+  /** The voters. During a change, the new voters. (Paper 6: `C_new`) */
   readonly voters: readonly NodeId[];
-  /** The old voters during a change, when both groups must agree. Otherwise empty. */
+  /** The old voters during a change, when both groups must agree. Otherwise empty. (`C_old`) */
   readonly outgoing: readonly NodeId[];
   /** Nodes that receive the log but have no vote. */
   readonly learners: readonly NodeId[];
@@ -113,21 +113,22 @@ export interface MembershipAt {
  * 7, Figure 12)
  */
 export interface SnapshotMeta {
-  /** It covers all entries up to and including this one. */
+  /** It covers all entries up to and including this one. (Figure 13: `lastIncludedIndex`) */
   readonly index: LogIndex;
-  /** The term of the entry at `index`. */
+  /** The term of the entry at `index`. (Figure 13: `lastIncludedTerm`) */
   readonly term: Term;
-  /** The membership in effect at `index`. */
+  /** The membership in effect at `index`. (Paper 7: "the latest configuration") */
   readonly membership: MembershipAt;
 }
 
-/** A part of a snapshot. Only the driver knows what the bytes mean. */
+/** A part of a snapshot: the paper's "chunk". Only the driver knows what the bytes mean. */
 export interface SnapshotChunk {
+  /** Where the snapshot ends. (Figure 13: `lastIncludedIndex`, `lastIncludedTerm`) */
   readonly snapshot: SnapshotMeta;
   /** Where in the snapshot `data` begins, in bytes. */
   readonly offset: number;
   readonly data: Uint8Array;
-  /** Whether the snapshot ends with this part. */
+  /** Whether the snapshot ends with this part. (Figure 13: `done`) */
   readonly isLast: boolean;
 }
 

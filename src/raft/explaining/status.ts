@@ -42,14 +42,15 @@ export interface RaftStatus {
   readonly committedMembership: Membership;
   /** The first entry in the log. A snapshot covers all earlier ones. */
   readonly firstIndex: LogIndex;
-  /** The last entry in the log. */
+  /** The last entry in the log. (Figure 2: "last log index") */
   readonly lastIndex: LogIndex;
+  /** The term of that entry. */
   readonly lastTerm: Term;
   /** Up to here the log is on disk. */
   readonly durableIndex: LogIndex;
   /** Up to here entries will never be lost or changed, as far as this node knows. */
   readonly commitIndex: LogIndex;
-  /** Up to here the state machine has applied the log. */
+  /** Up to here the state machine has applied the log. (Figure 2: `lastApplied`) */
   readonly appliedIndex: LogIndex;
   /** On a follower, the greatest commit index that the leader has announced; otherwise 0. */
   readonly leaderCommit: LogIndex;
@@ -57,7 +58,7 @@ export interface RaftStatus {
   readonly pendingProposals: number;
   /** Reads that wait for an index or for confirmation. On a leader, also those of followers. */
   readonly pendingReads: number;
-  /** The last entry that the newest durable snapshot covers; 0 without a snapshot. */
+  /** The last entry that the newest durable snapshot covers, or 0. (Figure 13: `lastIncludedIndex`) */
   readonly snapshotIndex: LogIndex;
   /** The current lower bound of the election timeout, adapted to the network, in ticks. */
   readonly electionTicks: number;
@@ -66,7 +67,7 @@ export interface RaftStatus {
   /** On a leader, the other members; empty otherwise. */
   readonly peers: readonly PeerStatus[];
   /**
-   * Why the node has stopped for good, or null while it runs. A stopped node is shown as a follower
+   * Why the node has stopped permanently, or null while it runs. A stopped node is shown as a follower
    * without a leader, whatever its role was.
    */
   readonly haltReason: string | null;
@@ -91,7 +92,10 @@ export function statusAfter(haltReason: string | null, status: RaftStatus): Raft
   };
 }
 
-/** The leader, unless it is lost. A node that may not campaign stays its follower even then. */
+/**
+ * The leader to report. A node that may not campaign remains a follower when its leader is silent,
+ * so it reports the leader only while it hears it.
+ */
 function heardLeader(state: RaftState<unknown>): NodeId | null {
   return mayCampaign(state) || hearsLeader(state) ? knownLeader(state) : null;
 }

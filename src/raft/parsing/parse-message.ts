@@ -278,7 +278,8 @@ function entries<Command>(
   format: MessageFormat<Command>,
 ): Entry<Command>[] {
   check(Array.isArray(value), 'entries is not an array');
-  // `map` makes another kind of array when V8 has compiled it, and all readers would be compiled again.
+  // A loop, because `map` returns another kind of array once V8 has compiled it. V8 would then
+  // compile all code that reads the array again.
   const parsed: Entry<Command>[] = [];
   let lastTerm = prevTerm;
   for (const item of value) {

@@ -15,7 +15,7 @@
  * - `alarmTicks`. A follower that asks for pre-votes while its leader is alive has raised a false
  *   alarm: T was too short. The leader raises T, and lowers it slowly while the machine is busy.
  *
- * A node without a leader raises T if its pre-votes are answered slowly. Late answers count too,
+ * A node without a leader raises T if its pre-votes are answered slowly. It also measures late answers,
  * because on a slow network its campaigns would otherwise fail for ever.
  */
 
@@ -35,7 +35,7 @@ const intervalsPerTimeout = 5;
 /** An idle leader's commit hint interval is this many times that of a busy leader. */
 const idleFactor = 3.25;
 
-/** A leader is busy if it sends something in at least this many ticks per interval. */
+/** A leader is busy if at least this many ticks of an interval have traffic. */
 const busyMessages = 2.5;
 
 /** The number of ticks over which a leader's traffic is averaged. */
@@ -50,13 +50,16 @@ const growthPerCampaign = 1.5;
 /** T allows for a stall this many times as long as the recent ones. */
 const stallMargin = 2;
 
-/** One stall counts half, because it may be the program's start. Repeated stalls count in full. */
+/**
+ * A stall raises the estimate by this share of the difference. A single stall may be only the start
+ * of the program, but repeated stalls bring the estimate close to their length.
+ */
 const stallLearning = 1 / 2;
 
 /** A remembered stall shrinks by this fraction each tick: by half in 14 s, with ticks of 10 ms. */
 const stallFading = 1 / 2000;
 
-/** A stall counts as at most this many times the least T: it may be a pause, not a slow machine. */
+/** A stall is capped at this many times the least T: a longer one may be a single pause. */
 const stallLimit = 2;
 
 /** A false alarm raises T by this factor. */
@@ -65,7 +68,7 @@ const growthPerAlarm = 1.5;
 /** The machine is busy while this process repeatedly stalls for at least this many ticks. */
 const busyStallTicks = 4;
 
-/** The effect of false alarms fades by this fraction each tick: by half in 1.4 s, or in 5 min. */
+/** The effect of false alarms decays by this fraction each tick: by half in 1.4 s, or in 5 min. */
 const alarmFading = { quiet: 1 / 200, busy: 1 / 43_000 };
 
 /**
@@ -80,7 +83,7 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   leader.ticksSinceAdapted = 0;
   const roundTrip = quorumRoundTrip(state, leader);
   if (roundTrip === null) return;
-  // The more followers there are, the sooner a message to one of them is very late.
+  // With more followers, it is more likely that a message to one of them is very late.
   const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(crowdingOf(state));
   leader.intervalTicks = intervalFor(state, leader, roundTrip);
   const forStalls = Math.max(allowance(state), stallMargin * state.stallTicks);
@@ -107,7 +110,7 @@ function intervalFor(
   return Math.floor(Math.max(heartbeatTicks, Math.min(byTraffic, most)));
 }
 
-/** Records how late a tick was, to estimate how long this process stalls. Old stalls fade. */
+/** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
 export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
   const remembered = state.stallTicks * (1 - stallFading);
   const most = stallLimit * state.settings.electionTimeoutTicks.min;
@@ -149,7 +152,7 @@ export function followElectionTicks(state: RaftState<unknown>, ticks: number): v
 }
 
 /**
- * Raises T if a pre-vote took longer to be answered, even if the answer came too late to count. The
+ * Raises T if a pre-vote took longer to be answered, even if that pre-vote is already over. The
  * growth per campaign is limited, because a partition or a pause may have delayed the answer.
  */
 export function notePreVoteAnswered(state: RaftState<unknown>, round: number): void {

@@ -1,6 +1,6 @@
 /**
- * Requests that do not help are repeated later each time. Otherwise a network that is slow because
- * it has too many messages would get more of them, and never recover.
+ * Backoff: a node waits longer before each repetition of an unsuccessful request. Otherwise an
+ * overloaded network would get even more messages, and never recover.
  */
 
 import { membershipInEffect } from '../membership.ts';
@@ -10,17 +10,17 @@ import type { RaftState } from '../state.ts';
 /** The interval between repetitions of a request grows to this many times the first one. */
 const maxRepeatBackoff = 4;
 
-/** Above 1 with more than seven voters. */
+/** `crowding` of the current voters: 1 for up to seven voters, and more for a larger cluster. */
 export function crowdingOf(state: RaftState<unknown>): number {
   return crowding(membershipInEffect(state).voters.length);
 }
 
 /**
- * The factor by which a node spreads its waits wider and repeats its requests for votes later.
+ * The factor that widens the range of election timeouts, and the interval between requests for votes.
  *
- * It grows with the number of voters, so that the number that campaign at once does not. It also
- * doubles with each failed campaign, up to the number of other voters: the more there are, the
- * sooner one of them asks after a quorum is back.
+ * It grows with the number of voters, so that a larger cluster does not have more candidates at
+ * once. It also doubles with each failed campaign, up to the number of other voters. With more
+ * voters each may wait longer, and one of them still campaigns soon after a quorum is reachable.
  */
 export function slowdown(state: RaftState<unknown>): number {
   const voters = membershipInEffect(state).voters.length;

@@ -54,10 +54,15 @@ function isIntervalOver(
 }
 
 /**
- * Whether to send a heartbeat, because the leader needs an answer. This is so if the follower was
- * not heard for the quiet time, has not answered an append for half of T, has answered nothing for
- * long (it may have restarted), or has not reported its priority yet. An unreachable follower gets
- * heartbeats only in place of commit hints, so it costs no more messages than a reachable one.
+ * Whether to send a heartbeat, because the leader needs an answer. It needs one if the follower:
+ *
+ * - was not heard for the quiet time;
+ * - has answered nothing for several quiet times, because it may have restarted;
+ * - has not answered an append for half of T; or
+ * - has not reported its priority yet.
+ *
+ * An unreachable follower gets heartbeats only in place of commit hints, so it costs no more
+ * messages than a reachable one.
  */
 export function isHeartbeatDue(
   state: RaftState<unknown>,
@@ -122,15 +127,14 @@ export function heartbeatInterval(state: RaftState<unknown>): number {
   return scaled(state, state.settings.heartbeatTicks);
 }
 
-/** How long a follower may be silent before the leader asks for an answer. 0: it always asks. */
+/** The *quiet time*: how long a follower may be silent before it gets a heartbeat. 0: no wait. */
 export function quietTime(state: RaftState<unknown>): number {
   return state.settings.leaseReads ? 0 : scaled(state, state.settings.quietTicks);
 }
 
 /**
- * How long a follower may be silent until it counts as unreachable. The leader has asked it several
- * times by then, from the quiet time on. The limit is generous, because one slow answer delays all
- * later ones.
+ * How long a follower may be silent before the leader treats it as unreachable. By then the leader
+ * has asked it several times. The limit is generous, because one slow answer delays all later ones.
  */
 export function silenceLimit(state: RaftState<unknown>): number {
   const { quietTicks } = state.settings;

@@ -86,7 +86,7 @@ function addSample(progress: Progress, sample: number): void {
 }
 
 /**
- * The time in which a quorum answers, or null. Slower and unreachable voters do not count, because
+ * The time in which a quorum answers, or null. It ignores slower and unreachable voters, because
  * an election does not need them either.
  */
 export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): number | null {

@@ -1,0 +1,45 @@
+/** src/raft/README.md names each file of the core, and only code that exists. */
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { repositoryFile } from '../process.ts';
+import { isDefined } from '../scenarios/index/definitions.ts';
+
+const page = readFileSync(repositoryFile('src/raft/README.md'), 'utf8');
+
+/** A link to a file of the core, and the rest of its line up to the next link. */
+const mention = /\]\(([\w/-]+\.ts)\)([^[\n]*)/g;
+
+const namesIn = (text: string): string[] =>
+  [...text.matchAll(/`(\w+)[\w.]*`/g)].map(([, name = '']) => name);
+
+test('the page links to each file of the core, and to no other', () => {
+  const files = readdirSync(repositoryFile('src/raft'), { recursive: true, encoding: 'utf8' });
+  const linked = new Set([...page.matchAll(mention)].map(([, file]) => file));
+  assert.deepEqual([...linked].sort(), files.filter((file) => file.endsWith('.ts')).sort());
+});
+
+test('each name after a link is defined in that file', () => {
+  const references = [...page.matchAll(mention)].flatMap(([, file, rest = '']) =>
+    namesIn(rest).map((name) => ({ file: `src/raft/${file}`, name })),
+  );
+  assert.notEqual(references.length, 0);
+  assert.deepEqual(
+    references.filter((reference) => !isDefined(reference)),
+    [],
+  );
+});
+
+test('each name in the column of the short Raft is a field, a method or a type of it', () => {
+  const file = 'course/raft.ts';
+  const source = readFileSync(repositoryFile(file), 'utf8');
+  const isField = (name: string) => new RegExp(`^ {2}(readonly )?${name}(:| =)`, 'm').test(source);
+  const table = page.split('\n\n').find((block) => block.startsWith('| Figure 2 |')) ?? '';
+  const names = table.split('\n').flatMap((row) => namesIn(row.split('|')[2] ?? ''));
+  assert.notEqual(names.length, 0);
+  assert.deepEqual(
+    names.filter((name) => !isField(name) && !isDefined({ file, name })),
+    [],
+  );
+});

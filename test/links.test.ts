@@ -43,6 +43,14 @@ test('links between pages lead to a file, and to a heading in it', () => {
   assert.deepEqual(dead, []);
 });
 
+test('the index of the manual links to each page, or to the first page of its folder', () => {
+  const listed = targetsOf('docs/README.md').map(({ file }) => file);
+  const isListed = (page: string): boolean =>
+    listed.includes(page) || listed.includes(join(dirname(page), 'README.md'));
+  const missing = pages.filter((page) => /^docs\/(?!README)/.test(page) && !isListed(page));
+  assert.deepEqual(missing, []);
+});
+
 /** `docs/a.md`, `docs/a.md#heading`, `"Heading" in docs/a.md`, or `docs/a.md, "Heading"`. */
 const mention =
   /(?:"(?<before>[^"\n]+)" in )?(?<![\w./-])(?<file>docs\/[\w./-]*\w)(?![\w./-]*\$)(?:#(?<anchor>[\w-]+)|, "(?<after>[^"\n]+)")?/g;

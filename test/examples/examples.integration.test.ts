@@ -5,8 +5,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { deepUnless } from '../tiers.ts';
 import { type Ended, hangMs, repositoryFile, run } from '../process.ts';
+import { deepUnless } from '../tiers.ts';
 import { shownIn } from './shown.ts';
 
 const shown = shownIn('examples/README.md');
@@ -21,30 +21,33 @@ test('the page shows every example and no other', () => {
 
 for (const { name, command, output } of shown) {
   // This one runs until it has found the bug.
-  const depth = deepUnless(name !== 'find-the-bug');
-  test(`${name} ends with status 0, and prints what its page shows`, {
-    ...depth,
-    timeout: hangMs,
-  }, async (t) => {
-    const store = mkdtempSync(join(tmpdir(), 'raftwright-examples-'));
-    t.after(() => rmSync(store, { recursive: true }));
-    const words = command.map((word) =>
-      /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
-    );
-    if (words[0] === 'node') words[0] = process.execPath;
-    const play = (...more: readonly string[]) =>
-      run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
-    const playLonger = async (seconds: number): Promise<Ended> => {
-      const ended = await play('--store', store, '--time-limit', `${seconds}`);
-      // On a busy machine there may be too little to judge by, or nodes that start too slowly.
-      const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
-      return isTooShort && seconds < 100 ? playLonger(2 * seconds) : ended;
-    };
-    const { status, stdout, stderr } = await (words[1] === 'test' ? playLonger(4) : play());
-    assert.match(stdout, output, stderr);
-    assert.equal(stderr, '');
-    assert.equal(status, 0);
-  });
+  const register = deepUnless(name !== 'find-the-bug');
+  register(
+    `${name} ends with status 0, and prints what its page shows`,
+    {
+      timeout: hangMs,
+    },
+    async (t) => {
+      const store = mkdtempSync(join(tmpdir(), 'raftwright-examples-'));
+      t.after(() => rmSync(store, { recursive: true }));
+      const words = command.map((word) =>
+        /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
+      );
+      if (words[0] === 'node') words[0] = process.execPath;
+      const play = (...more: readonly string[]) =>
+        run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
+      const playLonger = async (seconds: number): Promise<Ended> => {
+        const ended = await play('--store', store, '--time-limit', `${seconds}`);
+        // On a busy machine there may be too little to judge by, or nodes that start too slowly.
+        const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
+        return isTooShort && seconds < 100 ? playLonger(2 * seconds) : ended;
+      };
+      const { status, stdout, stderr } = await (words[1] === 'test' ? playLonger(4) : play());
+      assert.match(stdout, output, stderr);
+      assert.equal(stderr, '');
+      assert.equal(status, 0);
+    },
+  );
 }
 
 test('examples import nothing but what the package exports', () => {

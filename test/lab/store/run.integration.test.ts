@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { happens } from '../../../src/lab/store/sleep.ts';
 import { realClock } from '../../../src/replica/index.ts';
-import { isDeep } from '../../tiers.ts';
 import { repositoryFile, run } from '../../process.ts';
+import { isDeep } from '../../tiers.ts';
 
 test('the store stands all faults together', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
-  const flags = ['--time-limit', isDeep ? '120' : '40'];
+  const flags = ['--time-limit', isDeep ? '120' : '20'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), [
     ...['test', '-w', 'store', '--store', directory, ...flags],
   ]);

@@ -5,8 +5,9 @@ import { test } from 'node:test';
 import { Etcd3, EtcdLockFailedError } from 'etcd3';
 import { Members } from './members.ts';
 
+const { ports } = await Members.start(3);
+
 test('npm’s etcd3 works with three members', async () => {
-  const { ports } = await Members.start(3);
   const client = new Etcd3({ hosts: ports.map((port) => `127.0.0.1:${port}`) });
   await client.put('a/1').value('one');
   await client.put('a/2').value(Buffer.from([0, 255]));
@@ -28,7 +29,6 @@ test('npm’s etcd3 works with three members', async () => {
 });
 
 test('npm’s etcd3 watches, leases, locks and elects', async () => {
-  const { ports } = await Members.start(3);
   const client = new Etcd3({ hosts: ports.map((port) => `127.0.0.1:${port}`) });
   const watcher = await client.watch().prefix('w/').withPreviousKV().create();
   const events: string[] = [];

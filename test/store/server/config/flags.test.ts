@@ -72,11 +72,9 @@ test('the state has a quota, unless it is -1', () => {
 
 test('variables that are empty, or of a service in Kubernetes, have no effect', () => {
   const service = {
-    ...{
-      ETCD_SERVICE_HOST: '10.0.0.1',
-      ETCD_SERVICE_PORT: '2379',
-      ETCD_SERVICE_PORT_CLIENT: '2379',
-    },
+    ETCD_SERVICE_HOST: '10.0.0.1',
+    ETCD_SERVICE_PORT: '2379',
+    ETCD_SERVICE_PORT_CLIENT: '2379',
     ETCD_PORT: 'tcp://10.0.0.1:2379',
     ETCD_PORT_2379_TCP: 'tcp://10.0.0.1:2379',
     ETCD_PORT_2379_TCP_ADDR: '10.0.0.1',

@@ -1,8 +1,8 @@
 /**
- * Takes the picture of a run that the README shows, in light and dark, from the run's report: the
+ * Takes the picture of a run that docs/testing/reports.md shows, in light and dark, from the run's report: the
  * lanes of its nodes, and the latency of its operations.
  *
- *     node dist/test/browser/readme-picture.js store/latest/report.html
+ *     node dist/test/browser/report-picture.js store/latest/report.html
  */
 
 import { mkdirSync } from 'node:fs';

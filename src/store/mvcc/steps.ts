@@ -24,6 +24,30 @@ export function ifAtOnce<Result>(steps: Steps<Result>): Result | null {
   return step.value;
 }
 
+/** Returns the result itself if the steps never yield, and otherwise a promise. A rejection is thrown at its `yield`. */
+export function syncOrAsync<Result>(steps: Steps<Result>): Result | Promise<Result> {
+  const first = steps.next();
+  return first.done ? first.value : awaitEach(steps, first);
+}
+
+async function awaitEach<Result>(
+  steps: Steps<Result>,
+  first: IteratorResult<unknown, Result>,
+): Promise<Result> {
+  let step = first;
+  while (!step.done) {
+    let value: unknown;
+    try {
+      value = await step.value;
+    } catch (error) {
+      step = steps.throw(error);
+      continue;
+    }
+    step = steps.next(value);
+  }
+  return step.value;
+}
+
 /** Runs steps one by one. `pause` is called between them, and may wait. After a failure, their `finally` blocks run. */
 export async function stepByStep<Result>(
   steps: Steps<Result>,

@@ -17,7 +17,7 @@ import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
-import { atOnce, type Steps, stepByStep } from '../../mvcc/steps.ts';
+import { atOnce, type Steps, stepByStep, syncOrAsync } from '../../mvcc/steps.ts';
 import { newFormsLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { encodeDeletion, encodeTxn } from './answers.ts';
@@ -75,6 +75,7 @@ export class StoreMachine
   readonly #disk: KeyStorage | null;
   /** Loads the keys that these commands read. Defined only if the machine has a `KeyStorage`. */
   readonly prepare?: (commands: readonly Uint8Array[]) => Promise<void> | null;
+  /** Like `apply`, but it lets other work run during long work. Defined only with a `KeyStorage`. */
   readonly applyInSteps?: (command: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   readonly files?: MachineFiles;
 
@@ -87,7 +88,7 @@ export class StoreMachine
     this.#disk = disk;
     if (disk === null) return;
     this.prepare = (commands) => disk.prepare(this.#keyspace, commands);
-    this.applyInSteps = (command) => this.#applyAll(disk, command);
+    this.applyInSteps = (command) => syncOrAsync(this.#applyBatch(command, disk));
     if (disk.files !== undefined) this.files = disk.files;
   }
 
@@ -126,85 +127,67 @@ export class StoreMachine
   }
 
   apply(command: Uint8Array): Uint8Array {
-    const results = new BatchResult(command, this.#keyspace.thresholds);
-    for (const write of commandsIn(command)) results.add(this.#applyShort(write));
-    return atOnce(results.encode());
+    return atOnce(this.#applyBatch(command, null));
   }
 
-  /** Like `apply`, but it lets other work run during a long write, and between large results. */
-  #applyAll(disk: KeyStorage, batch: Uint8Array): Uint8Array | Promise<Uint8Array> {
-    const writes = commandsIn(batch);
-    const { thresholds } = this.#keyspace;
+  /**
+   * Applies the writes of one command of the log, in their order.
+   *
+   * Usually it does not yield. After a long write, or once the results are large, it lets other work run before each
+   * further write. Each of those loads its own keys, because a long write releases the loaded ones.
+   *
+   * @param disk null: never pause
+   */
+  *#applyBatch(batch: Uint8Array, disk: KeyStorage | null): Steps<Uint8Array> {
+    const keyspace = this.#keyspace;
+    const { thresholds } = keyspace;
     const results = new BatchResult(batch, thresholds);
-    if (disk.isUnprepared) return this.#applyRest(disk, results, null, writes);
-    for (const [at, write] of writes.entries()) {
-      const result = this.#applyOne(disk, write);
-      if (result instanceof Promise || results.bytes > thresholds.shortResultBytes)
-        return this.#applyRest(disk, results, result, writes.slice(at + 1));
-      results.add(result);
+    let isPausing = disk?.isUnprepared ?? false;
+    for (const write of commandsIn(batch)) {
+      if (disk !== null && isPausing) {
+        thresholds.onMode?.('a batch is applied in steps');
+        yield disk.pause();
+        yield disk.prepare(keyspace, [write]);
+      }
+      const result = this.#applyWrite(write, disk);
+      isPausing ||= result instanceof Promise || results.bytes > thresholds.shortResultBytes;
+      results.add((isPausing ? yield result : result) as Uint8Array);
     }
-    return atOnce(results.encode());
+    if (disk === null || !isPausing) return atOnce(results.encode());
+    return (yield stepByStep(results.encode(), () => disk.pause())) as Uint8Array;
   }
 
-  /** Finishes a batch with pauses. A long write releases the loaded keys, so each later one loads its own. */
-  async #applyRest(
-    disk: KeyStorage,
-    results: BatchResult,
-    current: Uint8Array | Promise<Uint8Array> | null,
-    rest: readonly Uint8Array[],
-  ): Promise<Uint8Array> {
-    if (rest.length > 0) this.#keyspace.thresholds.onMode?.('a batch is applied in steps');
-    if (current !== null) results.add(await current);
-    for (const write of rest) {
-      await disk.pause();
-      await disk.prepare(this.#keyspace, [write]);
-      results.add(await this.#applyOne(disk, write));
-    }
-    return await stepByStep(results.encode(), () => disk.pause());
-  }
-
-  #applyOne(disk: KeyStorage, write: Uint8Array): Uint8Array | Promise<Uint8Array> {
-    const isLong = disk.beginLong(this.#keyspace, write);
-    if (isLong) return this.#applyLong(disk, write).finally(() => disk.leave());
-    const result = this.#applyShort(write);
-    disk.leave();
-    return result;
-  }
-
-  #applyShort(command: Uint8Array): Uint8Array {
+  /** Applies a short write at once, and a long one in steps. A refusal is a result, too. */
+  #applyWrite(write: Uint8Array, disk: KeyStorage | null): Uint8Array | Promise<Uint8Array> {
+    const keyspace = this.#keyspace;
+    const isLong = disk?.beginLong(keyspace, write);
     this.#disk?.enter();
-    try {
-      const result = atOnce(this.#applyWrite(this.#permitted(command)));
-      this.onChanged();
-      return result;
-    } catch (error) {
-      return this.#refusalOf(error);
+    const steps = this.#execute(write);
+    if (disk === null || !isLong) {
+      try {
+        const result = atOnce(steps);
+        this.onChanged();
+        return result;
+      } catch (error) {
+        return refusalOf(error, keyspace);
+      } finally {
+        disk?.leave();
+      }
     }
-  }
-
-  async #applyLong(disk: KeyStorage, command: Uint8Array): Promise<Uint8Array> {
-    this.#keyspace.thresholds.onMode?.('a command is applied in steps');
+    keyspace.thresholds.onMode?.('a command is applied in steps');
     const pause = async (): Promise<void> => {
       await disk.pause();
       disk.enter();
     };
-    disk.enter();
-    try {
-      const steps = this.#applyWrite(this.#permitted(command));
-      const result = await this.#keyspace.inSteps(steps, pause);
-      if (this.#keyspace.deferred.isDue) this.onGarbage();
+    const finish = (result: Uint8Array): Uint8Array => {
+      if (keyspace.deferred.isDue) this.onGarbage();
       this.onChanged();
       return result;
-    } catch (error) {
-      return this.#refusalOf(error);
-    }
-  }
-
-  /** @throws the error itself, if it is not a refusal */
-  #refusalOf(error: unknown): Uint8Array {
-    if (error instanceof RefusedRequest)
-      return encodeRefusal(error.refusal, this.#keyspace.revision);
-    throw error;
+    };
+    return keyspace
+      .inSteps(steps, pause)
+      .then(finish, (error) => refusalOf(error, keyspace))
+      .finally(() => disk.leave());
   }
 
   /**
@@ -224,8 +207,13 @@ export class StoreMachine
     return command;
   }
 
-  /** Applies one write. Deletions, transactions and the end of a lease may take several steps. */
-  *#applyWrite(command: Uint8Array): Steps<Uint8Array> {
+  /**
+   * Carries out one write. Deletions, transactions and the end of a lease may take several steps.
+   *
+   * @throws RefusedRequest
+   */
+  *#execute(write: Uint8Array): Steps<Uint8Array> {
+    const command = this.#permitted(write);
     const keyspace = this.#keyspace;
     keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
     const { stepEntries } = keyspace.thresholds;
@@ -402,4 +390,10 @@ export class StoreMachine
       },
     };
   }
+}
+
+/** @throws the error itself, if it is not a refusal */
+function refusalOf(error: unknown, { revision }: Keyspace): Uint8Array {
+  if (error instanceof RefusedRequest) return encodeRefusal(error.refusal, revision);
+  throw error;
 }

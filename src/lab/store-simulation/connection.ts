@@ -5,7 +5,7 @@ import { codes } from '../../rpc/grpc/status.ts';
 import { type Account, unlimited } from '../../rpc/shares.ts';
 import type { ClientSocket } from '../../store/server/net/client.ts';
 import { grpcErrorOf } from '../../store/server/net/unary.ts';
-import type { Offer } from '../../store/server/start/running.ts';
+import type { Offer } from '../../store/server/start/setup.ts';
 import type { Life } from './machine.ts';
 
 export interface CallError {

@@ -7,7 +7,8 @@ import { findBootstrap } from '../../store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../store/server/config/flags.ts';
 import { dialled } from '../../store/server/config/urls.ts';
 import type { Log } from '../../store/server/log/logger.ts';
-import { type Offer, Running } from '../../store/server/start/running.ts';
+import { type Running, startMember } from '../../store/server/start/running.ts';
+import type { Offer } from '../../store/server/start/setup.ts';
 import { defaultThresholds, type Thresholds } from '../../store/tuning/thresholds.ts';
 import type { Hosts } from '../simulation/hosts.ts';
 import { NodeClock } from '../simulation/node-clock.ts';
@@ -145,7 +146,7 @@ export class Machine {
     const parsed = parseMemberFlags([...args, ...this.#options.flags, ...this.ownFlags], {});
     const flags = { ...parsed, thresholds: life.thresholds };
     const log: Log = (...line) => this.#noteLine(life, ...line);
-    const running = new Running({
+    const running = await startMember({
       flags,
       host,
       log,
@@ -155,6 +156,9 @@ export class Machine {
       peerTls: null,
       signedTokens: null,
       auditFile: null,
+      onReady: () => {
+        life.isReady = true;
+      },
       observer: {
         onDrain(effects) {
           onEffects(effects);
@@ -174,9 +178,6 @@ export class Machine {
       },
     });
     life.running = running;
-    await running.begin(() => {
-      life.isReady = true;
-    });
     return await running.ended;
   }
 

@@ -17,7 +17,7 @@ import { openAuditFile } from './request-log/audit-file.ts';
 import { readCredentials } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
-import { Running } from './start/running.ts';
+import { type Running, startMember } from './start/running.ts';
 
 export interface RunningMember {
   /** Resolves when the member has joined a cluster that has a quorum, and serves clients. */
@@ -60,7 +60,7 @@ export async function serve(
     registerNodejsFamilies(registry);
     const shared = { flags: whole, log, registry, ...credentials };
     const front = new Listeners(shared);
-    const running = new Running({
+    const running = await startMember({
       ...shared,
       host,
       front,
@@ -68,8 +68,8 @@ export async function serve(
       wrapNetwork,
       maxFiles,
       auditFile,
+      onReady,
     });
-    await running.begin(onReady);
     clientUrls = front.clientUrls;
     return running;
   };

@@ -13,7 +13,7 @@ import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
 import type { Credentials } from './key-material.ts';
-import type { Front, Offer } from './running.ts';
+import type { Front, Offer } from './setup.ts';
 
 /** How long open calls have when the member ends, in milliseconds. */
 const graceMs = 3000;

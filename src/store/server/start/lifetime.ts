@@ -1,0 +1,90 @@
+/** What all phases of a start share: the timers, the problems, and the way in which the member ends. */
+
+import { Ending } from '../../../common/ending.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
+import { withAdvice } from '../log/advice.ts';
+import { surviving } from '../log/failed-tasks.ts';
+import { Problems } from '../log/problems.ts';
+import type { Setup } from './setup.ts';
+
+/** These parts stop first, in this order, and with no wait between them. Then the front closes. */
+const workers = ['services', 'peers', 'timers'] as const;
+
+/** Then these parts close, each when the one before it has closed. */
+const resources = ['links', 'auditLog', 'guard', 'state', 'logStore'] as const;
+
+type Part = (typeof workers)[number] | 'front' | (typeof resources)[number];
+
+export class Lifetime {
+  /** The clock of all background tasks. An error in one of them becomes a problem. */
+  readonly tasks: Clock;
+  /** Like `tasks`, but its timers end with the member. */
+  readonly timers: Clock;
+  readonly problems: Problems;
+  /** Stops the replica, which ends the member. The phase that starts the replica sets it. */
+  stopReplica: () => void = () => {};
+  /** Stops the member gracefully. The phase that starts the services sets it. */
+  stop: () => Promise<void> = async () => {};
+  /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
+  wrongCluster: { readonly callers: readonly string[] } | null = null;
+  readonly #setup: Pick<Setup, 'flags' | 'log'>;
+  readonly #ending = new Ending();
+  readonly #closers = new Map<Part, () => Promise<void> | void>();
+
+  constructor(setup: Pick<Setup, 'flags' | 'host' | 'log'>) {
+    this.#setup = setup;
+    this.tasks = surviving(setup.host.clock, { note: (...event) => this.problems.note(...event) });
+    const timers = new TimerScope(this.tasks);
+    this.timers = timers;
+    this.problems = new Problems(timers, setup.log);
+    this.atEnd('timers', () => timers.end());
+  }
+
+  /** Resolves when the member has ended, with the reason if it was a failure. */
+  get ended(): Promise<string | null> {
+    return this.#ending.ended;
+  }
+
+  get isEnding(): boolean {
+    return this.#ending.hasBegun;
+  }
+
+  get hasFailed(): boolean {
+    return this.#ending.reason !== null;
+  }
+
+  /** Sets how a part is closed. A phase calls it as soon as it has opened that part. */
+  atEnd(part: Part, close: () => Promise<void> | void): void {
+    this.#closers.set(part, close);
+  }
+
+  /** Logs why the member cannot continue. */
+  noteFailure(reason: string): void {
+    const { flags, log } = this.#setup;
+    log('fatal', 'the member has stopped', {
+      reason: withAdvice(reason, flags.dataDir),
+      'data-dir': flags.dataDir,
+    });
+    this.#ending.note(reason);
+  }
+
+  /** Stops all background work, and closes the front. It may be called more than once. */
+  async endServing(): Promise<void> {
+    for (const part of workers) void this.#close(part);
+    await this.#close('front');
+  }
+
+  /** Closes every part that was opened. Later calls only wait for the first one. */
+  async end(): Promise<void> {
+    if (!this.isEnding) {
+      const closings = resources.map((part) => async () => this.#close(part));
+      void this.#ending.end([() => this.endServing(), ...closings]);
+    }
+    await this.ended;
+  }
+
+  #close(part: Part): Promise<void> | void {
+    return this.#closers.get(part)?.();
+  }
+}

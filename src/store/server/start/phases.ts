@@ -1,0 +1,300 @@
+/** The phases of a member's start, in the order in which running.ts calls them. */
+
+import { join } from 'node:path';
+import { version } from '../../../common/version.ts';
+import type { RoleChange } from '../../../raft/index.ts';
+import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
+import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
+import { type Disk, type DiskObserver, FileStore } from '../../../storage/index.ts';
+import { caughtUp } from '../cluster/caught-up.ts';
+import { DiskWatch } from '../cluster/disk-watch.ts';
+import { Leadership } from '../cluster/leadership.ts';
+import { Peers } from '../cluster/peers.ts';
+import { publish } from '../cluster/publish.ts';
+import { raftSettings } from '../config/raft-settings.ts';
+import { logStoreDisk } from '../directory/log-directory.ts';
+import { stateDirectory } from '../directory/state-directory.ts';
+import { SyncTimes } from '../doctor/sync-times.ts';
+import { checkCommand } from '../machine/check-command.ts';
+import { storedFormat, withSessions } from '../machine/sessions.ts';
+import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
+import { registerStoreMetrics, type StoreMetrics } from '../maintenance/metrics.ts';
+import { Member } from '../member/member.ts';
+import { Clients } from '../net/clients.ts';
+import { descriptorsForClients } from '../net/descriptors.ts';
+import { Services } from '../services.ts';
+import { MemberState } from '../state/member-state.ts';
+import { withoutSync } from '../state/without-sync.ts';
+import type { Lifetime } from './lifetime.ts';
+import type { Offer, Setup } from './setup.ts';
+
+/** What each phase returns. */
+interface Parts {
+  readonly monitors: {
+    readonly metrics: StoreMetrics;
+    readonly syncs: SyncTimes;
+    readonly diskWatch: DiskWatch;
+  };
+  readonly storage: {
+    readonly state: MemberState;
+    readonly machine: StoreMachine;
+    readonly logStore: FileStore<SessionCommand<Uint8Array>>;
+    /** The data directory. */
+    readonly disk: Disk;
+  };
+  readonly network: {
+    readonly clients: Clients;
+    readonly peers: Peers;
+    readonly leadership: Leadership;
+  };
+  readonly raft: {
+    readonly replica: Member['replica'];
+    /** Sends bytes to the services of another member. They may be lost. */
+    readonly tell: (member: string, bytes: Uint8Array) => void;
+    /** The services set these handlers. Earlier events are dropped. */
+    readonly handlers: {
+      onTold: (from: string, bytes: Uint8Array) => void;
+      onRoleChange: (change: RoleChange) => void;
+    };
+  };
+  readonly serving: Pick<Offer, 'member' | 'services' | 'maxMessageBytes'>;
+}
+
+/** Phase 1: the metrics, and the observers of the disk. */
+export function createMonitors({ host, log, registry }: Setup, life: Lifetime): Parts['monitors'] {
+  return {
+    syncs: new SyncTimes(host.clock),
+    diskWatch: new DiskWatch({ clock: life.timers, log, problems: life.problems }),
+    metrics: registerStoreMetrics(registry, version, host.clock),
+  };
+}
+
+/** Phase 2: the state and the log store. Phase 4 loads them. */
+export function createStorage(
+  { flags, log, host, bootstrap }: Setup,
+  life: Lifetime,
+  { metrics, syncs, diskWatch }: Parts['monitors'],
+): Parts['storage'] {
+  const { dataDir, thresholds } = flags;
+  const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
+    const disk = host.disk(path, observer, neverWaits);
+    return flags.isWithoutSync ? withoutSync(disk) : disk;
+  };
+  // The engine syncs in other threads anyway. Its quick reads stay in this one.
+  const state = new MemberState(diskOf(join(dataDir, stateDirectory), metrics.tables, false), {
+    ...thresholds,
+    loop: host.loop,
+    onMoved: (isOnDisk) =>
+      log(
+        'info',
+        isOnDisk
+          ? 'the keys have outgrown their memory limit, and are read from disk'
+          : 'the keys fit into memory again, and are read from there',
+      ),
+  });
+  life.atEnd('state', () => state.close());
+  const logObserver = diskWatch.observing(syncs.beside(metrics.wal));
+  const logStore = new FileStore({
+    disk: logStoreDisk(dataDir, (path) => diskOf(path, logObserver), host.files),
+    node: bootstrap.node,
+    cluster: bootstrap.cluster,
+    format: storedFormat.command,
+    segmentBytes: thresholds.segmentBytes,
+    createId: () => host.randomBytes(16).toString('hex'),
+  });
+  life.atEnd('logStore', () => logStore.close());
+  metrics.wal.onOpen?.(() => logStore.logUsage);
+  return { state, machine: state.createMachine(), logStore, disk: diskOf(dataDir) };
+}
+
+/** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
+export function createNetwork(
+  setup: Setup,
+  life: Lifetime,
+  { state, machine, disk }: Parts['storage'],
+): Parts['network'] {
+  const { flags, log, maxFiles } = setup;
+  const { timers, problems } = life;
+  const clients = new Clients({
+    thresholds: flags.thresholds,
+    keepalive: flags.keepalive,
+    descriptors: () => descriptorsForClients(maxFiles, state.tableCount),
+    clock: timers,
+    problems,
+  });
+  const peers = new Peers({
+    ...setup,
+    version,
+    clock: life.tasks,
+    disk,
+    machine,
+    problems,
+    leave: () => void life.stop(),
+    fail: (reason) => {
+      life.noteFailure(reason);
+      life.stopReplica();
+    },
+    startOver: (url) => {
+      log('warn', 'this member resets its unused data directory to join the existing cluster', {
+        url,
+      });
+      life.wrongCluster = { callers: url === null ? [] : [url] };
+      life.stopReplica();
+    },
+  });
+  life.atEnd('peers', () => peers.stop());
+  life.atEnd('guard', () => peers.guard.close());
+  return { clients, peers, leadership: new Leadership({ clock: timers, log, problems, peers }) };
+}
+
+/** Phase 4: loads the log and the state, opens the peer port, and starts the replica. */
+export async function startRaft(
+  { flags, bootstrap, host, observer = {}, wrapNetwork }: Setup,
+  life: Lifetime,
+  { monitors, storage, network }: Pick<Parts, 'monitors' | 'storage' | 'network'>,
+): Promise<Parts['raft']> {
+  const { thresholds } = flags;
+  const { metrics } = monitors;
+  const { peers, leadership } = network;
+  const handlers: Parts['raft']['handlers'] = { onTold: () => {}, onRoleChange: () => {} };
+  const seed = host.randomBytes(4).readUInt32BE();
+  let links: ReplicaConnection<Uint8Array, Uint8Array> | undefined;
+  life.atEnd('links', () => links?.close());
+  const replica = await startReplica<Uint8Array, StoreQuery, Uint8Array>({
+    node: bootstrap.node,
+    first: bootstrap.first,
+    guard: peers.guard,
+    seed,
+    clock: host.clock,
+    settings: raftSettings(flags, seed),
+    machine: withSessions(storage.machine),
+    store: storage.logStore,
+    sizeOf: ({ length }) => length,
+    isLargeResult: ({ length }) => {
+      const isLarge = length > thresholds.sentResultBytes;
+      if (isLarge) thresholds.onMode?.('a result is too large to be sent');
+      return isLarge;
+    },
+    maxUnappliedBytes: 2 * thresholds.logBytes,
+    links: {
+      cluster: bootstrap.cluster,
+      isDurable: true,
+      network: metrics.measured(wrapNetwork?.(peers.network) ?? peers.network),
+      relaying: true,
+      format: storedFormat,
+      checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
+      onTold: (from, bytes) => handlers.onTold(from, bytes),
+      onMalformed: (from, fault) => peers.noteMalformed(from, fault),
+    },
+    observer: joinObservers(metrics.observer, observer, {
+      onRoleChange: (change) => {
+        leadership.follow(change.leader, change.term);
+        handlers.onRoleChange(change);
+      },
+      onHalted: (reason) => life.noteFailure(reason),
+    }),
+    onConnected: (connection) => {
+      links = connection;
+    },
+    onStopped: () => void life.end(),
+  });
+  life.stopReplica = () => replica.stop();
+  return { replica, handlers, tell: (to, bytes) => links?.tell(to, bytes) };
+}
+
+/** Phase 5: the services, and all background work that needs the replica. */
+export function startServices(
+  { flags, log, bootstrap, host, front, signedTokens, auditFile }: Setup,
+  life: Lifetime,
+  { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
+): Parts['serving'] {
+  const { state, machine } = storage;
+  const { peers } = network;
+  const { replica, handlers } = raft;
+  const member = new Member({
+    ...bootstrap,
+    replica,
+    machine,
+    firstPeerURLs: new Map(bootstrap.etcdPeerURLs ?? flags.initialCluster),
+    clock: host.clock,
+    loop: host.loop,
+  });
+  const maxMessageBytes = flags.maxRequestBytes + flags.thresholds.messageOverheadBytes;
+  let isDrained = false;
+  const services: Services = new Services({
+    member,
+    flags,
+    host,
+    log,
+    signedTokens,
+    auditFile,
+    maxMessageBytes,
+    clock: life.tasks,
+    state,
+    problems: life.problems,
+    vitals: { version, levels: peers.levels, syncs: monitors.syncs, isDrained: () => isDrained },
+    guard: peers.guard,
+    tell: raft.tell,
+    // A drained member still takes part in Raft.
+    drain: async () => {
+      log('info', 'this member is drained: it hands over leadership, and disconnects its clients');
+      isDrained = true;
+      await handOver(member, services);
+      // No wait, because the front waits for its open calls, and the call that asked for this is one of them.
+      void front.close();
+    },
+  });
+  const { auditLog, leaseClock } = services;
+  life.atEnd('services', services.stop);
+  if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
+  life.stop = async () => {
+    await handOver(member, services);
+    await front.close();
+    replica.stop();
+    await life.ended;
+  };
+  handlers.onTold = (from, bytes) => services.receive(from, bytes);
+  handlers.onRoleChange = ({ role, term, leader }) => {
+    member.follow(leader, term);
+    leaseClock.lead(role === 'leader' ? term : null);
+  };
+  const { role, currentTerm } = replica.status();
+  if (role === 'leader') leaseClock.lead(currentTerm);
+  monitors.metrics.attach({ member, services, peers, state, flags });
+  peers.begin(member);
+  network.leadership.begin(replica);
+  monitors.diskWatch.begin(replica);
+  return { member, services, maxMessageBytes };
+}
+
+/** Transfers leadership to another voter, if this member leads. */
+async function handOver({ node, replica }: Member, services: Services): Promise<void> {
+  services.preferredLeader.withdraw();
+  const { voters } = replica.status().membership;
+  if (replica.leader === node && voters.some((voter) => voter !== node)) {
+    await replica.transferLeadership();
+  }
+}
+
+/** Phase 6: accepts clients, and publishes the member's addresses to the cluster. */
+export async function openFront(
+  { flags, log, host, front, onReady }: Setup,
+  life: Lifetime,
+  { monitors, network, serving }: Pick<Parts, 'monitors' | 'network' | 'serving'>,
+): Promise<void> {
+  const { member } = serving;
+  const hasEnded = (): boolean => life.isEnding;
+  life.atEnd('front', () => front.close());
+  const advertiseClientUrls = await front.open({
+    ...serving,
+    clients: network.clients,
+    ready: caughtUp(member, host.clock, hasEnded),
+    metrics: monitors.metrics,
+    peers: network.peers,
+    problems: life.problems,
+    clock: life.timers,
+    hasFailed: () => life.hasFailed,
+  });
+  const published = { ...flags, advertiseClientUrls };
+  publish({ member, flags: published, clock: life.tasks, log, hasEnded, onReady });
+}

@@ -1,0 +1,60 @@
+/** What the start of a member needs from its caller, which is `serve` or the simulator. */
+
+import type { Registry } from '../../../observe/metrics/index.ts';
+import type { Clock, Observer } from '../../../replica/index.ts';
+import type { Network } from '../../../transport/index.ts';
+import type { Bootstrap } from '../cluster/bootstrap.ts';
+import type { Peers } from '../cluster/peers.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import type { Host } from '../host.ts';
+import type { OpenFile } from '../log/line-file.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
+import type { StoreMetrics } from '../maintenance/metrics.ts';
+import type { Member } from '../member/member.ts';
+import type { Clients } from '../net/clients.ts';
+import type { Services } from '../services.ts';
+import type { Credentials } from './key-material.ts';
+
+/** What a member offers to its clients. */
+export interface Offer {
+  readonly member: Member;
+  readonly services: Services;
+  readonly clients: Clients;
+  /** The longest message of a client, in bytes. */
+  readonly maxMessageBytes: number;
+  /** Resolves when calls may begin. */
+  readonly ready: Promise<void>;
+  readonly metrics: StoreMetrics;
+  readonly peers: Pick<Peers, 'renewTls'>;
+  readonly problems: Problems;
+  /** Its timers end with the member. */
+  readonly clock: Clock;
+  readonly hasFailed: () => boolean;
+}
+
+/** Delivers the calls of clients to a member, from sockets or from a simulation. */
+export interface Front {
+  /** Resolves to the URLs at which clients reach the member. */
+  open(offer: Offer): Promise<readonly string[]>;
+  /** Refuses new calls, and gives open ones some time to finish. */
+  close(): Promise<void>;
+}
+
+export interface Setup extends Pick<Credentials, 'peerTls' | 'signedTokens'> {
+  readonly flags: MemberFlags;
+  readonly bootstrap: Bootstrap;
+  readonly host: Host;
+  readonly front: Front;
+  readonly log: Log;
+  readonly registry: Registry;
+  /** How many files this process may open. */
+  readonly maxFiles: number;
+  readonly auditFile: OpenFile | null;
+  /** Called when the member has joined a cluster that has a quorum, and serves clients. */
+  readonly onReady: () => void;
+  /** Comes between this member and the others, for partitions in tests. */
+  readonly wrapNetwork?: (network: Network) => Network;
+  /** Also sees what the replica does. */
+  readonly observer?: Observer;
+}

@@ -22,7 +22,7 @@ export interface Host {
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly randomBytes: (length: number) => Buffer;
-  /** They take long, in other threads. */
+  /** These two are slow, and do not block the event loop. */
   readonly hashPassword: typeof hashPassword;
   readonly isPassword: typeof isPassword;
   readonly files: TextFiles;

@@ -54,8 +54,8 @@ function resumeInTurns(loop: EventLoop, waiting: (() => void)[]): void {
 }
 
 /**
- * Like `pauses`, for work of which clients can begin any amount. Each turn of the event loop resumes only one such
- * work, so that Raft waits for one step, and not for one of each.
+ * Like `pauses`, for jobs that clients can start in any number. Each turn of the event loop resumes only one such job,
+ * so that Raft waits for one step, and not for one of each.
  */
 export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
   let startMs = loop.now();
@@ -76,6 +76,6 @@ export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(ms, resolve));
 
-/** Whether much is queued for a client that is still there. */
+/** Whether a client is still connected, and has much left to read. */
 export const isUnread = ({ waitingBytes, isOver }: UnaryCall, unreadBytes: number): boolean =>
   waitingBytes > unreadBytes && !isOver;

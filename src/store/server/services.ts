@@ -68,7 +68,7 @@ export interface ServicesOptions {
   readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'syncs' | 'isDrained'>;
   /** Null: members remember tokens. */
   readonly signedTokens: SignedTokens | null;
-  /** Resolves when this member serves no clients any more. */
+  /** Resolves when this member has stopped serving clients. */
   readonly drain: () => Promise<void>;
 }
 

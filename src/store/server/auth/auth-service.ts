@@ -120,7 +120,8 @@ export function authService(options: LoginOptions, bcryptCost?: number): Entry[]
 const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
 
 /**
- * An empty key would begin a range of all keys. Logs may have such a permission, so it is refused here.
+ * An empty key would begin a range of all keys. The machine must accept such a permission from existing logs, so only
+ * this service refuses it.
  *
  * @throws GrpcError
  */
@@ -135,7 +136,7 @@ interface NewPassword {
   readonly hashOf: (password: string) => Promise<string>;
 }
 
-/** Hashes a password, or takes the hash by bcrypt that the client has sent instead, in base64. */
+/** Hashes a password, or takes the bcrypt hash that the client has sent instead, in base64. */
 function withHash(
   { password, hashedPassword, hashOf }: NewPassword,
   call: UnaryCall,

@@ -33,13 +33,13 @@ interface Credentials {
 export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): void {
   const credentials = authenticateRequest.decode(bytes);
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
-  // The first answer counts.
+  // The call gets whichever answer comes first.
   const withMajority = (): void => void logInWithMajority(options, credentials, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
   options.isolation.during(call, () => void logInAlone(options, credentials, call).catch(fail));
 }
 
-/** The token is announced to all members, unless it is signed. */
+/** Logs in after a majority has answered. The token is announced to all members, unless it is signed. */
 async function logInWithMajority(
   { member, host, signedTokens }: LoginOptions,
   { name: user, password }: Credentials,

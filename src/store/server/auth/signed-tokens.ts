@@ -13,7 +13,7 @@ export interface Claims {
   readonly username: string;
   /** The revision of users and roles at the login. */
   readonly revision: number;
-  /** When the token ends, in seconds since 1970. */
+  /** When the token expires, in seconds since 1970. */
   readonly exp: number;
 }
 
@@ -50,7 +50,7 @@ export class SignedTokens {
     return `${signed}.${sign(signed).toString('base64url')}`;
   }
 
-  /** Null if the token is not valid, or not any more. */
+  /** Null if the token is invalid or has expired. */
   read(token: string): Claims | null {
     const claims = this.#verified.get(token) ?? this.#verify(token);
     return claims !== null && this.#nowMs() < 1000 * claims.exp ? claims : null;

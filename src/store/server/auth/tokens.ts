@@ -33,7 +33,7 @@ export const maxTokens = 50_000;
 export class Tokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** By the digest, in the order of their last use. */
+  /** Keyed by digest, in the order of their last use. */
   readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
   /** The revision of users and roles for which all tokens were checked. */
   #checkedRevision = 0;
@@ -68,7 +68,7 @@ export class Tokens {
     return this.#known.size;
   }
 
-  /** Forgets the tokens that are too old, or whose login a change of users has ended. */
+  /** Forgets the tokens that are too old, or that a change of users has invalidated. */
   deleteEnded(access: Pick<AccessControl, 'revision' | 'isLoggedIn'>): void {
     const hasChanged = access.revision !== this.#checkedRevision;
     this.#checkedRevision = access.revision;

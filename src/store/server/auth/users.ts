@@ -82,7 +82,7 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
     return !machine.access.isEnabled;
   };
-  /** Whether this member knows the user, and has not missed that the user has become root. */
+  /** Whether this member knows the user, and would know if the user had become root. */
   const isKnown = (call: UnaryCall): boolean =>
     identify(call, options) &&
     (!onlyRoot.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
@@ -125,8 +125,8 @@ function withUser(path: string, method: Method, options: UsersOptions): Method {
 }
 
 /**
- * Sets the identity of a call, if it has a valid token, or a certificate instead. False if this member
- * may not have heard of the token yet, or of the call's right to come without one.
+ * Sets the identity of a call, if it has a valid token, or a certificate instead. False if this member may be behind:
+ * it may not know the token yet, or that calls no longer need one.
  */
 function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOptions): boolean {
   const token = tokenOf(call);
@@ -142,7 +142,7 @@ function identify(call: UnaryCall, { member, tokens, signedTokens }: UsersOption
     if (claims === null) return true;
     const { username: user, revision } = claims;
     const since = access.find(user)?.since;
-    // Otherwise, the user has got another password after the login.
+    // Otherwise, the user's password has changed since the login.
     if (since !== undefined && since <= revision) call.identity = { user, since, revision };
     return revision <= access.revision;
   }

@@ -65,7 +65,7 @@ export class BackupContents {
     yield* sortPairs(this.#state, this.#sortedPairs, copiedBytes);
   }
 
-  /** Hands over the entries of a bucket. Each call gives the same. */
+  /** Visits the entries of a bucket. Each call visits the same entries. */
   *visit(bucket: BucketName, take: TakeEntry): Steps<void> {
     if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, take);
     if (bucket === 'lease') return yield* this.#visitLeases(take);

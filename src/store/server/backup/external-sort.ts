@@ -1,6 +1,7 @@
 /**
  * Sorts more byte strings than fit into memory. Whenever the memory is full, its strings are sorted, and written to a
- * file as a run. A reader merges all runs, and keeps one block of each. Few strings never reach the file.
+ * file as a run. A reader merges all runs, and keeps one block of each. If all strings fit into memory, no file is
+ * written.
  */
 
 import { sortSteps } from '../../mvcc/sorting.ts';
@@ -18,7 +19,7 @@ export interface Scratch {
 /** What a string takes in memory besides its characters, in bytes. */
 const overheadBytes = 40;
 
-/** A block is this part of a run. So the blocks of this many runs take as much memory as one run. */
+/** A run has this many blocks. So a reader of this many runs needs as much memory as one run. */
 const blocksInRun = 512;
 
 /** Sorted strings in the file. In a block, each string follows its length, which has four bytes. */
@@ -43,7 +44,7 @@ export class ExternalSort {
 
   /** Adds the string that consists of these parts. */
   *add(...parts: readonly string[]): Steps<void> {
-    // `+` would keep the parts, and all that they were cut from.
+    // `+` would keep the parts in memory, and also the strings that they are slices of.
     const text = parts.join('');
     this.#texts.push(text);
     this.#bytes += overheadBytes + text.length;
@@ -108,7 +109,7 @@ class RunReader {
   readonly #scratch: Scratch;
   readonly #lengths: Iterator<number>;
   #offset: number;
-  /** What is left of the present block, the last string first. */
+  /** What is left of the current block, the last string first. */
   readonly #texts: string[] = [];
 
   constructor(scratch: Scratch, { offset, blockLengths }: Run) {

@@ -3,7 +3,7 @@
  * the order of their revisions.
  *
  * One scan puts all pairs into a sort. A small pair is copied, because to look up millions of them takes many times as
- * long. Of a large one, the sort has only the key and the size.
+ * long. For a large pair, the sort holds only the key and the size.
  */
 
 import { type KeyValue, keyValue } from '../../api/kv.ts';
@@ -25,7 +25,7 @@ export interface LazyValue {
 /** Takes the entries of a bucket in their order. */
 export type TakeEntry = (key: string, value: LazyValue) => Steps<void>;
 
-/** A value that is at hand. */
+/** A value that is in memory already. */
 export const known = (bytes: Uint8Array): LazyValue => ({
   length: bytes.length,
   // biome-ignore lint/correctness/useYield: there is nothing to wait for
@@ -79,7 +79,7 @@ export function* visitKeyBucket(
     if (pair === null) break;
     yield* takeEvent(pair.revision, false, pair);
   }
-  // Only the changes know the deletions, and the order within a revision.
+  // Only the map `changes` records deletions, and the order within a revision.
   const puts = new Map<string, SortedPair>();
   const range = { from: sortable(state.compactRevision), to: null };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {

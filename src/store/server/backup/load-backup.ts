@@ -38,7 +38,7 @@ import { number64 } from './schema.ts';
 import { blockingScratch } from './scratch.ts';
 
 export interface Loading {
-  /** Of the new engine. */
+  /** The directory of the new engine. */
   readonly directory: string;
   /** Whether only the newest state is wanted, without its history. */
   readonly newestOnly: boolean;
@@ -296,7 +296,7 @@ class Loader {
           yield [map.keyOf(key), value];
         }
       } catch (error) {
-        // The engine would take it for a failure of its disk.
+        // The engine would mistake this error for a failure of its disk.
         failure = error;
       }
     }

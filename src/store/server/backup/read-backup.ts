@@ -34,7 +34,7 @@ export interface BackupReading {
 
 /** An event, with its encoded pair. */
 export interface ReadEvent extends BackupEvent {
-  /** Of a deletion, only the key. */
+  /** For a deletion, it has only the key. */
   readonly kv: KeyValue;
   readonly entry: PlacedEntry;
   /** About how many bytes of the file this event and those before it take. */

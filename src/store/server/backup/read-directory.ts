@@ -27,10 +27,10 @@ import { EngineVersions } from '../state/engine-versions.ts';
 import { MemberState, type StateOptions } from '../state/member-state.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
 
-/** Of a state to which a restore applies commands. It is in memory only up to 1 MiB. */
+/** The options of a state to which a restore applies commands. The state stays in memory only up to 1 MiB. */
 export const stateOptions: StateOptions = { keysBytes: 2 ** 20, ...engineOptions };
 
-/** @throws DataFault when this is no data directory */
+/** @throws DataFault when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
   checkNotInterrupted(path);
   if ((await nodeDisk(path).list()).includes(identityFile)) return;

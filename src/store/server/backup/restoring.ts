@@ -7,8 +7,8 @@ import type { Lease } from '../../mvcc/leases.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 
 /**
- * Is told often how far the present step is. `done` and `total` have any unit. An exception ends the work, which then
- * removes what it has written.
+ * Called often with the progress of the current step. `done` and `total` have any unit. An exception ends the work,
+ * which then removes what it has written.
  */
 export type OnProgress = (step: string, done: number, total: number) => void;
 

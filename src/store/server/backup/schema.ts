@@ -47,7 +47,7 @@ export function revisionKey({ main, sub, isDeletion }: Revision): string {
   return isDeletion ? `${text}t` : text;
 }
 
-/** @returns null when this is no such key */
+/** @returns null when the key does not have this form */
 export function parseRevisionKey(key: string): Revision | null {
   const isDeletion = key.length === 18 && key.endsWith('t');
   if ((key.length !== 17 && !isDeletion) || key[8] !== '_') return null;

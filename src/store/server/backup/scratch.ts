@@ -1,6 +1,6 @@
 /**
- * Temporary files for sorts. Each is created by its first write, and loses its name at once. So the system frees its
- * space when the process ends, in whatever way.
+ * Temporary files for sorts. Each is created by its first write, and unlinked at once. So the system frees its space
+ * when the process ends, in whatever way.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -50,7 +50,7 @@ export class ScratchFault extends Error {
   override readonly name: string = 'ScratchFault';
 }
 
-/** A member ends when its log cannot be written. So a backup leaves this much of the disk free, in bytes. */
+/** A member stops when its log cannot be written. So a backup leaves this much of the disk free, in bytes. */
 export const reserveBytes: number = 256 * 2 ** 20;
 
 /** The free space is checked again after this many bytes. */

@@ -2,8 +2,8 @@
  * `Maintenance/Snapshot`: a backup in etcd's format. It is the state at one revision. It is read and
  * written in steps, while writes go on, and no faster than the client takes it.
  *
- * A backup holds memory, and keeps the engine's files of its revision. So only a few run at once, others wait their
- * turn, and a client that stops reading loses its turn.
+ * A backup holds memory, and keeps the engine's files of its revision. So there are only a few slots for backups. Other
+ * calls wait for one, and a client that stops reading loses its slot.
  */
 
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ export interface SnapshotOptions {
   readonly budgetBytes: number;
 }
 
-/** The most backups that wait for their turn. */
+/** The maximum number of backups that wait for a slot. */
 const maxWaiting = 8;
 
 /** How many bytes may be queued for a client. */

@@ -73,7 +73,7 @@ export function userEntries({ isEnabled, revision, users, roles }: AccessState):
   };
 }
 
-/** A hash by bcrypt of no known password. */
+/** A bcrypt hash that no known password matches. */
 export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
 /**

@@ -94,7 +94,7 @@ export class WriteBatches {
       }
       writes.push(write);
       bytes += sizeOf(write);
-      // One impatient client must not end the wait of the others.
+      // One client's short deadline must not end the wait of the others.
       deadlineMs = Math.max(deadlineMs, write.deadlineMs);
     }
     if (writes.length === 0) return;

@@ -25,7 +25,7 @@ const mostVersions = 50;
 /** How much of a value is sent, in bytes. */
 const excerptBytes = { list: 80, history: 2000 };
 
-/** @param readable the keys that count, as sorted ranges that do not overlap */
+/** @param readable the keys that may be listed, as sorted ranges that do not overlap */
 export async function listKeys(
   { live, values }: RangeState,
   readable: readonly KeyRange[],

@@ -41,7 +41,7 @@ type SpaceCall = Pick<StreamCall, 'isOver' | 'waitingBytes' | 'send' | 'end' | '
 interface Waiting {
   readonly call: SpaceCall;
   readonly ranges: readonly KeyRange[];
-  /** The same for the same ranges. */
+  /** Equal ranges have an equal value here. */
   readonly id: string;
 }
 

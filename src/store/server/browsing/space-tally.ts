@@ -14,7 +14,7 @@ const mostNames = 25;
 /** Keys that are the same in this many bytes count as one prefix. */
 const nameBytes = 512;
 
-/** Only folders are in the result with less than this share of the space. */
+/** Below this share of the space, only folders appear in the result. */
 const leastShare = 0.01;
 
 /** The sums of the keys that begin with the first `length` bytes of the last key. */

@@ -191,7 +191,7 @@ export class AddressBook {
 
   /**
    * Adds members that joined while this one was away. The log cannot announce such a member if it is the leader,
-   * because it must be known before it can send the log.
+   * because this member must know it before it accepts its entries.
    */
   learn({ members }: Introduction): void {
     const { removed } = this.#options.machine.roster;

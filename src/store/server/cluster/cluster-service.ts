@@ -233,7 +233,7 @@ export function clusterService(
   ];
 }
 
-/** @throws GrpcError when these are no addresses, such as http://10.0.0.1:2380 */
+/** @throws GrpcError unless these are addresses such as http://10.0.0.1:2380 */
 function checkedURLs(stated: readonly string[]): string[] {
   const urls = stated.map(tidy);
   if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');

@@ -13,7 +13,7 @@ const lookMs = 250;
 /** This many checks in a row without progress count as a stall. */
 const looks = 6;
 
-/** A sync is slow from this time on, in milliseconds. */
+/** A sync that takes at least this long is slow. In milliseconds. */
 const slowMs = 100;
 
 /** The disk is slow after this many slow syncs in a row. Single ones also come from a busy process. */
@@ -39,7 +39,7 @@ export class DiskWatch {
     this.#options = options;
   }
 
-  /** An observer for the disk of the log, which also tells `other`. */
+  /** An observer for the disk of the log, which passes each event on to `other`. */
   observing(other: DiskObserver): DiskObserver {
     return {
       onPersisted: (bytes, writeMs, syncMs) => {

@@ -23,8 +23,9 @@ const systemNames: Names = {
 };
 
 /**
- * Records have no names of members, and all members must agree on the node ids. So a node's id is its host and port.
- * A host that does not resolve yet counts too, because otherwise members would found different clusters.
+ * SRV records do not contain the names of members, and all members must agree on the node ids. So a node's id is its
+ * host and port. A host that does not resolve yet is included, because otherwise members would found different
+ * clusters.
  *
  * @param advertised this member's peer URLs
  * @throws Error when there are no records, or not exactly one of this member
@@ -37,7 +38,7 @@ export async function membersInDns(
   const settings = await names.settings();
   const members = new Map<string, string>();
   const faults: string[] = [];
-  // If a host has both kinds of records, this member's own scheme counts.
+  // If a host has both kinds of records, the one with this member's own scheme is used.
   for (const hasTls of advertised.some(isSecure) ? [false, true] : [true, false]) {
     const service = `_etcd-server${hasTls ? '-ssl' : ''}${suffix}._tcp.${domain}`;
     for (const name of searched(service, settings)) {
@@ -58,7 +59,7 @@ export async function membersInDns(
   return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
 }
 
-/** The names to try in turn (resolv.conf(5)). Node.js only uses the search list for addresses. */
+/** The names to try, in order (resolv.conf(5)). Node.js only uses the search list for addresses. */
 function searched(name: string, settings: string): string[] {
   if (name.endsWith('.')) return [name];
   const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';

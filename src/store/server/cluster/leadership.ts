@@ -20,7 +20,7 @@ type Status = Pick<RaftStatus, 'id' | 'leader' | 'membership' | 'electionTicks'>
 
 const lookMs = 500;
 
-/** Elections are frequent from this many within `windowMs` on, until half of that time has passed without one. */
+/** This many elections within `windowMs` are a problem. It ends when half of that time has passed without one. */
 const manyElections = 5;
 const windowMs = 5 * 60_000;
 

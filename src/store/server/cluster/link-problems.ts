@@ -19,11 +19,11 @@ export interface OtherMember {
   readonly url: string;
   /** Its ID for etcdctl, if that is known. */
   readonly id?: bigint | null;
-  /** The address that it has told while it calls this member. */
+  /** The address that it reports while it is connected to this member. */
   readonly toldUrl?: string | null;
 }
 
-/** The words with which a remedy names things. */
+/** The names that a remedy uses. */
 interface Words {
   readonly other: string;
   /** The member whose certificate is not accepted, and the one that checks it. */
@@ -35,7 +35,7 @@ interface Words {
 
 type Remedies = readonly (readonly [reason: RegExp, remedy: (words: Words) => string])[];
 
-/** These also occur while a member starts, ends, joins or leaves. */
+/** These failures also occur while a member starts, stops, joins or leaves. */
 const passing: Remedies = [
   [
     /connection was refused/,
@@ -78,7 +78,7 @@ const passing: Remedies = [
   ],
 ];
 
-/** These do not end without a person. */
+/** These failures last until an operator acts. */
 const lasting: Remedies = [
   [
     /certificate.* is revoked/,
@@ -172,7 +172,7 @@ const lasting: Remedies = [
   ],
 ];
 
-/** Whether it is worth telling at once. */
+/** Whether the failure should be reported at once. */
 export const isLasting = ({ reason }: Failure): boolean =>
   lasting.some(([pattern]) => pattern.test(reason));
 
@@ -192,7 +192,7 @@ const headlines: { readonly [Kind in Failure['kind']]: Pick<Problem, 'what'> } =
   oneWay: { what: 'a member does not connect to this one' },
 };
 
-/** What etcd logs when a certificate keeps it from a member. */
+/** What etcd logs when a connection to a member fails because of a certificate. */
 function inEtcdOf({ kind, reason }: Failure): string | null {
   const isRefused = kind === 'refused' && /certificate/.test(reason);
   if (isRefused || /common name/.test(reason)) return 'remote error: tls: bad certificate';

@@ -35,7 +35,7 @@ class Link {
   outgoing: Failure | null = { kind: 'unreachable', reason: 'it has not answered yet' };
   /** A refusal on the connection to the member, until that has ended. */
   verdict: Failure | null = null;
-  /** Set while the member is connected to this one, with the address that it has told. */
+  /** Set while the member is connected to this one, with the address that it has reported. */
   call: { readonly url: string | null } | null = null;
   /** The last refusal of a caller with its name. */
   refusal: { readonly failure: Failure; readonly atMs: number } | null = null;
@@ -56,7 +56,7 @@ class Link {
 export class LinkWatch {
   readonly #options: LinkWatchOptions;
   readonly #links = new Map<string, Link>();
-  /** When the latest run of refusals began that may end by themselves, and its last one. */
+  /** When the latest series of transient refusals began, and when its last refusal came. */
   #passing = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: LinkWatchOptions) {
@@ -99,7 +99,9 @@ export class LinkWatch {
     this.#linkOf(node).call = null;
   }
 
-  /** A caller was refused. Everyone can claim a name, so that only explains why a member is missing. */
+  /**
+   * A caller was refused. Any caller can claim a name, so the refusal is only used to explain why a member is missing.
+   */
   noteCaller(
     caller: { readonly host: string; readonly name: string | null },
     reason: string,
@@ -111,7 +113,7 @@ export class LinkWatch {
     const link = node === undefined ? null : this.#linkOf(node);
     if (link?.call === null) {
       link.refusal = { failure: { kind: 'turnedAway', reason }, atMs };
-      // The member's own problem tells this, or the same fault in the other direction.
+      // The problem of that member already reports this fault, or the same one in the other direction.
       if (link.outgoing === null || isLasting(link.outgoing)) return;
     }
     // A member may be just starting, and one of its attempts may end after a later one has succeeded.

@@ -22,9 +22,9 @@ export interface PeerDiscoveryOptions {
   readonly log: Log;
   readonly ask: (urls: readonly string[]) => Promise<readonly Answer[]>;
   readonly hasLeader: () => boolean;
-  /** Whether nothing would be lost with this member's directory. */
+  /** Whether this member's directory can be deleted without a loss of data. */
   readonly isDispensable: () => boolean;
-  /** Called when this member has bootstrapped wrongly. The member at `url` knows the right cluster. */
+  /** Called when this member has bootstrapped into the wrong cluster. The member at `url` knows the right cluster. */
   readonly startOver: (url: string) => void;
 }
 

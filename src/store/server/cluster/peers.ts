@@ -145,7 +145,7 @@ export class Peers {
     return this.#member?.replica.status() ?? null;
   }
 
-  /** Uses other certificates for new links and questions. */
+  /** Uses other certificates for new links, and for requests for an introduction. */
   renewTls(tls: Certificates): void {
     this.network.renewTls(tls);
     this.#tls = tls;
@@ -191,7 +191,10 @@ export class Peers {
     for (const cancel of this.#timers.splice(0)) cancel();
   }
 
-  /** For people. A member that was added has no name until it starts, and goes by its ID, as in `etcdctl member list`. */
+  /**
+   * The name for log lines. A member that was added has no name until it starts, so its ID is used, as in `etcdctl
+   * member list`.
+   */
   nameOf(node: string): string {
     const { machine, bootstrap } = this.#options;
     const id = bootstrap.first.includes(node) ? undefined : this.#member?.idOfMember(node);

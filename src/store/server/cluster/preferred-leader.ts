@@ -1,5 +1,5 @@
 /**
- * Brings leadership to the member that `--preferred-leader` names.
+ * Moves leadership to the member that `--preferred-leader` names.
  *
  * That member asks the leader for it. The core's priorities are fixed, and only look at the log: they would also
  * return leadership to a member that is drained, still applies its log, or has just handed it over.
@@ -29,15 +29,15 @@ const lookMs = 500;
 /** How long the member must keep up before it asks, in milliseconds. Each request doubles it, so nothing flaps. */
 const steadyMs = { least: 2000, most: 300_000 } as const;
 
-/** After it has led for this time, the member begins with the least time again. In milliseconds. */
+/** After it has led for this time, the member returns to the shortest wait. In milliseconds. */
 const provenMs = 600_000;
 
-/** A name must be wrong for this time until it is logged, because a new member tells its name late. In milliseconds. */
+/** An unknown name is logged only after this time, because a new member publishes its name late. In milliseconds. */
 const wrongNameMs = 5000;
 
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
-  /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or ends. */
+  /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or is stopping. */
   #wish: 'lead' | 'moved' | 'withdrawn' = 'lead';
   #neededMs: number = steadyMs.least;
   #steadyMs = 0;
@@ -45,7 +45,7 @@ export class PreferredLeader {
   #wrongMs = 0;
   /** Whether a request may still be granted. */
   #hasAsked = false;
-  /** The end of the log at the last look, as far as this member knew it. */
+  /** The end of the log at the last check, as far as this member knew it. */
   #knownIndex = 0;
 
   constructor(options: PreferredLeaderOptions) {
@@ -97,7 +97,7 @@ export class PreferredLeader {
   #look(): void {
     const { member, ask } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
-    // Under load a follower always lacks something, so it must have what it knew at the last look.
+    // Under load, a follower always lags. So it only needs the entries that it knew of at the last check.
     const keepsUp = Math.min(indices.durableIndex, indices.appliedIndex) >= this.#knownIndex;
     this.#knownIndex = Math.max(indices.lastIndex, indices.leaderCommit);
     if (role === 'leader') return this.#lead();
@@ -136,7 +136,7 @@ export class PreferredLeader {
     const { member, flags } = this.#options;
     const { roster } = member.machine;
     const nodes = roster.nodesWith(member.replica.status().membership);
-    // One of the first members has its name as its node, and no record until it has started.
+    // The node id of an initial member is its name. It has no record until it has started.
     const members = nodes.map((node) => roster.get(node) ?? { name: node, isLearner: false });
     const found = members.find(({ name }) => name === flags.preferredLeader);
     const what = 'the preferred leader cannot lead';

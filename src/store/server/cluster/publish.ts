@@ -68,7 +68,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
-    // A guess changes without the operator, so it must not undo `member update` either.
+    // A guessed address can change without the operator, so it must not undo `member update` either.
     const isCorrected = flags.isPeerUrlGuessed && !isSame(listed, published?.peerURLs);
     const isMoved = isChanged && !isCorrected && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);

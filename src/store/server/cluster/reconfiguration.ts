@@ -22,7 +22,7 @@ const started = (voters: readonly Voter[]): number => voters.filter((it) => it.h
 const healthy = (voters: readonly Voter[]): number =>
   voters.filter(({ connectedMs }) => (connectedMs ?? 0) >= healthyMs).length;
 
-/** @throws GrpcError when the present voters would be no majority with one more */
+/** @throws GrpcError when the current voters would not be a majority after one more is added */
 export function checkAddition(voters: readonly Voter[], isLearner: boolean): void {
   // Otherwise a single member could never get a second one.
   if (voters.length === 1) return;
@@ -38,6 +38,6 @@ export function checkRemoval(voters: readonly Voter[], node: string): void {
   const others = voters.filter((voter) => voter !== leaving);
   const needed = majority(others.length);
   if (started(others) < needed) throw apiError('notEnoughStarted');
-  // A voter that is down is no part of the present majority.
+  // A voter that is down is not part of the current majority.
   if (leaving.connectedMs !== null && healthy(others) < needed) throw apiError('unhealthy');
 }

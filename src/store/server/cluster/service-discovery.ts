@@ -16,7 +16,7 @@ import { wait } from '../pauses.ts';
 
 type Self = Pick<AddressFlags, 'name' | 'advertisePeerUrls'>;
 
-/** The time between two looks at the registry, in milliseconds. */
+/** The time between two reads of the registry, in milliseconds. */
 const pauseMs = 500;
 
 /**

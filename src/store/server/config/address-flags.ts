@@ -20,7 +20,7 @@ export interface AddressFlags {
   readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
-  /** Whether no flag says where that is. */
+  /** Whether that address is a default, because no flag gives it. */
   readonly isPeerUrlGuessed: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
@@ -58,7 +58,7 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
   const peers = urlsOf(given, 'initial-advertise-peer-urls');
   const advertisePeerUrls =
     peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
-  // Only clients use these, so any text will do.
+  // Only clients use these, so any text is accepted.
   const clients = given.list('advertise-client-urls').map(tidy);
   return {
     name,
@@ -106,7 +106,10 @@ function checked(flag: ValueName, text: string): string {
   );
 }
 
-/** Other machines cannot connect to 0.0.0.0. With TLS it stays, because a certificate need not fit a guess. */
+/**
+ * Other machines cannot connect to 0.0.0.0. With TLS it is kept, because the certificate may not match a guessed
+ * address.
+ */
 const isWildcard = (url: string): boolean => url.startsWith('http://0.0.0.0:');
 
 const reachable = (url: string): string =>

@@ -14,7 +14,7 @@ const ofTls13 = [
 const ephemeral = (cipher: string): string[] =>
   ['ECDSA', 'RSA'].map((key) => `TLS_ECDHE_${key}_WITH_${cipher}`);
 
-/** Go's suites of TLS 1.2, the best first. As in Go, the order in the flag does not count. */
+/** Go's suites of TLS 1.2, the best first. As in Go, the order in the flag is ignored. */
 const ofTls12 = [
   ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ephemeral),
   ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ephemeral),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** This machine's IPv4 address on its default route. 127.0.0.1 if it has none, or the system does not tell. */
+/** This machine's IPv4 address on its default route. 127.0.0.1 if it has none, or it cannot be determined. */
 export function defaultHost(): string {
   try {
     const routes = readFileSync('/proc/net/route', 'utf8');

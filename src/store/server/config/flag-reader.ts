@@ -1,4 +1,4 @@
-/** Takes settings one by one, from whatever source, and sorts out those that have no effect. */
+/** Takes settings one by one, from whatever source, and filters out those that have no effect. */
 
 import { existsSync } from 'node:fs';
 import { nearest } from '../../../common/options.ts';
@@ -15,7 +15,7 @@ export const isFlag = (name: string): boolean => names.includes(name);
 export const isSwitch = (name: string): boolean =>
   Object.hasOwn(switches, name) || Object.hasOwn(ignoredSwitches, name);
 
-/** etcd has several flags a second time, with the name from before they were stable. */
+/** etcd also accepts several flags under the names that they had before they were stable. */
 export const stableName = (name: string): string => name.replace(/^experimental-/, '');
 
 /** The flag that a misspelled name probably means. */
@@ -52,9 +52,9 @@ export class FlagReader {
   }
 
   /**
-   * Notes a variable or key that is no flag. etcd passes over these, so running deployments have them.
+   * Notes a variable or key that is not a flag. etcd ignores these, so existing deployments have them.
    *
-   * @param guarding the flags in whose names a mistake is refused
+   * @param guarding the flags whose misspelled names are refused
    */
   noteUnknown(name: string, source: string, remark: Remark, guarding: RegExp): void {
     const meant = meantBy(name);

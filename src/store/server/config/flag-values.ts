@@ -20,7 +20,10 @@ export function duration(name: string, text: string, leastMs = 100): number {
   throw new FlagFault(`--${name} is a duration${least}, such as 10m or 720h, and not ${text}`);
 }
 
-/** A number as Go and its YAML read it: 010 is 8, and 0x10, 1_000 and 8.5e+09 are numbers too. NaN if it is none. */
+/**
+ * A number as Go and its YAML read it: 010 is 8, and 0x10, 1_000 and 8.5e+09 are numbers too. NaN if the text is not a
+ * number.
+ */
 export function numberOf(text: string): number {
   const [, sign, digits = ''] = /^([+-]?)(\d.*)$/.exec(text.replaceAll('_', '')) ?? [];
   if (sign === undefined) return Number.NaN;

@@ -87,7 +87,7 @@ export class Given {
     if (source !== undefined) this.remarks.push(withoutEffect(source, reason));
   }
 
-  /** Adds to a fault where its flag was set, unless that was the command line. */
+  /** Adds the source of the flag to a fault, unless it is the command line. */
   located(fault: FlagFault): FlagFault {
     const names = fault.message.match(/(?<=--)[a-z][a-z0-9-]*/g) ?? [];
     const source = names.map((name) => this.#settings.get(name)?.source).find(Boolean);

@@ -12,7 +12,7 @@ export interface HttpFlags {
   readonly hasGateway: boolean;
 }
 
-/** @throws FlagFault for an origin that is none */
+/** @throws FlagFault for a malformed origin */
 export function httpOf(given: Given): HttpFlags {
   return {
     origins: setOf(given.list('cors'), originOf),

@@ -38,7 +38,7 @@ function levelOf(given: Given): LogLevel {
   return found ?? given.choice('log-level', logLevels);
 }
 
-/** The names of outputs that are no files. A socket, such as the journal's, cannot be opened by its name in /dev. */
+/** The names of outputs that are not files. A socket, such as the journal's, cannot be opened by its name in /dev. */
 const streams: ReadonlyMap<string, string> = new Map([
   ['default', 'stderr'],
   ['stderr', 'stderr'],
@@ -49,7 +49,7 @@ const streams: ReadonlyMap<string, string> = new Map([
 ]);
 
 function outputsOf(given: Given): string[] {
-  // Its name until etcd 3.4, where it wins unless it is the default.
+  // The flag's name until etcd 3.4. There it takes precedence, unless it has its default value.
   const isOld = given.list('log-output').some((output) => output !== 'default');
   const names = given.list(isOld ? 'log-output' : 'log-outputs');
   const outputs = new Set(names.map((name) => streams.get(name) ?? pathOf(name)));
@@ -110,7 +110,7 @@ function settingsOf(json: string): ReadonlyMap<string, unknown> {
       return new Map(Object.entries(value ?? {}).map(([key, it]) => [key.toLowerCase(), it]));
     }
   } catch {
-    // The fault below says it better.
+    // The error below has a better message.
   }
   throw new FlagFault(
     `--log-rotation-config-json is JSON such as {"maxsize": 100}, and not ${json}`,

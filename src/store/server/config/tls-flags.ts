@@ -15,7 +15,7 @@ export interface TlsFlags {
   /** Null: no address for clients or metrics has TLS. */
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
-  /** The checks that flags ask for, and that other flags undo, as in etcd. By the key of each problem. */
+  /** The checks that some flags request and other flags disable, as in etcd. Keyed by the key of each problem. */
   readonly undoneChecks: ReadonlyMap<string, Problem>;
 }
 
@@ -71,7 +71,7 @@ function clientTlsOf(
     return null;
   }
   const files = filesOf('client', given, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
-  // etcd forgets the authority with --auto-tls. The store keeps the check that it asks for.
+  // With --auto-tls, etcd ignores the authority. The store still checks certificates against it.
   const isDemanded = files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
   return { ...files, isDemanded, trustsSystem: isDemanded && files.ca === null };
 }

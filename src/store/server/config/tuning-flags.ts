@@ -26,7 +26,7 @@ export interface TuningFlags {
   readonly progressIntervalMs: number;
   /** How often members compare their keys, in milliseconds; 0 for never. */
   readonly corruptCheckMs: number;
-  /** Whether they also do when this member starts. */
+  /** Whether they also compare their keys when this member starts. */
   readonly isComparedFirst: boolean;
   /** A request that takes longer is logged. In milliseconds. */
   readonly slowMs: number;
@@ -68,7 +68,7 @@ export function tuningOf(given: Given): TuningFlags {
     progressIntervalMs: Math.max(leastIntervalMs, time('watch-progress-notify-interval')),
     corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(leastIntervalMs, Math.min(...checksMs)),
     isComparedFirst: given.isOn('initial-corrupt-check'),
-    // Applying is a part of a request, so the lower of etcd's two limits counts.
+    // Applying is a part of a request, so the lower of etcd's two limits applies.
     slowMs: Math.min(
       time('warning-unary-request-duration'),
       time('warning-apply-duration') || Number.POSITIVE_INFINITY,

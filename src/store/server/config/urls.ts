@@ -69,7 +69,7 @@ export interface Binding {
   readonly hasTls: boolean;
 }
 
-/** URLs with the same address share a socket. So does a URL that one for all hosts includes. */
+/** URLs with the same address share a socket. A URL that a wildcard address covers shares that socket too. */
 export function bindingsOf(urls: readonly string[]): Binding[] {
   const sockets = new Map<string, Binding>();
   for (const url of urls) {
@@ -86,7 +86,7 @@ export function bindingsOf(urls: readonly string[]): Binding[] {
     address.port === wide.address.port &&
     (wide.hasPlain || !hasPlain) &&
     (wide.hasTls || !hasTls);
-  // Those for all hosts bind last, because they can leave IPv6 to the others.
+  // Wildcard addresses bind last, because they can leave IPv6 to the others.
   const all = [...sockets.values()].sort((a, b) => Number(isForAll(a)) - Number(isForAll(b)));
   return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
 }

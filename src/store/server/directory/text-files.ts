@@ -10,7 +10,7 @@ export interface TextFiles {
   read(path: string): string | null;
   /** Replaces a file in one step, and durably. */
   replace(path: string, text: string): void;
-  /** The same without a wait for the disk. A crash may leave the file damaged. */
+  /** Like `replace`, but without a sync. A crash may leave the file damaged. */
   replaceSoon(path: string, text: string): Promise<void>;
   createDirectory(path: string): Promise<void>;
 }

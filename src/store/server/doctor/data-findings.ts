@@ -6,22 +6,22 @@ import type { Take } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
 import { counted, groupsOf, type Reason, reasonsOf, subject, syncText } from './wording.ts';
 
-/** From this share of the quota on, a person should make room. */
+/** At this share of the quota, the operator should make room. */
 const fullShare = 0.8;
 
-/** A history that nothing compacts is mentioned from this length on, in revisions. */
+/** A history that is never compacted gets a note at this length, in revisions. */
 const notableRevisions = 1000;
 
-/** It needs a person from this length on, or when the state takes this share of the quota. */
+/** It needs attention at this length, or when the state takes this share of the quota. */
 const longHistory = { revisions: 100_000, share: 0.25 };
 
-/** After this time without a compaction, the clients that compacted have stopped to do so. In seconds. */
+/** After this time without a compaction, the doctor assumes that clients have stopped compacting. In seconds. */
 const abandonedSeconds = 24 * 3600;
 
 /** A disk is slow if half of its syncs take this long. Fewer syncs may all be from the start, when the process is busy. */
 const slowDisk = { micros: 50_000, syncs: 20 };
 
-/** A quota from this size on stands for none. */
+/** A quota of at least this size means that there is none. */
 const unlimitedBytes = 1e15;
 
 const isLimit = (quotaBytes: number): boolean => quotaBytes > 0 && quotaBytes < unlimitedBytes;
@@ -67,7 +67,7 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
         '--quota-backend-bytes on all members. Keys that you no longer need take space until they are deleted and compacted',
     });
   }
-  // Earlier versions of etcd do not tell their quota.
+  // Earlier versions of etcd do not report their quota.
   const told = all.filter(({ report }) => !report.isBrief);
   const groups = groupsOf(told, ({ report }) => String(report.quotaBytes));
   if (groups.length > 1) {
@@ -86,7 +86,7 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
 }
 
 export function corruptionFindings({ members }: Picture, take: Take): Finding[] {
-  // The alarm NOSPACE has its finding with the quota.
+  // The finding on the quota already covers the alarm NOSPACE.
   take(({ kind }) => kind === 'alarm');
   return members
     .filter(({ known }) => known.isCorrupt)
@@ -141,7 +141,7 @@ export function diskFindings(picture: Picture, take: Take): Finding[] {
   return [{ severity: 'attention', what, ...reasonsOf(slow) }];
 }
 
-/** What a person wants to know, also if all is well. */
+/** The facts that the doctor shows even if the cluster is healthy. */
 export function factsOf(picture: Picture): string[] {
   const { main } = picture;
   const size = `The state takes ${usageOf(fullestOf(picture))}.`;

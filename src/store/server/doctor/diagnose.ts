@@ -1,4 +1,4 @@
-/** Concludes the doctor's answer from the reports of members. It is pure, and runs in members and in `raftwright ctl`. */
+/** Derives the doctor's answer from the reports of members. It is pure, and runs in members and in `raftwright ctl`. */
 
 import type { Diagnosis, Finding, MemberHealth, Report, Verdict } from '../../api/doctor.ts';
 import {
@@ -27,7 +27,7 @@ const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
 
 const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];
 
-/** The kinds of problems that any client or stranger can cause, in a cluster that is well. */
+/** The kinds of problems that any client or stranger can cause, even in a healthy cluster. */
 const fromOutside: readonly string[] = [
   'slow-request',
   'caller',
@@ -74,7 +74,7 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
   };
 }
 
-/** The problems that explain no other finding. One that several members have is said once. */
+/** The problems that explain no other finding. A problem that several members have is listed once. */
 function problemFindings(complaints: readonly Complaint[]): Finding[] {
   return groupsOf(complaints, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
     const [{ kind, what, peer }] = group;

@@ -15,7 +15,7 @@ import { diagnose } from './diagnose.ts';
 import { isEarlier } from './picture.ts';
 import type { Reporter } from './reporter.ts';
 
-/** A question, or with a report its answer. */
+/** A request for a report, or the answer if it contains one. */
 interface Note {
   readonly round: number;
   readonly report: Report | undefined;

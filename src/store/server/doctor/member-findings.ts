@@ -4,7 +4,7 @@ import type { Finding } from '../../api/doctor.ts';
 import { type Picture, quorumOf, type Seen } from './picture.ts';
 import { type Complaint, counted, groupsOf, namesOf, reasonsOf, subject } from './wording.ts';
 
-/** Takes the problems that explain a finding, so that they are not told a second time. */
+/** Takes the problems that explain a finding, so that they are not listed a second time. */
 export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
 
 export function quorumFindings(picture: Picture, take: Take): Finding[] {
@@ -141,7 +141,7 @@ function linksText(center: Seen, links: readonly Link[]): string {
   ].join(', and ');
 }
 
-/** Members that run, but do not do their part. Each gets the first finding that fits. */
+/** Members that run, but do not work fully. Each gets the first finding that matches. */
 export function progressFindings(picture: Picture, take: Take): Finding[] {
   const { members, leader } = picture;
   const unlinked = new Set(brokenLinks(picture).flatMap(({ from, to }) => [from, to]));

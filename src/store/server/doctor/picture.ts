@@ -54,7 +54,7 @@ export function pictureOf(reports: readonly Report[]): Picture {
   const voters = members.filter(({ known }) => known.isVoter);
   const outgoing = members.filter(({ known }) => known.isOutgoing);
   const spare = Math.min(spareOf(voters), ...(outgoing.length > 0 ? [spareOf(outgoing)] : []));
-  // A leader steps down without a quorum. If its report is missing, it hears members that the others do not.
+  // A leader steps down without a quorum. If its report is missing, it may reach members that the others cannot.
   const isTrusted = leader !== undefined && leading === undefined;
   return { members, main, leader, voters, spareVoters: Math.max(spare, isTrusted ? 0 : -1) };
 }
@@ -89,7 +89,8 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
   const [about = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
   const isConnected = views.some((view) => view.isConnected);
-  // The connection to a paused member stays open for some seconds, so it only counts if no report can be expected.
+  // The connection to a paused member stays open for some seconds, so it is used as evidence only if no report can be
+  // expected.
   const isHeard = leading ? isFollowing : isEarlier(about) && isConnected;
   const isUp = report !== undefined || isLeader || isHeard;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);

@@ -29,7 +29,7 @@ export interface ReporterOptions {
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   readonly clock: Clock;
   readonly problems: Pick<Problems, 'open'>;
-  /** Of the package. */
+  /** The package version. */
   readonly version: string;
   readonly levels: Pick<Levels, 'toldBy'>;
   readonly syncs: Pick<SyncTimes, 'summary'>;
@@ -103,7 +103,7 @@ export class Reporter {
   #members({ membership, peers, electionTicks }: RaftStatus): KnownMember[] {
     const { member, flags, guard, levels, version } = this.#options;
     const listed = listedMembers(member);
-    // A new member is not in its own list until it has got the log.
+    // A new member is not in its own list until it has received the log.
     const own = {
       ID: member.id,
       name: flags.name,

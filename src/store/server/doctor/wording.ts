@@ -47,7 +47,7 @@ export type Reason = Pick<Complaint, 'name' | 'cause' | 'remedy'>;
 /** The most causes or remedies in one finding, so that all findings fit on a screen. */
 const maxReasons = 3;
 
-/** The causes and remedies of some problems, each said once. */
+/** The causes and remedies of some problems, without duplicates. */
 export function reasonsOf(complaints: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
   const causes = groupsOf(complaints, ({ cause }) => cause).slice(0, maxReasons);
   const remedies = new Set(

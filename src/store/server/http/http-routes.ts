@@ -18,7 +18,7 @@ import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
 import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
-  /** Left out at an address for metrics. As in etcd, they do not count there. */
+  /** Left out at an address for metrics. As in etcd, these flags do not apply there. */
   readonly flags?: HttpFlags | undefined;
   readonly problems: Pick<Problems, 'note'>;
   readonly member: Member;
@@ -81,7 +81,7 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
 /** The address of a request, and its path without escapes. Null if it is malformed. */
 function placeOf(target: string): { readonly url: URL; readonly path: string } | null {
   try {
-    // Against a base, two slashes would begin a host.
+    // If the path were resolved against a base URL, two leading slashes would begin a host.
     const url = new URL(target.startsWith('/') ? `http://node${target}` : target);
     return { url, path: decodeURIComponent(url.pathname) };
   } catch {
@@ -116,7 +116,7 @@ function routeOf(
       };
     case '/metrics':
       return () => text(200, textFormat.encode(registry.collect()), 'text/plain; version=0.0.4');
-    // Of Go's variables, the store has only Raft's.
+    // etcd shows Go's variables here. The store shows only those of Raft.
     case '/debug/vars':
       return () => {
         const {

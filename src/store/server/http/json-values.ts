@@ -47,7 +47,7 @@ export class JsonValues {
     this.#kept.take();
   }
 
-  /** @throws SyntaxError for something that is no JSON object; GrpcError for a very long one */
+  /** @throws SyntaxError for something that is not a JSON object; GrpcError for a very long one */
   push(part: Uint8Array): void {
     if (this.#isStopped) return;
     let start = 0;
@@ -59,7 +59,7 @@ export class JsonValues {
         else if (byte === quote) this.#isInText = false;
       } else if (byte === quote) this.#isInText = true;
       else if (byte === open) this.#depth++;
-      // A client that keeps its stream open would never hear of this fault.
+      // Otherwise a client that keeps its stream open would never get this error.
       else if (this.#depth === 0 && (byte ?? 0) > space)
         throw new SyntaxError('this is not a JSON object');
       else if (byte === close && --this.#depth === 0) {

@@ -37,7 +37,7 @@ export class MessageWriter {
     this.#account = account;
   }
 
-  /** How many bytes the client has not taken yet. */
+  /** How many bytes the client has not read yet. */
   get waitingBytes(): number {
     return this.#heldBytes + this.#exchange.waitingBytes;
   }

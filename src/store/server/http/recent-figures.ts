@@ -66,12 +66,12 @@ export class RecentFigures {
     this.#clock = clock;
   }
 
-  /** Notes a moment each second, until the clock's timers end. */
+  /** Records a sample each second, until the clock's timers end. */
   begin(): void {
     this.#clock.every(everyMs, () => this.#note());
   }
 
-  /** The moments after one of this life. A reader that knows another life gets all. */
+  /** The samples after a given one of this run of the member. A reader that names another run gets all samples. */
   after(life: string | null, atMs: number): Recent {
     const moments = this.#moments.filter((moment) => life !== this.#life || moment.atMs > atMs);
     return { life: this.#life, nowMs: this.#clock.now(), bounds: this.#bounds, moments };

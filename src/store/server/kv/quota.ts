@@ -1,8 +1,9 @@
 /**
  * Compares the database size with the quota.
  *
- * Only garbage collection finds out how much a compaction has freed. Until it has ended, the size of this member is too
- * high. So whatever would tell that size, or refuse a write for it, waits a little. All members then answer alike.
+ * Only garbage collection finds out how much a compaction has freed. Until it has ended, the size at this member is too
+ * high. So a call that would report that size, or be refused because of it, waits briefly. All members then answer
+ * alike.
  */
 
 import type { Clock } from '../../../replica/index.ts';

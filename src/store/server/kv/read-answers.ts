@@ -128,7 +128,7 @@ export function answerTransaction(
 export const maxHeldBytes = ({ account }: UnaryCall): number =>
   Math.floor(account.answers.pool.limitBytes / 2);
 
-/** The present state, for a read that must keep its pairs in memory: to sort them, or in a transaction. */
+/** The current state, for a read that must keep its pairs in memory: to sort them, or in a transaction. */
 export function viewFor(member: Member, call: UnaryCall, turn: Turn): RangeState {
   let heldBytes = 0;
   const hold = (bytes: number): void => {

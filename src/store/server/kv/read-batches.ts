@@ -11,7 +11,7 @@ import { attempt } from '../net/unary.ts';
 interface Read {
   readonly read: () => void;
   readonly call: Answering;
-  /** What its account pays. */
+  /** The bytes that are charged to its account. */
   readonly bytes: number;
 }
 

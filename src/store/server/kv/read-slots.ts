@@ -1,4 +1,6 @@
-/** Lets a limited number of reads run at once. The others wait, and their connections take turns. */
+/**
+ * A limited number of slots for reads. Reads that find none free wait, and their connections are served round-robin.
+ */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
@@ -10,7 +12,7 @@ export class ReadTurns {
   readonly #clock: Pick<Clock, 'after'>;
   #running = 0;
   readonly #runningOf = new Map<Account, number>();
-  /** What begins each waiting read. The connection that comes next is first. */
+  /** The functions that begin the waiting reads. The connection that comes next is first. */
   readonly #waiting = new Map<Account, Set<() => void>>();
 
   constructor(maxRunning: number, clock: Pick<Clock, 'after'>) {
@@ -22,14 +24,14 @@ export class ReadTurns {
     return this.#waiting.size > 0;
   }
 
-  /** Begins a turn if one is free. One connection gets at most half of them. */
+  /** Takes a slot if one is free. One connection gets at most half of them. */
   tryBegin(account: Account): boolean {
     if ((this.#runningOf.get(account) ?? 0) >= this.#maxRunning - this.#running) return false;
     this.#count(account, 1);
     return true;
   }
 
-  /** Waits for a turn. Rejects with "too many requests" if it does not come in time. */
+  /** Waits for a slot. Rejects with "too many requests" if none becomes free in time. */
   begin({ account, timeoutMs }: Pick<UnaryCall, 'account' | 'timeoutMs'>): Promise<void> {
     if (this.tryBegin(account)) return Promise.resolve();
     if (!account.requests.take(callBytes)) return Promise.reject(account.refuse());

@@ -1,9 +1,10 @@
 /**
  * Runs reads in steps, within the memory for answers.
  *
- * A step may load half a megabyte, and a read keeps the state at which it began alive. So reads take turns. Each begins
- * with a *quick* turn, which never waits for a client. One that needs more steps changes to a *long* turn. Reads of one
- * key have quick turns of their own. So reads of the whole store do not hold up small ones.
+ * A step may load half a megabyte, and a read keeps the state at which it began alive. So each read needs one of a
+ * limited number of slots. It begins in a *quick* slot, where it never waits for a client. A read that needs more steps
+ * moves to a *long* slot. Reads of one key have quick slots of their own. So reads of the whole store do not hold up
+ * small ones.
  */
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
@@ -36,13 +37,13 @@ const notQuick = new Error('the read needs a long turn');
 export interface Turn {
   /** For `stepByStep`. It throws when the read must end. */
   readonly pause: () => Promise<void> | null;
-  /** The present state. It is released when the read ends. */
+  /** The current state. It is released when the read ends. */
   view(keyspace: Keyspace): RangeState;
   /** Takes memory for the answer until the read ends, or gives some back. Returns false if there is no room. */
   hold(bytes: number): boolean;
   /** Gives all that memory back. */
   release(): void;
-  /** Makes it a long turn. @throws if none is free. The read then begins again when it has one */
+  /** Moves the read to a long slot. @throws if none is free. The read then begins again when it has one */
   prolong(): void;
   /** Resolves when the client has read most of what was sent. Only for a long turn. */
   untilRead(): Promise<void>;

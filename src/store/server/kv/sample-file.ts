@@ -1,4 +1,4 @@
-/** The file in which a member keeps when it had which revision. Without it, the next compaction only comes later. */
+/** The file in which a member records its revision over time. If it is lost, the next compaction is only delayed. */
 
 import { join } from 'node:path';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';

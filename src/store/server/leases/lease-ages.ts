@@ -1,6 +1,6 @@
 /**
- * Counts, on every member, for how long each long lease has not been renewed. Without it, a lease would never end in a
- * cluster that elects more often than its time to live.
+ * Counts, on every member, for how long each long lease has not been renewed. Without it, a lease would never end if
+ * elections came more often than its time to live.
  *
  * The leader writes the renewal of a long lease to the log before it answers, unless it has done so less than
  * `longLeaseMs / 2` before. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not sure
@@ -24,7 +24,7 @@ export class LeaseAges {
   #countedMs = 0;
   /** When each lease was granted or renewed, in `#countedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
-  /** The same for all other leases. */
+  /** That time for all other leases. */
   #othersMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;

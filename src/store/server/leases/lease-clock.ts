@@ -72,12 +72,12 @@ export class LeaseClock {
     return this.#isCounting;
   }
 
-  /** The term in which this member counts; 0 if it does not. */
+  /** The term in which this member times the leases; 0 if it does not. */
   get term(): number {
     return this.#isCounting ? (this.#leading ?? 0) : 0;
   }
 
-  /** The ages of the machine's present leases. */
+  /** The ages of the machine's current leases. */
   get ages(): LeaseAges {
     const leases = this.#options.leases();
     if (this.#ages?.leases === leases) return this.#ages;

@@ -173,7 +173,7 @@ export class LeaseTimes {
     if (isRenewal) for (const id of ids) leaseClock.renew(id);
     const isLate = (): boolean => clock.now() - startMs > allowanceMs;
     const read = (): void => {
-      // A later leader may have begun to count since the confirmation.
+      // A later leader may have begun to time the leases since the confirmation.
       if (leaseClock.term !== term || isLate()) return;
       if (isRenewal) this.renewedCount += ids.length;
       done(

@@ -121,7 +121,7 @@ export class Locks {
         this.#read(key, { rangeEnd: '' }),
       ]);
       if (own.kvs[0]?.createRevision !== revision) throw fault('mutex: session is expired');
-      // The own key must have outlived the earlier ones.
+      // This client's key must still exist after the earlier ones are gone.
       if (own.revision < before.revision) continue;
       const [last] = before.kvs;
       if (last === undefined) break;

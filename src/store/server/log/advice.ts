@@ -12,7 +12,7 @@ export function withAdvice(error: unknown, directory: string): string {
     return new StoreRefusal(error.problem, error.where, error.what, directory).message;
   }
   const message = messageOf(error);
-  // Of a fault that has stopped a running member, only the text is left.
+  // If a fault has stopped a running member, only its text is available.
   const isOfTable = systemRemedy(message) === null && /\d\.table\b/.test(message);
   const verify = `"raftwright wal verify ${directory}" says whether the file is damaged, and what to do`;
   return isOfTable ? `${message}. ${verify}` : withRemedy(message);

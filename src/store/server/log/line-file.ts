@@ -25,7 +25,7 @@ export interface LineFileOptions {
   readonly file: OpenFile;
   /** `every` ends with the member. `after` must still run while the file is closed. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'every'>;
-  /** Told each second why the file takes no lines, or null. */
+  /** Called each second with the reason why the file accepts no lines, or with null. */
   readonly report: (cause: string | null) => void;
   /** Called before a regular file grows to this size in bytes. It may rename the file. */
   readonly beforeGrowth?: ((bytes: number) => Promise<void>) | undefined;
@@ -79,7 +79,7 @@ export class LineFile {
   #chunk = Buffer.alloc(0);
   #offset = 0;
   #writing: Promise<void> | null = null;
-  /** When the present writing began, or last got on. */
+  /** When the current write began, or last made progress. */
   #progressMs = 0;
   #failure: string | null = null;
   #isSynced = true;
@@ -95,7 +95,7 @@ export class LineFile {
     if (file.isCutOff) this.add('');
   }
 
-  /** Whether so much waits that no more lines may be added. */
+  /** Whether the buffer is full, so that no more lines may be added. */
   get isFull(): boolean {
     return this.#linesBytes + this.#chunk.length >= maxWaitingBytes;
   }

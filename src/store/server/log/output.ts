@@ -13,7 +13,7 @@ export interface OutputOptions {
   readonly write: (bytes: Uint8Array) => number;
   /** Calls `retry` after a short time. */
   readonly later: (retry: () => void) => void;
-  /** The line that stands for lost ones. */
+  /** The line that reports lost lines. */
   readonly lossLine: (count: number, cause: string) => string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The states of a member that need a person. Each is logged with its cause and its remedy when it begins, again now and
- * then, and when it ends.
+ * The states of a member that need an operator. Each is logged with its cause and its remedy when it begins, again now
+ * and then, and when it ends.
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
@@ -73,7 +73,7 @@ export class Problems {
     }));
   }
 
-  /** Says whether a state holds, and why. Calls that say nothing new log nothing. */
+  /** Sets or clears a problem. A call that changes nothing logs nothing. */
   set(key: string, problem: Problem | null): void {
     const entry = this.#open.get(key);
     if (problem === null) return this.#end(key);

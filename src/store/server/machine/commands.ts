@@ -59,7 +59,7 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
   return command;
 }
 
-/** Members of a lower level take no message with a longer command. */
+/** Members of a lower level refuse a message with a longer command. */
 export const longCommand: { readonly bytes: number; readonly level: number } = {
   bytes: 15 * 2 ** 20,
   level: 4,

@@ -37,7 +37,7 @@ export function alarmsOf(
 
 export interface AlarmOptions {
   readonly quota: Quota;
-  /** Lets the members compare their keys soon. */
+  /** Makes the members compare their keys soon. */
   readonly compareKeys: () => void;
 }
 
@@ -83,7 +83,7 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
-      // It is no command of a client, so it must not have a user.
+      // It is not a command of a client, so it must not have a user.
       const own = { timeoutMs, fail: call.fail.bind(call) };
       member.command(commandKinds.renewal, Buffer.from(JSON.stringify(renewal)), own, () => {
         if (isReplaced) compareKeys();

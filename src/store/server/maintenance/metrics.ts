@@ -62,7 +62,7 @@ export function registerStoreMetrics(
 ): StoreMetrics {
   registerProcessFamilies(registry);
   const raft = registerRaftMetrics(registry, { version, clock });
-  // In the order of the alphabet, as in etcd, because scripts search for whole series.
+  // In alphabetical order, as in etcd, because scripts search for whole series.
   const labels = ['grpc_method', 'grpc_service', 'grpc_type'] as const;
   const started = registry.counter({
     name: 'grpc_server_started_total',
@@ -289,7 +289,7 @@ function registerEtcdFamilies(
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
 }
 
-/** The connections to the other members, which go by their ids. */
+/** The connections to the other members, labelled with their ids. */
 function registerLinks(registry: Registry, member: Member, peers: MeasuredParts['peers']): void {
   const idOf = (node: string): string => member.idOfMember(node).toString(16);
   registry.collectCounter(

@@ -70,9 +70,9 @@ function corruption({ machine: { roster } }: Member): Problem | null {
 
 function watchFileSystem({ flags, clock, problems, measure }: SpaceWatchOptions): void {
   const look = async (): Promise<void> => {
-    // Not every file system tells its size.
+    // Not every file system reports its size.
     const found = await measure(flags.dataDir).catch(() => null);
-    // The next look waits for this one, because a disk that stalls would collect them.
+    // The next check waits for this one, because checks would pile up on a disk that stalls.
     clock.after(5 * lookMs, () => void look());
     if (found === null) return;
     const [totalBytes, freeBytes] = [found.blocks * found.bsize, found.bavail * found.bsize];

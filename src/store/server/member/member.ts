@@ -26,7 +26,10 @@ import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 
-/** The deadline of a request, in milliseconds, unless its client's is sooner. A batch has the latest of its writes. */
+/**
+ * The deadline of a request, in milliseconds, unless its client's is sooner. A batch has the latest deadline of its
+ * writes.
+ */
 export const requestTimeoutMs = 7000;
 
 /** A name as a number, as etcd identifies members and clusters. Never 0. */
@@ -49,12 +52,15 @@ export interface MemberOptions {
   readonly neededLevels?: ReadonlyMap<CommandKind, number>;
 }
 
-/** Takes the result of an operation, or why there is none. */
+/** The caller of an operation, which is told if the operation fails. */
 export interface Answering {
   readonly timeoutMs: number;
   /** The client's user, if it is known. */
   readonly identity?: Identity | undefined;
-  /** Pays for the request while it is open. The member's own requests have none, and are never refused for room. */
+  /**
+   * Charged for the request while it is open. The member's own requests have no account, so memory limits never refuse
+   * them.
+   */
   readonly account?: Account;
   /** The call for which the operation is done, unless this is that call itself. */
   readonly client?: object | undefined;
@@ -67,7 +73,10 @@ export type CommandEnd =
   | { readonly outcome: 'done'; readonly revision: number; readonly body: Uint8Array }
   | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
 
-/** Sees a command before it is sent, and returns what is told of its end. The request's bytes stay valid. */
+/**
+ * Sees a command before it is sent, and returns a function that is called with its outcome. The request's bytes stay
+ * valid.
+ */
 export type OnCommand = (
   kind: CommandKind,
   request: Uint8Array,
@@ -131,7 +140,7 @@ export class Member {
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.takesPart = kind === 'admitted' || kind === 'unidentified';
-    // Clients take another id for another store, so a member without a cluster tells none.
+    // To clients, another id means another store. So a member without a cluster sends no id.
     const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
   }
@@ -145,7 +154,7 @@ export class Member {
     return this.idOfMember(this.node);
   }
 
-  /** A member that has replaced its former self has another id. */
+  /** A member that has replaced its previous incarnation has another id. */
   idOfMember(node: string): bigint {
     const generation = bindingOf(this.#cluster, node)?.generation ?? 0;
     return idOf(this.#origin, node, ...(generation === 0 ? [] : [String(generation)]));
@@ -267,13 +276,13 @@ export class Member {
     this.query(once, { timeoutMs, fail: once });
   }
 
-  /** Calls `read` when this node's copy has all that was answered before. Errors go to `fail`. */
+  /** Calls `read` when this node's copy has every write that was acknowledged before. Errors go to `fail`. */
   query(read: StoreQuery, call: Answering): void {
     const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
     let isOver = false;
     const query: StoreQuery = (machine) => {
       this.hasCaughtUp = true;
-      // A busy replica may come to it after its time.
+      // A busy replica may run the query after its deadline.
       if (isOver) return;
       isOver = true;
       try {

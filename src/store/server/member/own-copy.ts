@@ -1,4 +1,4 @@
-/** Whether a member without a majority can give a backup. */
+/** Decides whether a member without a majority can send a backup. */
 
 import type { Member } from './member.ts';
 

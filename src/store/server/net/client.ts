@@ -16,12 +16,15 @@ export interface Pools {
 }
 
 export interface ClientEvents {
-  /** Room for answers seems short. Clients may have read theirs meanwhile. */
+  /** Called when memory for answers seems short. Clients may have read their answers meanwhile. */
   readonly recount: () => void;
   readonly refuse: () => GrpcError;
 }
 
-/** Fewer bytes are no progress: pings and renewals of leases go on beside a stream that has stalled. */
+/**
+ * Fewer bytes than this are not progress, because pings and renewals of leases continue beside a stream that has
+ * stalled.
+ */
 export const progressBytes: number = 64 * 1024;
 
 /** The requests of others wait behind those of a connection, so their number is limited too. */
@@ -42,7 +45,7 @@ class RequestShare extends Share {
   }
 }
 
-/** What clients have read is found out only when room is short, so that a write needs no callback. */
+/** The member checks what clients have read only when memory is short. So a write needs no callback. */
 class AnswerShare extends Share {
   readonly #recount: () => void;
 
@@ -125,7 +128,7 @@ export class Client implements Account {
   }
 
   /**
-   * To be called regularly. Returns for how many calls the client has been silent. Progress in reading counts too,
+   * To be called regularly. Returns for how many calls the client has been silent. A client that reads is not silent,
    * because the member reads nothing from a client that is far behind.
    */
   countSilence(): number {

@@ -1,6 +1,6 @@
 /**
  * The connections of clients, and their limits. Each needs a file descriptor, and memory for its calls. When either is
- * short, connections that make no use of theirs are closed.
+ * short, idle and stalled connections are closed.
  */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
@@ -21,7 +21,9 @@ const lookMs = 500;
 /** A client that has made no progress for this long has stalled, in milliseconds. */
 export const stalledMs = 2000;
 
-/** After these times, a connection that has never had a call, or has none now, gives way to a new one. */
+/**
+ * After these times, a connection that has never had a call, or has none now, may be closed to make room for a new one.
+ */
 const unusedMs = 1000;
 const idleMs = 30_000;
 
@@ -133,7 +135,7 @@ export class Clients {
     for (const client of byUse.slice(0, excess)) this.#close(client);
   }
 
-  /** Counts looks and not time, so that a pause of this process is not the silence of its clients. */
+  /** Counts checks and not time. Otherwise, after a pause of this process, all its clients would seem silent. */
   #closeSilent(): void {
     const { keepalive } = this.#options;
     if (!keepalive) return;
@@ -148,7 +150,10 @@ export class Clients {
     }
   }
 
-  /** Stalled clients may keep a quarter of the memory for requests and answers. Those with the most go first. */
+  /**
+   * Together, stalled clients may hold a quarter of the memory for requests and answers. Those that hold the most are
+   * disconnected first.
+   */
   #closeStalled(nowMs: number): void {
     const { thresholds, problems } = this.#options;
     const stalled = [...this.#open].filter(({ progressMs }) => nowMs - progressMs >= stalledMs);

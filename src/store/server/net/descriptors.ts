@@ -3,7 +3,7 @@
 /** For Node.js, the log, snapshots, other members, and strangers at the peer port. */
 const reserved = 160;
 
-/** However low the limit is, some clients get in. */
+/** This many clients are accepted, however low the limit is. */
 const fewest = 16;
 
 interface Report {

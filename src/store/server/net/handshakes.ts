@@ -7,7 +7,7 @@ import { handshakeFault } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import { carrierOf } from './address.ts';
 
-/** Each kind of failure is one series of events, however many clients have it. The first that fits counts. */
+/** Each kind of failure is one series of events, however many clients have it. The first kind that matches is used. */
 const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[] = [
   [
     'revoked',

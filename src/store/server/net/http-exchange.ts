@@ -37,7 +37,7 @@ export interface HttpExchange {
   end(): void;
   /** Ends an answer so that the client sees that it is not complete. `onClose` follows. */
   abort(): void;
-  /** How many bytes the client has not taken yet. */
+  /** How many bytes the client has not read yet. */
   readonly waitingBytes: number;
   /** Called when the client is gone before the answer has ended. */
   onClose: (() => void) | null;

@@ -72,7 +72,7 @@ export class Http1Server {
     this.#events.onRequest(http1Exchange(request, response), client);
   }
 
-  /** Node.js has let go of the socket. */
+  /** Node.js no longer handles this socket. */
   #onUpgrade(request: IncomingMessage, rest: Buffer): void {
     const connection = this.#connections.get(request.socket);
     if (connection === undefined) return void request.socket.destroy();

@@ -29,7 +29,7 @@ export class FrameReader {
   #kept: Buffer = Buffer.alloc(0);
   readonly #mask = Buffer.alloc(4);
   #maskAt = 0;
-  /** How much of the present frame's data has not come yet. */
+  /** How much of the current frame's data has not arrived yet. */
   #leftBytes = 0;
   #isInMessage = false;
 

@@ -1,6 +1,5 @@
 /**
- * Hashes of passwords by bcrypt, which etcd uses. (Provos and Mazières, "A Future-Adaptable
- * Password Scheme", 1999)
+ * Password hashes with bcrypt, which etcd uses. (Provos and Mazières, "A Future-Adaptable Password Scheme", 1999)
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
@@ -26,7 +25,7 @@ export async function isBcryptPassword(password: string, hash: string): Promise<
   return timingSafeEqual(derived, decode(expected).subarray(0, 23));
 }
 
-/** @param cost from 10 on */
+/** @param cost at least 10 */
 export async function bcryptHash(password: string, cost: number): Promise<string> {
   const salt = randomBytes(16);
   return `$2a$${cost}$${encode(salt)}${encode(await derive(password, salt, cost))}`;

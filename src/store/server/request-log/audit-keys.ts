@@ -100,7 +100,7 @@ function deletionOf(
 function changesIn({ success, failure }: Txn, answer: TxnAnswer | null): KeyChange[] {
   const branch = answer === null ? [...success, ...failure] : answer.succeeded ? success : failure;
   return branch.flatMap(({ read, put, deletion, txn }, at) => {
-    // Of an operation with several kinds, the keyspace runs the first.
+    // If an operation has several kinds, the keyspace runs the first.
     if (read) return [];
     const own = answer?.responses[at];
     if (put) return putOf(put);

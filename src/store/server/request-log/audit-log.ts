@@ -1,7 +1,7 @@
 /**
  * The audit log: a JSON line for each change.
  *
- * The member that gives a command writes its line, when it learns the outcome. Only that member knows the client's
+ * The member that submits a command writes its line, when it learns the outcome. Only that member knows the client's
  * address. Applying the log writes nothing by itself, so a restart repeats no line.
  */
 
@@ -64,7 +64,7 @@ type Revocation = Map<number, KeyList>;
 /** How many bytes of keys a line lists. A refused request needs no user, so its line is short. */
 const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
 
-/** The most lines of refused requests between two looks. Others are counted. */
+/** The most lines of refused requests between two summaries. Further ones are only counted. */
 const maxRefusals = 100;
 
 /** How often lines that were left out are summed up, in milliseconds. */

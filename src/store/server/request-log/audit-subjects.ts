@@ -141,7 +141,7 @@ export const requestSubjects: { readonly [method: string]: SubjectOf } = {
 /** The methods that do their work without a command. */
 export const withoutCommand: readonly string[] = ['MoveLeader', 'Drain', 'Alarm'];
 
-/** The operations of commands that a member gives on its own. */
+/** The operations of commands that a member submits on its own. */
 export const ownOperations: ReadonlyMap<CommandKind, string> = new Map([
   [commandKinds.ownCompact, 'AutoCompact'],
   [commandKinds.corrupt, 'AlarmRaise'],

@@ -6,7 +6,7 @@ import { type KeyFields, keyFields } from './key-fields.ts';
 
 type FindKeys = (start: Buffer) => KeyFields;
 
-/** By the number of each field that has bytes or a message, as much of its first occurrence as there is. */
+/** The available part of the first occurrence of each field that holds bytes or a message, keyed by field number. */
 function fieldsIn(bytes: Buffer): Map<number, Buffer> {
   const fields = new Map<number, Buffer>();
   const cursor = { bytes, at: 0 };

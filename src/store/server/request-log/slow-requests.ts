@@ -29,10 +29,12 @@ const waiting = [
   'Doctor',
 ];
 
-/** So many bytes of each request are kept until its end, to find its keys in them. */
+/** This many bytes of each request are kept until its end, to find its keys in them. */
 const keptBytes = 512;
 
-/** Under overload all requests are slow, so only one of a method is looked at in this time. In milliseconds. */
+/**
+ * Under overload all requests are slow, so only one request of each method is examined in this time. In milliseconds.
+ */
 const sampleMs = 1000;
 
 /** A request or an answer of this size explains a delay, in bytes. */

@@ -26,7 +26,7 @@ import { stateDirectory } from '../directory/state-directory.ts';
 import type { Log } from '../log/logger.ts';
 import { found } from './restore.ts';
 
-/** The last two are named like snapshots, so that no version takes the directory for an empty one meanwhile. */
+/** The last two are named like snapshots, so that no version mistakes the directory for an empty one meanwhile. */
 const stages = {
   writing: 'new-cluster.tmp',
   complete: 'new-cluster-complete.snapshot',
@@ -36,7 +36,7 @@ const stages = {
 /** This file says that the last start had the flag. Otherwise each restart would drop the members that were added. */
 const mark = 'force-new-cluster-was-set';
 
-/** @throws Error when the directory is damaged or in use. It is then as before */
+/** @throws Error when the directory is damaged or in use. It is then unchanged */
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, forcesNewCluster } = flags;
   if (forcesNewCluster === existsSync(join(dataDir, mark))) {
@@ -66,7 +66,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
   });
 }
 
-/** Ends the work of a start that was interrupted. */
+/** Finishes the work of a start that was interrupted. */
 export async function finishForcing(dataDir: string): Promise<void> {
   if (!Object.values(stages).some((name) => existsSync(join(dataDir, name)))) return;
   await whileLocked(dataDir, () => replaceFiles(dataDir));

@@ -88,7 +88,7 @@ async function writeFiles<Result>(
   const created: string[] = [];
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
   await createDirectory(resolve(path));
-  // Of two restores into one directory, only one passes this.
+  // If two restores write to one directory, only one passes this point.
   writeFileSync(join(path, barrier), '', { flag: 'wx' });
   const [disk, parts] = [nodeDisk(path), join(path, 'restoring')];
   const moved: string[] = [];

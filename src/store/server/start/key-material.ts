@@ -1,4 +1,4 @@
-/** The credentials of a member: its TLS certificates, and the keys that sign its users' tokens. */
+/** The key material of a member: its TLS certificates, and the keys that sign its users' tokens. */
 
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';

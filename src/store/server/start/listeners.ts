@@ -81,7 +81,7 @@ export class Listeners implements Front {
   /**
    * Returns the port.
    *
-   * @param methods none for an address that only tells of metrics and health
+   * @param methods none for an address that only serves metrics and health
    */
   async #listen(
     { url, address, hasPlain, hasTls }: Binding,

@@ -39,7 +39,7 @@ export class EngineVersions implements Versions, SharedEngine {
   readonly old: EngineMap<Version> = new EngineMap(this, 'o', oldFormat);
   readonly changes: EngineMap<ChangeRecord> = new EngineMap(this, 'c', changeFormat);
   readonly leased: EngineMap<true> = new EngineMap(this, 'e', keyFormat);
-  /** Its prefix is the last one. So new values lie behind all other keys, and the engine need not merge them. */
+  /** Its prefix is the last one. So new values sort after all other keys, and the engine need not merge them. */
   readonly values: EngineMap<string> = new EngineMap(this, 'v', valueFormat);
   readonly thresholds: Thresholds;
   readonly loop: EventLoop;
@@ -117,7 +117,7 @@ export class EngineVersions implements Versions, SharedEngine {
     this.#shared = null;
   }
 
-  /** Only the versions tell where their values are. So it may take a second load. */
+  /** Only the versions say where their values are. So a second load may be needed. */
   load(
     { live, valued }: VersionNeeds,
     maxBytes: number = Number.POSITIVE_INFINITY,

@@ -35,7 +35,7 @@ export function keepCollecting(
   // Garbage collection may not have finished before the restart.
   machine.onGarbage();
   clock.every(retryMs, () => {
-    // Writes into its range can end a deletion's wait.
+    // Writes into the range of a deferred deletion can make it due.
     if (machine.keyspace.deferred.isDue) machine.onGarbage();
     const failure = failures.get(machine);
     if (!failures.delete(machine)) return;

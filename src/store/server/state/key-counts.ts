@@ -25,7 +25,7 @@ export class KeyCounts {
   /** The changes since the count of a part began; null when no part is being counted. */
   #since: CountChange[] | null = null;
 
-  /** @param keys returns the present keys */
+  /** @param keys returns the current keys */
   constructor(keys: () => View<unknown>, thresholds: Thresholds, loop: EventLoop) {
     this.#thresholds = thresholds;
     this.#loop = loop;
@@ -104,7 +104,7 @@ export class KeyCounts {
     this.#state = 'complete';
   }
 
-  /** Returns a function that counts the present `keys`, even when it is called later. */
+  /** Returns a function that counts the current `keys`, even when it is called later. */
   view(keys: View<unknown>): View<unknown>['count'] {
     const parts = this.#state === 'complete' ? this.#parts.view() : null;
     return (range) => {

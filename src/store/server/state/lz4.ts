@@ -16,7 +16,7 @@ export const maxTextBytes: number = 64 * 1024;
 
 const minMatch = 4;
 
-/** The format wants no match to begin in the last 12 bytes, and none to cover the last 5. */
+/** The format forbids a match that begins in the last 12 bytes, or covers the last 5. */
 const lastMatchStart = 12;
 const lastLiterals = 5;
 
@@ -26,7 +26,7 @@ const slackBytes = 512;
 /** The result is valid until the next call. */
 export const compress: (text: string) => Uint8Array = createCompression();
 
-/** @throws Error when it is no block of a text of at most `maxTextBytes` */
+/** @throws Error when it is not a block of a text of at most `maxTextBytes` */
 export const decompress: (block: Uint8Array) => string = createDecompression();
 
 function createCompression(): (text: string) => Uint8Array {

@@ -383,7 +383,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     // A deletion may wait for hours, and the copy would keep every write until then.
     if (!keyspace.deferred.isEmpty) return copy.cancel();
     this.#memory = copy.finish();
-    // The present ones have counted their keys, and would not see the writes from memory.
+    // The current versions have counted their keys, and these counts would miss the writes from memory.
     this.#versions = new EngineVersions(this.#files.engine, this.#thresholds, this.#loop);
     this.#prefetch.release();
     keyspace.moveTo(this.#memory);

@@ -104,7 +104,9 @@ export class Prefetch {
     return true;
   }
 
-  /** Called after each command. Loaded versions would keep all that background work writes from then on. */
+  /**
+   * Called after each command. Otherwise the loaded versions would keep every later write of background work in memory.
+   */
   leave(): void {
     if (--this.#waitingCommands === 0) this.release();
   }

@@ -1,5 +1,5 @@
 /**
- * How versions stand in the storage engine. Numbers are in LEB128.
+ * How versions are encoded in the storage engine. Numbers are in LEB128.
  *
  *     version   flags, created, modified, version, the lease if there is one (8 bytes), the value or its length
  *     change    flags, replaced revision, length of the key, the key, the hidden version if there is one

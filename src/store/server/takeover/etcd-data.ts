@@ -39,7 +39,7 @@ function isOfAnother(flags: MemberFlags): boolean {
   return stored !== null && (stored.published?.name ?? stored.node) !== flags.name;
 }
 
-/** Somebody has gone back to etcd after a takeover, or has tried the store while etcd ran. */
+/** Warns if etcd has run after the takeover, or while the store was tried. */
 function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log): void {
   const timeOf = (path: string): number => statSync(path).mtimeMs;
   try {

@@ -51,7 +51,7 @@ const sectorBytes = 512;
 const maxRecordBytes = 64 * 2 ** 20;
 const partBytes = 2 ** 20;
 
-/** Of the records in a log, one that is later has a higher number. */
+/** A later record of the log has a higher number. */
 const placeOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
 
 interface Checked {
@@ -71,7 +71,7 @@ export class EtcdLog {
   snapshot: Position = { term: 0, index: 0 };
   /** The last entry, or the snapshot if that is newer. */
   last: Position = this.snapshot;
-  /** Whether something that is no record follows the last one. */
+  /** Whether something that is not a record follows the last one. */
   isTorn = false;
   readonly #segments: readonly string[];
   readonly #onProgress: OnProgress;
@@ -249,7 +249,7 @@ class Segment {
 
   /**
    * Whether the data ends within this record, as after an interrupted write. etcd also accepts a hole before more data,
-   * but that may as well be damage, and the data acknowledged writes.
+   * but such a hole may be damage, and the data after it may hold acknowledged writes.
    */
   endsWithin(from: number, to: number): boolean {
     if (to > this.bytes) return to - from < maxRecordBytes;

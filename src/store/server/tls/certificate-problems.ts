@@ -34,7 +34,7 @@ const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
 
 const dateText = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
 
-/** When a certificate ends, for the log. */
+/** When a certificate expires, for the log. */
 export const validUntil = (certificate: X509Certificate): string => dateText(endOf(certificate));
 
 /** The certificates of one side. Reading a long list of authorities takes time, so this is done once. */
@@ -85,12 +85,15 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
 
 interface Finding {
   readonly file: string;
-  /** The lowest is the worst. A host that does not fit may be tolerated for years, so it must hide nothing. */
+  /**
+   * The lowest rank is the worst. A host that does not match may be tolerated for years, so that problem must not hide
+   * another one.
+   */
   readonly rank: number;
   readonly problem: Problem;
 }
 
-/** The authority whose end matters. A file may also have earlier ones, which nobody uses any more. */
+/** The authority whose expiry matters. A file may also have earlier ones, which nobody uses any more. */
 function authorityOf(
   chain: readonly X509Certificate[],
   trusted: readonly X509Certificate[],

@@ -53,7 +53,7 @@ export interface OwnCertificate {
 /** The options for node:tls, and for the `tls` of a `TcpNetwork`. */
 export interface Certificates extends Partial<KeyPair>, Protocol, Checks {
   readonly asCaller?: KeyPair;
-  /** Node.js takes an empty list for no authority, but an empty text for all that it knows. */
+  /** To Node.js, an empty list means no authority, but an empty string means all authorities that it knows. */
   readonly ca?: string[];
   readonly requestCert?: boolean;
   /** Members cannot check certificates that they have made themselves. */

@@ -11,7 +11,7 @@ const alternativeNames = ({ subjectAltName = '' }: X509Certificate, kind: string
     .flatMap((name) => (name.startsWith(`${kind}:`) ? name.slice(kind.length + 1) : []));
 
 /**
- * Whether the certificate is for this host. Its common name does not count.
+ * Whether the certificate is for this host. Its common name is ignored.
  *
  * @param host a name, or an IP address with or without brackets
  */
@@ -54,7 +54,7 @@ export async function mayCallFrom(
       .filter((name) => !name.startsWith('*.'))
       .map(async (name) => (await resolver.addressesOf(name)).includes(address)),
   ];
-  // The first that fits decides, because other names may take long to fail.
+  // The first name that matches decides, because other names may take long to fail.
   const fits = attempts.map(async (attempt) => (await attempt) || Promise.reject());
   return Promise.any(fits).catch(() => false);
 }

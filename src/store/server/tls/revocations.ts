@@ -1,4 +1,4 @@
-/** A file with revoked certificates (RFC 5280, section 5). As in etcd, only its serial numbers count. */
+/** A file with revoked certificates (RFC 5280, section 5). As in etcd, only its serial numbers are used. */
 
 import { readFileSync, statSync } from 'node:fs';
 import { messageOf } from '../../../common/message-of.ts';

@@ -10,7 +10,7 @@ function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(contents);
   const hex = body.length.toString(16);
   const length = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
-  // From 128 on, a byte before the length tells how many it has.
+  // A length of 128 or more follows a byte that says how many bytes the length has.
   const long = body.length < 128 ? [] : [0x80 | length.length];
   return Buffer.concat([Buffer.of(tag, ...long), length, body]);
 }
@@ -62,7 +62,7 @@ function alternativeName(host: string): Buffer {
 export interface SelfSignedOptions {
   /** All names and addresses of the server, as in URLs. */
   readonly hosts: readonly string[];
-  /** When the certificate begins and ends, in milliseconds since 1970. */
+  /** When the certificate becomes valid and when it expires, in milliseconds since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
 }

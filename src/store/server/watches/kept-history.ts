@@ -1,6 +1,6 @@
 /**
  * Keeps the history from before a compaction for the watches that are still reading it. A watch also falls behind when
- * only its member is slow, as after a large deletion of other keys. Its client must not lose it for that.
+ * only its member is slow, as after a large deletion of other keys. Such a watch must not be cancelled.
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';

@@ -398,7 +398,7 @@ export class WatchHub {
 /** A part of the history, for a group of watches. */
 interface News {
   readonly news: ReadonlyMap<Watch, KeyEvent[]>;
-  /** The events of the others take the memory of this step. */
+  /** The events of the other watches have used up the memory of this step. */
   readonly postponed: ReadonlySet<Watch>;
   readonly next: number | null;
 }

@@ -1,5 +1,5 @@
 /**
- * Reads the YAML of configuration files, and so JSON too. It refuses tags, keys that are no texts, and a second
+ * Reads the YAML of configuration files, and so JSON too. It refuses tags, keys that are not strings, and a second
  * document. It does not decide whether a text is a number: the setting knows that.
  */
 
@@ -82,7 +82,7 @@ class Reader {
     if (!this.#next()) return nothing;
     const { column } = cursor;
     const isFirst = /^ *$/.test(cursor.before);
-    // The dashes of a list may stand right below their key.
+    // The dashes of a list may be in the same column as their key.
     const isListBelow = after === 'key' && column === indent && cursor.sees(dash);
     if (isFirst && column <= indent && !isListBelow) return nothing;
     if (cursor.sees(/&/y)) {

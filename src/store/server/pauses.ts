@@ -46,10 +46,10 @@ export function pauses(
 /** The work for clients that waits for its next step. */
 const waitingIn = new WeakMap<EventLoop, (() => void)[]>();
 
-function resumeInTurns(loop: EventLoop, waiting: (() => void)[]): void {
+function resumeOneByOne(loop: EventLoop, waiting: (() => void)[]): void {
   loop.nextTurn(() => {
     waiting.shift()?.();
-    if (waiting.length > 0) resumeInTurns(loop, waiting);
+    if (waiting.length > 0) resumeOneByOne(loop, waiting);
   });
 }
 
@@ -68,7 +68,7 @@ export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
       };
       const waiting = waitingIn.get(loop) ?? [];
       waitingIn.set(loop, waiting);
-      if (waiting.push(goOn) === 1) resumeInTurns(loop, waiting);
+      if (waiting.push(goOn) === 1) resumeOneByOne(loop, waiting);
     });
   };
 }

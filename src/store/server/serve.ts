@@ -14,7 +14,7 @@ import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
 import { openAuditFile } from './request-log/audit-file.ts';
-import { readCredentials } from './start/key-material.ts';
+import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
 import { type Running, startMember } from './start/running.ts';
@@ -45,7 +45,7 @@ export async function serve(
   const maxFiles = maxOpenFiles();
   // It comes first, because a start that it refuses must leave no certificates or logs behind.
   await prepareDirectory(flags, log);
-  const credentials = await readCredentials(flags);
+  const keyMaterial = await readKeyMaterial(flags);
   await awaitOwnNames(flags, host.clock, log);
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
@@ -55,10 +55,10 @@ export async function serve(
   const start = async (callers: readonly string[]): Promise<Running> => {
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
     const whole = await withDiscovered(flags, host.clock, log);
-    const bootstrap = await findBootstrap(whole, credentials.peerTls, host, log, callers);
+    const bootstrap = await findBootstrap(whole, keyMaterial.peerTls, host, log, callers);
     const registry = new Registry();
     registerNodejsFamilies(registry);
-    const shared = { flags: whole, log, registry, ...credentials };
+    const shared = { flags: whole, log, registry, ...keyMaterial };
     const front = new Listeners(shared);
     const running = await startMember({
       ...shared,

@@ -38,7 +38,7 @@ export const modes = [
   'rewritten keys slow writes down',
   'rewritten keys stop writes',
   // Reads.
-  'a read waits for a long turn',
+  'a read waits for a long slot',
   'an answer is read twice',
   'a read waits for its client',
   'a key has more versions than a step reads',

@@ -113,7 +113,7 @@ export interface Thresholds {
 
   /** Ranges in memory with more keys are read in steps. */
   readonly shortRangeKeys: number;
-  /** Each read may hold this much without asking, because the turns limit how many there are. */
+  /** Each read may hold this much without asking, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
   /** A client with more unread bytes gets no more pairs or events until it has caught up. */
   readonly unreadBytes: number;

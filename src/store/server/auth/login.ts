@@ -25,24 +25,24 @@ export interface LoginOptions {
   readonly signedTokens: SignedTokens | null;
 }
 
-interface Credentials {
+interface LoginRequest {
   readonly name: string;
   readonly password: string;
 }
 
 export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): void {
-  const credentials = authenticateRequest.decode(bytes);
+  const request = authenticateRequest.decode(bytes);
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
   // The call gets whichever answer comes first.
-  const withMajority = (): void => void logInWithMajority(options, credentials, call).catch(fail);
+  const withMajority = (): void => void logInWithMajority(options, request, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
-  options.isolation.during(call, () => void logInAlone(options, credentials, call).catch(fail));
+  options.isolation.during(call, () => void logInAlone(options, request, call).catch(fail));
 }
 
 /** Logs in after a majority has answered. The token is announced to all members, unless it is signed. */
 async function logInWithMajority(
   { member, host, signedTokens }: LoginOptions,
-  { name: user, password }: Credentials,
+  { name: user, password }: LoginRequest,
   call: UnaryCall,
 ): Promise<void> {
   if (call.isOver) return;
@@ -77,7 +77,7 @@ async function logInWithMajority(
  */
 async function logInAlone(
   { member, host, tokens, signedTokens }: LoginOptions,
-  { name: user, password }: Credentials,
+  { name: user, password }: LoginRequest,
   call: UnaryCall,
 ): Promise<void> {
   const { access } = member.machine;

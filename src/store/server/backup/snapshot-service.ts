@@ -69,13 +69,13 @@ export function snapshotService(
 class Backups {
   readonly #member: Member;
   readonly #options: SnapshotOptions;
-  #freeTurns: number;
+  #freeSlots: number;
   #waiting: StreamCall[] = [];
 
   constructor(member: Member, options: SnapshotOptions) {
     this.#member = member;
     this.#options = options;
-    this.#freeTurns = backupsAtOnce(options.budgetBytes);
+    this.#freeSlots = backupsAtOnce(options.budgetBytes);
   }
 
   /** The calls that wait, and whose clients are still there. */
@@ -86,13 +86,13 @@ class Backups {
 
   add(call: StreamCall): void {
     if (!hasOwnCopy(this.#member)) call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
-    else if (this.#freeTurns > 0) void this.#sendAll(call);
+    else if (this.#freeSlots > 0) void this.#sendAll(call);
     else if (this.#queue.length < maxWaiting) this.#queue.push(call);
     else call.fail(apiError('tooManyRequests'));
   }
 
   async #sendAll(first: StreamCall): Promise<void> {
-    this.#freeTurns--;
+    this.#freeSlots--;
     for (let call: StreamCall | undefined = first; call !== undefined; call = this.#queue.shift()) {
       try {
         await this.#send(call);
@@ -101,7 +101,7 @@ class Backups {
         call.fail(error instanceof ScratchFault ? this.#noRoom(error) : grpcErrorOf(error));
       }
     }
-    this.#freeTurns++;
+    this.#freeSlots++;
   }
 
   async #send(call: StreamCall): Promise<void> {

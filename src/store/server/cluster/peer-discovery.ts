@@ -105,8 +105,8 @@ export class PeerDiscovery {
   #nextUrl(node: string, stored: string): string {
     const sighting = this.#sightings.get(node);
     if (sighting === undefined || !this.#mayFollow(node, stored)) return stored;
-    const turn = Math.floor((this.#options.clock.now() - sighting.sinceMs) / attemptMs);
-    return turn % 2 === 0 ? sighting.url : stored;
+    const attempt = Math.floor((this.#options.clock.now() - sighting.sinceMs) / attemptMs);
+    return attempt % 2 === 0 ? sighting.url : stored;
   }
 
   async #ask(urls: readonly string[]): Promise<void> {

@@ -11,14 +11,28 @@ import { type Entry, type Mapping, readYaml, type YamlNode } from './yaml/yaml.t
 const maxLength = 256 * 1024;
 
 const tlsKeys = [
-  ...['cert-file', 'key-file', 'client-cert-file', 'client-key-file'],
-  ...['client-cert-auth', 'trusted-ca-file', 'auto-tls'],
+  'cert-file',
+  'key-file',
+  'client-cert-file',
+  'client-key-file',
+  'client-cert-auth',
+  'trusted-ca-file',
+  'auto-tls',
 ];
 
 const discoveryKeys = [
-  ...['endpoints', 'request-timeout', 'dial-timeout', 'keepalive-time', 'keepalive-timeout'],
-  ...['secure.cert', 'secure.key', 'secure.cacert', 'auth.username', 'auth.password'],
-  ...['secure.insecure-transport', 'secure.insecure-skip-tls-verify'],
+  'endpoints',
+  'request-timeout',
+  'dial-timeout',
+  'keepalive-time',
+  'keepalive-timeout',
+  'secure.cert',
+  'secure.key',
+  'secure.cacert',
+  'auth.username',
+  'auth.password',
+  'secure.insecure-transport',
+  'secure.insecure-skip-tls-verify',
 ];
 
 /** The keys in sections, and their flags. */

@@ -21,8 +21,16 @@ import { type Picture, pictureOf, type Seen } from './picture.ts';
 import { type Complaint, counted, groupsOf, namesOf, reasonsOf } from './wording.ts';
 
 const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
-  ...[quorumFindings, absenceFindings, linkFindings, corruptionFindings, quotaFindings],
-  ...[diskFindings, progressFindings, changeFindings, versionFindings, historyFindings],
+  quorumFindings,
+  absenceFindings,
+  linkFindings,
+  corruptionFindings,
+  quotaFindings,
+  diskFindings,
+  progressFindings,
+  changeFindings,
+  versionFindings,
+  historyFindings,
 ];
 
 const severities: readonly Finding['severity'][] = ['broken', 'attention', 'note'];

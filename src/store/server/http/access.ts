@@ -40,7 +40,7 @@ export function refusalOfOrigin(
   return textAnswer(403, 'the origin of this page is not in --cors\n');
 }
 
-/** The browser's own header takes precedence, because a proxy may have changed the host. */
+/** Sec-Fetch-Site takes precedence, because a proxy may have changed the host. */
 function isOwn(origin: string, exchange: HttpExchange): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site === 'same-origin';

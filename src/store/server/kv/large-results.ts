@@ -53,10 +53,10 @@ export function tryRanges(
   call: UnaryCall,
 ): Promise<void> {
   member.thresholds.onMode?.('a write tries its ranges first');
-  return reads.run(call, ranges.length, async (turn) => {
-    const state = viewFor(member, call, turn);
+  return reads.run(call, ranges.length, async (slot) => {
+    const state = viewFor(member, call, slot);
     for (const range of ranges) {
-      await stepByStep(readRange(state, range), turn.pause).catch((error: unknown) => {
+      await stepByStep(readRange(state, range), slot.pause).catch((error: unknown) => {
         // Only the write itself can tell whether it takes that branch.
         if (!(error instanceof RefusedRequest)) throw error;
       });

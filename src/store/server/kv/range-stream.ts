@@ -16,7 +16,7 @@ import { isInOrder, takeAnswer } from '../../mvcc/ranges.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
-import type { Reads, Turn } from './reads.ts';
+import type { ReadSlot, Reads } from './reads.ts';
 
 /** The number of pairs in the first part. Each part has twice as many as the one before. */
 const firstPairs = 10;
@@ -31,7 +31,7 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
     }
     const read = (): void => {
       reads
-        .run(call, 0, (turn) => send(member, request, call, turn))
+        .run(call, 0, (slot) => send(member, request, call, slot))
         .catch((error: unknown) => call.fail(grpcErrorOf(error)));
     };
     if (request.serializable) member.queryOwn(read, call.timeoutMs);
@@ -54,9 +54,9 @@ async function send(
   member: Member,
   request: RangeRequest,
   call: StreamCall,
-  turn: Turn,
+  slot: ReadSlot,
 ): Promise<void> {
-  turn.prolong();
+  slot.prolong();
   member.rightsOf(call)?.read(request);
   let part: KeyValue[] = [];
   let bytes = 0;
@@ -70,14 +70,14 @@ async function send(
         part = [];
         bytes = 0;
         pairs *= 2;
-        await turn.untilRead();
+        await slot.untilRead();
       }
       part.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
   };
-  const reading = takeAnswer(turn.view(member.machine.keyspace), request, take);
-  const { more, count, revision } = await stepByStep(reading, turn.pause);
+  const reading = takeAnswer(slot.view(member.machine.keyspace), request, take);
+  const { more, count, revision } = await stepByStep(reading, slot.pause);
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });

@@ -13,7 +13,7 @@ import { rangeOf, sortOrders } from '../../mvcc/requests.ts';
 import { type Steps, stepByStep } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, mostBytes } from '../machine/answers.ts';
 import type { Member } from '../member/member.ts';
-import type { Reads, Turn } from './reads.ts';
+import type { ReadSlot, Reads } from './reads.ts';
 
 /** The longest message that etcd sends, in bytes. */
 const maxAnswerBytes = 2 ** 31 - 1;
@@ -48,16 +48,16 @@ export function answerRange(
     }
   }
   const parts = request.rangeEnd === '' ? 'oneKey' : 1;
-  return reads.run(call, parts, (turn) => longRange(member, request, call, turn));
+  return reads.run(call, parts, (slot) => longRange(member, request, call, slot));
 }
 
 async function longRange(
   member: Member,
   request: RangeRequest,
   call: UnaryCall,
-  turn: Turn,
+  slot: ReadSlot,
 ): Promise<void> {
-  const state = viewFor(member, call, turn);
+  const state = viewFor(member, call, slot);
   const header = member.header(state.revision);
   // Other ranges hold their pairs already, and would need them all again.
   const mayStream = isInOrder(request);
@@ -67,21 +67,21 @@ async function longRange(
   const add = (kvs: readonly KeyValue[]): void => {
     for (const part of encodeKvs(kvs)) {
       bytes += part.length;
-      if (parts !== null && mayStream && !turn.hold(part.length)) {
+      if (parts !== null && mayStream && !slot.hold(part.length)) {
         for (const earlier of parts) giveBack(earlier);
         parts = null;
-        turn.release();
-        turn.prolong();
+        slot.release();
+        slot.prolong();
       }
       if (parts === null) giveBack(part);
       else parts.push(part);
     }
     if (bytes > maxAnswerBytes) throw tooLong(bytes);
   };
-  const { more, count } = await stepByStep(takeAnswer(state, request, add), turn.pause);
+  const { more, count } = await stepByStep(takeAnswer(state, request, add), slot.pause);
   const last = rangeResponse.encode({ more, count });
   if (parts !== null) return call.reply(header, ...parts, last);
-  turn.release();
+  slot.release();
   const { stepBytes, onMode } = state.thresholds;
   onMode?.('an answer is read twice');
   const reply = call.beginReply(bytes + last.length);
@@ -93,10 +93,10 @@ async function longRange(
         size += mostBytes(kvs[at] as KeyValue);
       }
       for (const part of encodeKvs(kvs.slice(from, at))) reply.add(part);
-      await turn.untilRead();
+      await slot.untilRead();
     }
   };
-  await stepByStep(takeAnswer(state, request, send), turn.pause);
+  await stepByStep(takeAnswer(state, request, send), slot.pause);
   reply.add(last);
   reply.end();
 }
@@ -111,15 +111,15 @@ export function answerTransaction(
   member.rightsOf(call)?.transact(request);
   const { compare, success, failure } = request;
   const count = compare.length + Math.max(success.length, failure.length);
-  return reads.run(call, count, async (turn) => {
-    const state = viewFor(member, call, turn);
+  return reads.run(call, count, async (slot) => {
+    const state = viewFor(member, call, slot);
     const answer = function* (): Steps<readonly Uint8Array[]> {
       const result = yield* readTransaction(state, request);
       const parts = yield* encodeTxn(result, state.thresholds.stepEntries);
       member.machine.counts.noteTransaction(result);
       return parts;
     };
-    const parts = await stepByStep(answer(), turn.pause);
+    const parts = await stepByStep(answer(), slot.pause);
     call.reply(member.header(state.revision), ...parts);
   });
 }
@@ -129,15 +129,15 @@ export const maxHeldBytes = ({ account }: UnaryCall): number =>
   Math.floor(account.answers.pool.limitBytes / 2);
 
 /** The current state, for a read that must keep its pairs in memory: to sort them, or in a transaction. */
-export function viewFor(member: Member, call: UnaryCall, turn: Turn): RangeState {
+export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeState {
   let heldBytes = 0;
   const hold = (bytes: number): void => {
     heldBytes += bytes;
-    if (turn.hold(bytes)) return;
+    if (slot.hold(bytes)) return;
     const maxBytes = maxHeldBytes(call);
     throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
   };
-  return { hold, ...turn.view(member.machine.keyspace) };
+  return { hold, ...slot.view(member.machine.keyspace) };
 }
 
 const tooLong = (bytes: number): GrpcError =>

@@ -7,7 +7,7 @@ import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { type Account, callBytes } from '../../../rpc/shares.ts';
 import { requestTimeoutMs } from '../member/member.ts';
 
-export class ReadTurns {
+export class ReadSlots {
   readonly #maxRunning: number;
   readonly #clock: Pick<Clock, 'after'>;
   #running = 0;

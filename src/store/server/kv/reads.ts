@@ -18,9 +18,9 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
 import { stalledMs } from '../net/clients.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
-import { ReadTurns } from './read-slots.ts';
+import { ReadSlots } from './read-slots.ts';
 
-/** About how much memory a read takes in its turn, besides its answer. */
+/** About how much memory a read takes in its slot, besides its answer. */
 const oneKeyBytes = 2 * 1024 * 1024;
 const rangeBytes = 5 * 1024 * 1024;
 
@@ -30,11 +30,11 @@ const abandonedMs = 5 * 60_000;
 /** An earlier version of a key may take this many steps. */
 const oneKeySteps = 6;
 
-/** Ends a read that cannot go on in its quick turn. */
-const notQuick = new Error('the read needs a long turn');
+/** Ends a read that cannot go on in its quick slot. */
+const notQuick = new Error('the read needs a long slot');
 
-/** What a read may use in its turn. */
-export interface Turn {
+/** What a read may use in its slot. */
+export interface ReadSlot {
   /** For `stepByStep`. It throws when the read must end. */
   readonly pause: () => Promise<void> | null;
   /** The current state. It is released when the read ends. */
@@ -45,7 +45,7 @@ export interface Turn {
   release(): void;
   /** Moves the read to a long slot. @throws if none is free. The read then begins again when it has one */
   prolong(): void;
-  /** Resolves when the client has read most of what was sent. Only for a long turn. */
+  /** Resolves when the client has read most of what was sent. Only for a long slot. */
   untilRead(): Promise<void>;
 }
 
@@ -53,58 +53,58 @@ export class Reads {
   readonly #clock: Pick<Clock, 'after' | 'now'>;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
-  readonly #ofOneKey: ReadTurns;
-  readonly #quick: ReadTurns;
-  readonly #long: ReadTurns;
+  readonly #ofOneKey: ReadSlots;
+  readonly #quick: ReadSlots;
+  readonly #long: ReadSlots;
 
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
     const { answersBytes } = thresholds;
     this.#thresholds = thresholds;
     this.#loop = loop;
     this.#clock = clock;
-    this.#ofOneKey = new ReadTurns(answersBytes / oneKeyBytes, clock);
-    this.#quick = new ReadTurns(answersBytes / rangeBytes, clock);
-    this.#long = new ReadTurns(answersBytes / rangeBytes, clock);
+    this.#ofOneKey = new ReadSlots(answersBytes / oneKeyBytes, clock);
+    this.#quick = new ReadSlots(answersBytes / rangeBytes, clock);
+    this.#long = new ReadSlots(answersBytes / rangeBytes, clock);
   }
 
   /**
    * @param parts how many ranges and comparisons it has, or `oneKey`
-   * @param read may be called a second time, unless it has had a long turn
+   * @param read may be called a second time, unless it has had a long slot
    */
   async run(
     call: UnaryCall,
     parts: number | 'oneKey',
-    read: (turn: Turn) => Promise<void>,
+    read: (slot: ReadSlot) => Promise<void>,
   ): Promise<void> {
     try {
       if (parts === 'oneKey') await this.#runIn(this.#ofOneKey, call, oneKeySteps, read);
       else await this.#runIn(this.#quick, call, 1 + 2 * parts, read);
     } catch (error) {
       if (error !== notQuick) throw error;
-      this.#thresholds.onMode?.('a read waits for a long turn');
+      this.#thresholds.onMode?.('a read waits for a long slot');
       await this.#runIn(this.#long, call, 0, read);
     }
   }
 
   async #runIn(
-    first: ReadTurns,
+    first: ReadSlots,
     call: UnaryCall,
     quickSteps: number,
-    read: (turn: Turn) => Promise<void>,
+    read: (slot: ReadSlot) => Promise<void>,
   ): Promise<void> {
     const { account } = call;
     if (!first.tryBegin(account)) await first.begin(call);
-    let turns = first;
+    let slots = first;
     let steps = 0;
     let heldBytes = 0;
     const { freeReadBytes } = this.#thresholds;
     const pause = sharedPauses(this.#loop);
     let view: (RangeState & Held) | undefined;
-    const turn: Turn = {
+    const slot: ReadSlot = {
       view: (keyspace) => (view ??= keyspace.view()),
       pause: () => {
         if (call.isOver) throw gone();
-        if (++steps > quickSteps) turn.prolong();
+        if (++steps > quickSteps) slot.prolong();
         return pause();
       },
       hold(bytes) {
@@ -114,25 +114,25 @@ export class Reads {
         heldBytes += bytes;
         return true;
       },
-      release: () => void turn.hold(-heldBytes),
+      release: () => void slot.hold(-heldBytes),
       prolong: () => {
-        if (turns === this.#long) return;
+        if (slots === this.#long) return;
         if (!this.#long.tryBegin(account)) throw notQuick;
-        turns = this.#long;
+        slots = this.#long;
         first.end(account);
       },
       untilRead: () => this.#untilRead(call),
     };
     try {
-      if (!call.isOver) await read(turn);
+      if (!call.isOver) await read(slot);
     } finally {
       view?.release();
-      turn.release();
-      turns.end(account);
+      slot.release();
+      slots.end(account);
     }
   }
 
-  /** A client that has stalled loses its turn to one that waits. */
+  /** A client that has stalled loses its slot to one that waits. */
   async #untilRead(call: UnaryCall): Promise<void> {
     let sinceMs = this.#clock.now();
     let waitingBytes = call.waitingBytes;

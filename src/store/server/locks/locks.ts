@@ -80,7 +80,7 @@ export class Locks {
     let candidacy: Candidacy | null = null;
     try {
       candidacy = await this.#enter(name, granted, value);
-      await this.#waitForTurn(name, candidacy, signal);
+      await this.#waitUntilFirst(name, candidacy, signal);
       return candidacy;
     } catch (error) {
       if (lease === 0n) this.#revoke(granted).catch(() => {});
@@ -106,7 +106,7 @@ export class Locks {
     return candidacy;
   }
 
-  async #waitForTurn(
+  async #waitUntilFirst(
     name: string,
     { key, revision }: Candidacy,
     signal: AbortSignal,

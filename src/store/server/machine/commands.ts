@@ -47,8 +47,13 @@ export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
 
 /** The commands of clients, for which a user needs rights. */
 export const clientKinds: readonly number[] = [
-  ...[commandKinds.put, commandKinds.delete, commandKinds.txn, commandKinds.compact],
-  ...[commandKinds.leaseGrant, commandKinds.leaseRevoke, commandKinds.access],
+  commandKinds.put,
+  commandKinds.delete,
+  commandKinds.txn,
+  commandKinds.compact,
+  commandKinds.leaseGrant,
+  commandKinds.leaseRevoke,
+  commandKinds.access,
   commandKinds.memberChange,
 ];
 

@@ -18,7 +18,7 @@ let waiting = 0;
 /** The maximum number of queued hashes. */
 const maxWaiting = 200;
 
-function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+function enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
   if (waiting >= maxWaiting) throw apiError('tooManyRequests');
   waiting++;
   const next = last.then(work).finally(() => {
@@ -36,14 +36,14 @@ function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
         else resolve(key);
       });
     });
-  return inTurn(work);
+  return enqueue(work);
 }
 
 /** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */
 export async function hashPassword(password: string, bcryptCost = 10): Promise<string> {
   // bcrypt reads only the first 72 bytes.
   if (bcryptCost > 10 && Buffer.byteLength(password) <= 72) {
-    return inTurn(() => bcryptHash(password, bcryptCost));
+    return enqueue(() => bcryptHash(password, bcryptCost));
   }
   const salt = randomBytes(16);
   const key = await derive(password, salt, costBits);
@@ -55,7 +55,7 @@ export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.starts
 
 /** Takes the same time when there is no such user, whose hash is then ''. */
 export async function isPassword(password: string, hash: string): Promise<boolean> {
-  if (isBcrypt(hash)) return inTurn(() => isBcryptPassword(password, hash));
+  if (isBcrypt(hash)) return enqueue(() => isBcryptPassword(password, hash));
   const [name, bits, salt = '', key = ''] = hash.split(':');
   const isKnown = name === method;
   const expected = Buffer.from(key, 'base64');

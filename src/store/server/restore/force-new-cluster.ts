@@ -27,7 +27,7 @@ import type { Log } from '../log/logger.ts';
 import { found } from './restore.ts';
 
 /** The last two are named like snapshots, so that no version mistakes the directory for an empty one meanwhile. */
-const stages = {
+const progressNames = {
   writing: 'new-cluster.tmp',
   complete: 'new-cluster-complete.snapshot',
   moving: 'new-cluster-moving.snapshot',
@@ -47,7 +47,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
   await whileLocked(dataDir, async () => {
     if (!forcesNewCluster) return removeAll(dataDir, [mark]);
     if (!hasStore(dataDir)) return replaceFile(join(dataDir, mark), '');
-    const parts = join(dataDir, stages.writing);
+    const parts = join(dataDir, progressNames.writing);
     try {
       // This process has the lock already.
       const disk = logStoreDisk(dataDir, (path) =>
@@ -60,7 +60,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       advance(dataDir, 'writing', 'complete');
       log('warn', 'this member is now a cluster of its own', { cluster, revision: from });
     } finally {
-      removeAll(dataDir, [stages.writing]);
+      removeAll(dataDir, [progressNames.writing]);
     }
     replaceFiles(dataDir);
   });
@@ -68,29 +68,33 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
 
 /** Finishes the work of a start that was interrupted. */
 export async function finishForcing(dataDir: string): Promise<void> {
-  if (!Object.values(stages).some((name) => existsSync(join(dataDir, name)))) return;
+  if (!Object.values(progressNames).some((name) => existsSync(join(dataDir, name)))) return;
   await whileLocked(dataDir, () => replaceFiles(dataDir));
 }
 
 function replaceFiles(dataDir: string): void {
-  if (existsSync(join(dataDir, stages.complete))) {
+  if (existsSync(join(dataDir, progressNames.complete))) {
     removeAll(dataDir, [identityFile]);
     removeLogDirectory(dataDir);
     removeAll(dataDir, storeFilesIn(dataDir));
     advance(dataDir, 'complete', 'moving');
   }
-  const parts = join(dataDir, stages.moving);
+  const parts = join(dataDir, progressNames.moving);
   const isLast = (name: string): number => Number(name === identityFile);
   for (const name of namesIn(parts).sort((a, b) => isLast(a) - isLast(b))) {
     renameSync(join(parts, name), join(dataDir, name));
     sync(dataDir);
   }
-  removeAll(dataDir, Object.values(stages));
+  removeAll(dataDir, Object.values(progressNames));
   sync(dataDir);
 }
 
-function advance(dataDir: string, from: keyof typeof stages, to: keyof typeof stages): void {
+function advance(
+  dataDir: string,
+  from: keyof typeof progressNames,
+  to: keyof typeof progressNames,
+): void {
   sync(dataDir);
-  renameSync(join(dataDir, stages[from]), join(dataDir, stages[to]));
+  renameSync(join(dataDir, progressNames[from]), join(dataDir, progressNames[to]));
   sync(dataDir);
 }

@@ -4,7 +4,7 @@ import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
 
-export interface Credentials {
+export interface KeyMaterial {
   /** Null: members connect without TLS. */
   readonly peerTls: Certificates | null;
   readonly clientTls: Certificates | null;
@@ -13,11 +13,11 @@ export interface Credentials {
 }
 
 /** @throws Error naming the file that cannot be used */
-export async function readCredentials({
+export async function readKeyMaterial({
   peerTls,
   clientTls,
   signing,
-}: MemberFlags): Promise<Credentials> {
+}: MemberFlags): Promise<KeyMaterial> {
   for (const files of [peerTls, clientTls]) {
     if (files?.pair && files.own) await makeCertificate(files.pair, files.own);
   }

@@ -12,13 +12,13 @@ import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
-import type { Credentials } from './key-material.ts';
+import type { KeyMaterial } from './key-material.ts';
 import type { Front, Offer } from './setup.ts';
 
 /** How long open calls have when the member ends, in milliseconds. */
 const graceMs = 3000;
 
-export interface ListenersOptions extends Credentials {
+export interface ListenersOptions extends KeyMaterial {
   readonly flags: MemberFlags;
   readonly log: Log;
   readonly registry: Registry;

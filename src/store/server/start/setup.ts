@@ -14,7 +14,7 @@ import type { StoreMetrics } from '../maintenance/metrics.ts';
 import type { Member } from '../member/member.ts';
 import type { Clients } from '../net/clients.ts';
 import type { Services } from '../services.ts';
-import type { Credentials } from './key-material.ts';
+import type { KeyMaterial } from './key-material.ts';
 
 /** What a member offers to its clients. */
 export interface Offer {
@@ -41,7 +41,7 @@ export interface Front {
   close(): Promise<void>;
 }
 
-export interface Setup extends Pick<Credentials, 'peerTls' | 'signedTokens'> {
+export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   readonly flags: MemberFlags;
   readonly bootstrap: Bootstrap;
   readonly host: Host;

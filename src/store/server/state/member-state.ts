@@ -199,19 +199,19 @@ export class MemberState implements KeyStorage, MachineFiles {
     const { engine } = this.#files;
     const versions = this.#opened;
     const before = this.#writing?.done;
-    const checkpoint = memory.checkpoint();
+    const frozen = memory.freeze();
     const done = (async () => {
       await before;
       // After a failure, the engine accepts new changes only once it has flushed the earlier ones.
       if (this.#hasFailed) await engine.flush();
       this.#hasFailed = false;
-      const changes = memory.changesFor(versions, checkpoint);
+      const changes = memory.changesFor(versions, frozen);
       await versions.writeSorted(storedChanges(changes, this.#noteCopied));
-      memory.noteWritten(checkpoint);
+      memory.noteWritten(frozen);
       if (this.#versions !== versions) throw new Error('a snapshot has replaced the state');
       return then();
     })();
-    this.#writing = { done, bytes: memory.unwrittenBytes, sinceBytes: checkpoint.changedBytes };
+    this.#writing = { done, bytes: memory.unwrittenBytes, sinceBytes: frozen.changedBytes };
     this.#copiedBytes = 0;
     try {
       return await done;
@@ -321,7 +321,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       return false;
     }
     try {
-      const changes = memory.changesFor(versions, memory.checkpoint());
+      const changes = memory.changesFor(versions, memory.freeze());
       for (const change of storedChanges(changes)) versions.write([change]);
     } catch {
       refuse();

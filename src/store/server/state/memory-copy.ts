@@ -29,7 +29,7 @@ export class MemoryCopy {
   /** The versions as they are now. The source must get no more writes. */
   finish(): MemoryVersions {
     for (const write of this.#later) write();
-    this.#memory.noteWritten(this.#memory.checkpoint());
+    this.#memory.noteWritten(this.#memory.freeze());
     return this.#memory;
   }
 

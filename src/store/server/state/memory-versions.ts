@@ -19,13 +19,13 @@ export const entryBytes = 100;
 const maxSkipped = 128;
 
 /** The versions at one moment. */
-export interface Checkpoint {
+export interface FrozenVersions {
   readonly live: Tree<Version>;
   readonly old: Tree<Version>;
   readonly changes: Tree<ChangeRecord>;
   readonly values: Tree<string>;
   readonly leased: Tree<true>;
-  /** The size of all writes up to this checkpoint. */
+  /** The size of all writes up to that moment. */
   readonly changedBytes: number;
 }
 
@@ -40,7 +40,7 @@ export class MemoryVersions implements Versions {
   readonly changes: TrackedMap<ChangeRecord> = new TrackedMap(changeBytes);
   readonly values: TrackedMap<string> = new TrackedMap(({ length }) => length);
   readonly leased: TrackedMap<true> = new TrackedMap(() => 0);
-  /** `changedBytes` of the checkpoint that the engine has. */
+  /** `changedBytes` of the frozen versions that the engine has. */
   #writtenBytes = 0;
 
   /** Loads all versions from the engine. Returns false if they need more than `maxBytes` of memory. */
@@ -60,7 +60,7 @@ export class MemoryVersions implements Versions {
       this.changes.write(entries);
     }
     for await (const entries of source.values.parts()) this.values.write(entries);
-    this.noteWritten(this.checkpoint());
+    this.noteWritten(this.freeze());
     return true;
   }
 
@@ -83,7 +83,7 @@ export class MemoryVersions implements Versions {
     return this.changedBytes - this.#writtenBytes;
   }
 
-  checkpoint(): Checkpoint {
+  freeze(): FrozenVersions {
     return {
       live: this.live.share(),
       old: this.old.share(),
@@ -94,9 +94,9 @@ export class MemoryVersions implements Versions {
     };
   }
 
-  /** The changes that bring the engine to this checkpoint, in the order of the engine's keys. */
-  changesFor(target: EngineVersions, checkpoint: Checkpoint): readonly MapChanges[] {
-    const { live, old, changes, values, leased } = checkpoint;
+  /** The changes that bring the engine to these frozen versions, in the order of the engine's keys. */
+  changesFor(target: EngineVersions, frozen: FrozenVersions): readonly MapChanges[] {
+    const { live, old, changes, values, leased } = frozen;
     let skipped = 0;
     const maySkip = (): boolean => ++skipped % maxSkipped !== 0;
     const isSame = (one: unknown, other: unknown): boolean => Object.is(one, other) && maySkip();
@@ -110,8 +110,8 @@ export class MemoryVersions implements Versions {
     ];
   }
 
-  /** Records that the engine has reached this checkpoint. */
-  noteWritten({ live, old, changes, values, leased, changedBytes }: Checkpoint): void {
+  /** Records that the engine has reached these frozen versions. */
+  noteWritten({ live, old, changes, values, leased, changedBytes }: FrozenVersions): void {
     this.live.noteWritten(live);
     this.old.noteWritten(old);
     this.changes.noteWritten(changes);

@@ -58,7 +58,10 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
 function commandFor(directory: string, flags: MemberFlags): string {
   const { walDir, name, clusterToken, forcesNewCluster } = flags;
   const words = [
-    ...['raftwright', 'restore', directory.replace(/^-/, './-'), `--name=${name}`],
+    'raftwright',
+    'restore',
+    directory.replace(/^-/, './-'),
+    `--name=${name}`,
     `--data-dir=${directory}`,
     ...(walDir === null ? [] : [`--wal-dir=${walDir}`]),
     ...(forcesNewCluster ? [`--initial-cluster-token=${clusterToken}`, '--force-new-cluster'] : []),

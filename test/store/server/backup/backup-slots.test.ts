@@ -96,7 +96,7 @@ async function started() {
   return { clock, noted, ask, until };
 }
 
-test('a client that stops reading gets little, and loses its turn to one that waits', async () => {
+test('a client that stops reading gets little, and loses its slot to one that waits', async () => {
   const { clock, noted, ask, until } = await started();
   const stalled = await ask(false);
   await until(() => clock.now() > 60_000);
@@ -116,7 +116,7 @@ test('a backup that nobody reads ends after five minutes', async () => {
   assert.match(`${stalled.outcome}`, /has read nothing for 300 seconds/);
 });
 
-test('a slow client keeps its turn', async () => {
+test('a slow client keeps its slot', async () => {
   const { clock, ask, until } = await started();
   const slow = await ask(false);
   const waiting = await ask(true);

@@ -1,17 +1,17 @@
-/** The turns of reads, on virtual time. */
+/** The slots of reads, on virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
-import { Reads, type Turn } from '../../../../src/store/server/kv/reads.ts';
+import { type ReadSlot, Reads } from '../../../../src/store/server/kv/reads.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
-/** With two long turns. */
+/** With two long slots. */
 function setUp() {
   const clock = new VirtualClock();
   const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, realLoop);
@@ -19,20 +19,20 @@ function setUp() {
   const events: string[] = [];
   const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
     ({ account, timeoutMs: 1e9, isOver: false, waitingBytes }) as unknown as UnaryCall;
-  const run = (name: string, call: UnaryCall, read: (turn: Turn) => Promise<void>): void => {
+  const run = (name: string, call: UnaryCall, read: (slot: ReadSlot) => Promise<void>): void => {
     reads.run(call, 1, read).then(
       () => events.push(name),
       ({ message }: Error) => events.push(`${name}: ${message}`),
     );
   };
-  const longFor = (ms: number) => async (turn: Turn) => {
-    turn.prolong();
+  const longFor = (ms: number) => async (slot: ReadSlot) => {
+    slot.prolong();
     await new Promise<void>((resolve) => clock.after(ms, resolve));
   };
   return { clock, clients, events, callOf, run, longFor };
 }
 
-test('long reads wait their turn or are refused, and hold up no short one', async () => {
+test('long reads wait for a slot or are refused, and hold up no short one', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   for (const name of 'abcde') run(name, callOf(), longFor(5000));
   run('short', callOf(), async () => {});
@@ -40,7 +40,7 @@ test('long reads wait their turn or are refused, and hold up no short one', asyn
   assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
 });
 
-test('one connection does not get all turns, however many reads it has', async () => {
+test('one connection does not get all slots, however many reads it has', async () => {
   const { clock, clients, events, callOf, run, longFor } = setUp();
   const greedy = accountOf(clients);
   for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
@@ -51,13 +51,13 @@ test('one connection does not get all turns, however many reads it has', async (
   assert.equal(greedy.requests.pool.heldBytes, 0);
 });
 
-test('a client that has stopped reading keeps its turn only until another needs it', async () => {
+test('a client that has stopped reading keeps its slot only until another needs it', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const call = callOf(undefined, 2 ** 21);
-  run('stalled', call, (turn) => {
-    turn.prolong();
-    turn.hold(1000);
-    return turn.untilRead();
+  run('stalled', call, (slot) => {
+    slot.prolong();
+    slot.hold(1000);
+    return slot.untilRead();
   });
   run('busy', callOf(), longFor(1e6));
   await clock.advance(10_000);
@@ -68,12 +68,12 @@ test('a client that has stopped reading keeps its turn only until another needs 
   assert.equal(call.account.answers.heldBytes, 0);
 });
 
-test('a client that reads slowly keeps its turn, and one that has stopped does not for ever', async () => {
+test('a client that reads slowly keeps its slot, and one that has stopped does not for ever', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
-  const untilRead = (turn: Turn): Promise<void> => {
-    turn.prolong();
-    return turn.untilRead();
+  const untilRead = (slot: ReadSlot): Promise<void> => {
+    slot.prolong();
+    return slot.untilRead();
   };
   run('slow', slow, untilRead);
   run('busy', callOf(), longFor(6500));
@@ -92,8 +92,8 @@ test('a small read has room beside the large answers of its connection', async (
   const { clock, events, callOf, run } = setUp();
   const call = callOf();
   call.account.answers.add(call.account.answers.pool.limitBytes);
-  run('read', call, async (turn) =>
-    assert.deepEqual([turn.hold(1000), turn.hold(1e6)], [true, false]),
+  run('read', call, async (slot) =>
+    assert.deepEqual([slot.hold(1000), slot.hold(1e6)], [true, false]),
   );
   await clock.advance(1);
   assert.deepEqual(events, ['read']);

@@ -1,0 +1,56 @@
+/** The start of a member in this process, and the order in which it ends. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { realHost } from '../../../../src/store/server/host.ts';
+import { serve } from '../../../../src/store/server/serve.ts';
+import { Lifetime } from '../../../../src/store/server/start/lifetime.ts';
+
+const log = (): void => {};
+
+for (const taken of ['peer', 'client'] as const) {
+  test(`a start whose ${taken} port is taken releases its directory and its other port`, async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'raftwright-start-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const [peer, client] = await freePorts(2);
+    const flags = parseMemberFlags(
+      [
+        `--data-dir=${directory}`,
+        `--listen-peer-urls=http://127.0.0.1:${peer}`,
+        `--listen-client-urls=http://127.0.0.1:${client}`,
+      ],
+      {},
+    );
+    const other = createServer().listen({ peer, client }[taken], '127.0.0.1');
+    await once(other, 'listening');
+    await assert.rejects(serve(flags, log), /EADDRINUSE/).finally(() => other.close());
+
+    const member = await serve(flags, log);
+    await member.ready;
+    await member.stop();
+    assert.equal(await member.ended, null);
+  });
+}
+
+test('parts close once and in a fixed order, also after one of them has failed', async () => {
+  const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
+  const closed: string[] = [];
+  for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'front'] as const) {
+    life.atEnd(part, async () => {
+      closed.push(part);
+      if (part === 'guard') throw new Error('the disk is gone');
+    });
+  }
+
+  await Promise.all([life.end(), life.end()]);
+
+  assert.deepEqual(closed, ['peers', 'front', 'links', 'guard', 'state', 'logStore']);
+  assert.equal(await life.ended, 'the disk is gone');
+});

@@ -1,8 +1,7 @@
 /**
  * The format of a node's snapshots. They start with the ledger, which is what the log says about
  * the machines: a mark, the length of the ledger's JSON in four bytes, and the JSON. The machine's
- * own snapshot follows. If the ledger is empty, it is left out, as in the first versions of this
- * package.
+ * own snapshot follows. If the ledger is empty, it is left out, as in 0.1.0.
  */
 
 import { emptyLedger, type Ledger } from './ledger.ts';

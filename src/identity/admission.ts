@@ -42,7 +42,7 @@ export function admissions(saved: ClusterRecord, core: RaftView, heard: Heard): 
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
     const greeting = heard.get(voter);
-    // An earlier version saves no claims. Such a cluster is not protected yet.
+    // 0.2.0 saves no claims. Such a cluster is not protected yet.
     if (greeting === null) return true;
     if (greeting === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
     return greeting.loss === null && isSameClaim(claim, bindingOf(greeting.cluster, claim.node));

@@ -20,7 +20,7 @@ export interface Pledge {
 /** The nodes that may found a cluster. */
 export interface Founders {
   readonly nodes: readonly string[];
-  /** A cluster that already runs needs all its members, because it refuses earlier versions from then on. */
+  /** A cluster that already runs needs all its members, because it refuses nodes of 0.2.0 from then on. */
   readonly isUpgrade: boolean;
 }
 

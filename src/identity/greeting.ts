@@ -12,7 +12,7 @@ export type RejoinRole = 'voter' | 'learner';
  *
  * - `empty`: nothing, so it may be new or wiped;
  * - `restored`: a backup, with which a new cluster is to begin;
- * - `unidentified`: the log of a cluster that runs without an identity, as an earlier version does.
+ * - `unidentified`: the log of a cluster that runs without an identity, as under 0.2.0.
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 

@@ -39,7 +39,7 @@ import { lossOf, type Self, strangeness } from './verdicts.ts';
 export type Standing =
   /** Its votes and acknowledgements count. */
   | { readonly kind: 'admitted' }
-  /** They count, but nothing is checked: some member runs an earlier version. */
+  /** They take part, but nothing is checked, because some member runs 0.2.0. */
   | { readonly kind: 'unidentified' }
   /** It waits for a majority of the first members. */
   | { readonly kind: 'founding' }

@@ -8,7 +8,7 @@
  *
  * A process is alive while it listens on the socket that belongs to its line: liveness-socket.ts.
  * All processes of one host can see that, in any container or thread. Without a socket (the file
- * system has none, or an earlier version wrote the line), a process is identified by its id and
+ * system has none, or 0.1.0 wrote the line), a process is identified by its id and
  * start time, because ids are reused.
  *
  * The lock does not exclude processes on other hosts. But a process that takes a directory replaces

@@ -34,7 +34,7 @@ test('the StatefulSet leaves the version of the image to its user', () => {
   assert.ok(deployFile('kubernetes.yaml').includes('/raftwright:VERSION\n'));
 });
 
-test('the unit is also where scripts for version 0.1.0 look for it', () => {
+test('the unit is also where scripts for version 0.2.0 look for it', () => {
   const unit = readFileSync(repositoryFile('systemd/raftwright.service'), 'utf8');
   assert.equal(unit, deployFile('raftwright.service'));
 });

@@ -13,16 +13,19 @@ const manifest: {
   readonly engines: { readonly node: string };
 } = JSON.parse(read('package.json'));
 
-test('docs/stability.md says of each entry how stable it is, and of no other', () => {
-  const promised = [...promise.matchAll(/^\| `(raftwright[\w./]*)` \| (stable|experimental) \|/gm)];
+test('docs/stability.md says since which version each entry exists, and names no other', () => {
+  const promised = [...promise.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm)];
   const entries = Object.keys(manifest.exports).map((path) => path.replace(/^\./, 'raftwright'));
   assert.deepEqual(promised.map(([, entry]) => entry).sort(), entries.sort());
+  for (const [, entry, since] of promised) {
+    assert.ok(read('CHANGELOG.md').includes(`\n## ${since} (`), `${entry} since ${since}`);
+  }
 });
 
 test('docs/stability.md names every command', () => {
   const commands = [...read('src/main.ts').matchAll(/^ {2}\['(\w+)', async/gm)];
   assert.ok(commands.length > 10, 'the commands were found');
-  const [, section = ''] = promise.split('## Commands');
+  const [, section = ''] = /## Commands([^#]*)/.exec(promise) ?? [];
   for (const [, name] of commands) assert.match(section, RegExp(`[\` ]${name}\``));
 });
 

@@ -61,7 +61,7 @@ export class Keyspace {
   #versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases = new Leases();
-  /** Whether it may keep values apart, and defer deletions. Earlier releases cannot read the snapshots then. */
+  /** Whether it may keep values apart, and defer deletions. 0.2.0 cannot read the snapshots then. */
   usesNewForms = false;
   /** The deletions that are left to the background. Only a keyspace on disk has any. */
   readonly deferred: DeferredDeletions;

@@ -29,7 +29,7 @@ export class Sizes {
   databaseBytes = 0;
   /** The memory of all pairs that were added since this member started. */
   writtenBytes = 0;
-  /** False after a snapshot of an earlier release, which has no database size. That is too low until `measure` ends. */
+  /** False after a snapshot of 0.3.0 or older, which has no database size. That is too low until `measure` ends. */
   isMeasured = true;
 
   /** Sets the sizes of versions that are stored apart from their snapshot. */

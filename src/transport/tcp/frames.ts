@@ -13,7 +13,7 @@
  * it does not accept the caller, it sends `refused` with the reason.
  *
  * If the hello has a greeting (see gate.ts), the called node sends its own `greeting` before its
- * verdict, and both sides send new ones after changes. Earlier versions do not know this frame, so they
+ * verdict, and both sides send new ones after changes. Nodes of 0.2.0 do not know this frame, so they
  * never get it.
  *
  * A node that does not know the cluster's members yet sends a `question` instead of a `hello`. It gets

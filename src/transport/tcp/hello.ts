@@ -31,7 +31,7 @@ export interface Hello {
   readonly life: string;
   /** False for a node that loses its data when it stops: see `NetworkPlace`. */
   readonly isDurable: boolean;
-  /** See `TcpNetworkOptions`. Earlier versions do not know it. */
+  /** See `TcpNetworkOptions`. */
   readonly about?: string | undefined;
   /** The caller's greeting: see `Gate`. Versions before 0.3.0 do not know it. */
   readonly credentials?: string | undefined;

@@ -52,7 +52,7 @@ export function snapshotParts(keyspace: Keyspace, isLevelled = false): Iterable<
   if (isLevelled && versions.leasedKeys !== undefined) {
     const size = new Writer();
     size.varint(tags.kept);
-    // Earlier releases could subtract too much, and the reader cannot decode a negative number.
+    // Versions up to 0.3.0 could subtract too much, and the reader cannot decode a negative number.
     size.varint(Math.max(0, bytes));
     const deferred = keyspace.deferred.remaining.flatMap((each) => [
       ...deferredParts(each, thresholds),

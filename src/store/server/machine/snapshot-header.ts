@@ -7,7 +7,7 @@ import { type Publication, Roster, type RosterState } from './roster.ts';
 export interface SnapshotHeader {
   readonly roster: RosterState;
   readonly access?: AccessState;
-  /** The database size of the versions. Earlier releases neither write nor read it: see `Sizes.measure`. */
+  /** The database size of the versions. 0.3.0 and older neither write nor read it: see `Sizes.measure`. */
   readonly databaseBytes?: number | undefined;
   /** Present only until the first start of a restored cluster. */
   readonly pendingRestore?: PendingRestore | undefined;

@@ -8,7 +8,7 @@ import {
   startNode,
 } from 'raftwright';
 
-/** Who has done what, in order. */
+/** The actions of all nodes, in order. */
 class Journal implements StateMachine<string, void, readonly string[], readonly string[]> {
   #lines: string[] = [];
 

@@ -61,13 +61,13 @@ const flagsHelp = `      --data-dir DIR        keep term, vote, log and snapshot
                             directory, timeouts still differ from one start to the next
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
-                            100000, which short runs do not reach; for tests, 50 gives many
+                            100000, which short runs do not reach; for tests with many snapshots, use 50
       --warm-up MS          before \`init\` is answered, run a small cluster inside this process, so that
                             V8 has compiled the code when clients come. It takes a second of
                             processor time, and ends at the latest MS after the start of the
                             process. Default: 4000 for up to seven nodes on Linux, if the parent
                             process is named java, as Maelstrom's is; otherwise 0, which is none.
-                            A node that finds its data from before a restart does without.
+                            A node that finds its data from before a restart skips the warm-up.
                             Also: the environment variable RAFTWRIGHT_WARM_UP
       --version
 `;

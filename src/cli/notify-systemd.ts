@@ -86,7 +86,7 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
 const lastLine = (text: string): string => text.trim().split('\n').at(-1) ?? '';
 
 async function sendWith([program, ...args]: Command): Promise<void> {
-  // The option `timeout` would keep this process alive for so long if the program is missing.
+  // The option `timeout` would keep this process alive until it expires, if the program is missing.
   const signal = AbortSignal.timeout(timeout);
   const child = spawn(program, args, { stdio: ['pipe', 'ignore', 'pipe', 'ipc'], signal });
   let stderr = '';

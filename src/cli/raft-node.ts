@@ -101,7 +101,7 @@ async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const isRestarted = dataDir !== null && existsSync(directoryOf(node, dataDir));
   const isWanted = node.nodeIds.length <= maxWarmingNodes && isUnderMaelstrom(surroundings);
   const defaultMs = isWanted ? maelstromWarmUpMs : 0;
-  const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // it counts from the process's start
+  const leftMs = (warmUpMs ?? defaultMs) - realClock.now(); // measured from the process's start
   if (isRestarted || leftMs <= 0) return;
   const startMs = realClock.now();
   await rehearse(leftMs, (practising) =>
@@ -160,7 +160,7 @@ function listen(
   const log = logOf(node);
   const { id, nodeIds } = node;
   let ownPort = 0;
-  let page: string | null = null; // rendered for the first who asks
+  let page: string | null = null; // rendered at the first request
   void serveMetrics({
     registry,
     page: () => (page ??= renderLivePage()),

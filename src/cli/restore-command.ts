@@ -23,12 +23,12 @@ import { withProgress } from './progress.ts';
 const help = `Usage: raftwright restore FILE [flags]
 
 Makes a data directory for raftwright serve from FILE: a backup that \`etcdctl snapshot save\` has
-taken of this store or of etcd, or the data directory of a member or an etcd that has ended. A
+taken of this store or of etcd, or the data directory of a stopped member of either. A
 backup may be packed with gzip or zip, and - reads it from the standard input. On a cluster of
 several members, run it on each, with the same file and the same flags as for serve.
 
-To take over from etcd, stop all its members, and name the own directory on each, with etcd's flags.
-Members, revisions and history then stay as they are, and so do the files of etcd.
+To take over from etcd, stop all its members. On each machine, give etcd's data directory as FILE,
+with etcd's flags. Members, revisions and history stay as they are, and so do the files of etcd.
 
   --data-dir DIR                      the new directory (raftwright.data): empty, or that of etcd
   --wal-dir DIR                       where etcd has its log, if not in its directory
@@ -36,15 +36,16 @@ Members, revisions and history then stay as they are, and so do the files of etc
   --name NAME                         this member's name (default)
   --initial-cluster LIST              all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…
   --initial-advertise-peer-urls URLS  where other members reach this one, if it is the only one
-  --initial-cluster-token TEXT        the cluster's own name, if several run on one network
+  --initial-cluster-token TEXT        a name for the cluster, if several run on one network
   --skip-hash-check                   read a copy of etcd's database, which has no SHA-256
-  --bump-revision N                   begin N revisions above the backup, whatever the time is
+  --bump-revision N                   begin N revisions above the backup, not at the time of day
   --mark-compacted=false              keep revisions and history as they are
 
-Otherwise, or with --mark-compacted, the new cluster takes its first revision from the time of day,
-and all earlier ones count as compacted. So clients with a cache, such as Kubernetes' controllers,
-notice every restore and read everything again. With the last two flags, revisions can repeat, and
-such clients can stay out of date. docs/store/backup.md says more.
+By default, the new cluster takes its first revision from the time of day, and all earlier ones
+count as compacted. So clients with a cache, such as Kubernetes' controllers, notice the restore and
+read everything again. A takeover of etcd's whole cluster does this only with --mark-compacted. With
+the last two flags, revisions can repeat, and such clients can stay out of date.
+See docs/store/backup.md.
 `;
 
 export async function restoreCommand(args: readonly string[]): Promise<number> {

@@ -37,61 +37,62 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --listen-peer-urls URLS        where it listens to other members (http://127.0.0.1:2380)
   --initial-cluster LIST         all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…
   --initial-cluster-state S      existing for a member that was added to a running cluster (new)
-  --initial-cluster-token TEXT   the cluster's own name, if several run on one network
+  --initial-cluster-token TEXT   a name for the cluster, if several run on one network
   --initial-advertise-peer-urls URLS  where other members reach it (as in --initial-cluster)
   --discovery-srv DOMAIN         find the members in the SRV records _etcd-server[-ssl]._tcp.DOMAIN
   --discovery-endpoints LIST, --discovery-token TEXT
                                  find the members at another store, where each one registers
-  --rejoin                       if its data is lost or outdated, replace its former self
-  --force-new-cluster            go on alone with its data, after a majority is lost
-  --strict-reconfig-check=false  also change members if that leaves no working majority
+  --rejoin                       return to the cluster after its data was lost or rolled back
+  --force-new-cluster            become the only member, with its data, after a majority is lost
+  --strict-reconfig-check=false  allow changes of members that leave no working majority
   --max-learners N               the most members that are added with --learner (no limit)
   --cert-file F, --key-file F    the certificate for https addresses of clients
   --trusted-ca-file F            clients must show a certificate of this authority
   --client-cert-auth             the common name in a client's certificate is its user
   --peer-cert-file F, --peer-key-file F, --peer-trusted-ca-file F
                                  the certificates for https addresses of members
-  --auto-tls, --peer-auto-tls    make certificates for https addresses, which nobody can check
-  --self-signed-cert-validity N  for how many years (1)
+  --auto-tls, --peer-auto-tls    make self-signed certificates: they encrypt, but prove no identity
+  --self-signed-cert-validity N  the years for which they are valid (1)
   --client-crl-file F, --peer-crl-file F     refuse these revoked certificates
   --peer-cert-allowed-cn NAMES   members must have one of these common names
   --tls-min-version V, --tls-max-version V   TLS1.2 or TLS1.3 (both are on)
   --cipher-suites NAMES          the suites of TLS 1.2, as Go names them
   --auth-token jwt,sign-method=M,priv-key=F,pub-key=F,ttl=D
-                                 sign tokens, which all members with the key know (simple)
+                                 sign tokens, so that each member with the key accepts them (simple)
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)
   --cors ORIGINS                 the web pages that may use the JSON gateway (*)
   --host-whitelist HOSTS         the hosts that HTTP requests without TLS may name (*)
   --enable-grpc-gateway=false    serve neither the JSON gateway nor the page
   --heartbeat-interval MS, --election-timeout MS
-                                 how long members wait for a leader (as the network allows)
-  --preferred-leader NAME        this member leads whenever it is up to date
+                                 the timing of heartbeats and elections (adapts to the network)
+  --preferred-leader NAME        the member that leads whenever it is up to date
   --snapshot-count N             take a snapshot after about N log entries (100000)
   --max-request-bytes N          the longest request (1572864)
   --max-concurrent-streams N     the most open calls of one connection (50000)
   --grpc-keepalive-interval D, --grpc-keepalive-timeout D
-                                 ping a client after this silence (2h), and wait so long (20s)
+                                 the idle time before a ping (2h), and the time for its answer (20s)
   --max-txn-ops N                the most operations in a transaction (128)
   --quota-backend-bytes N        how large the state may become; -1: no limit (2147483648)
   --memory-bytes SIZE            the memory that it may use, such as 512MiB (the limit of its
                                  container or of Node.js's heap). Other limits follow from it
-  --keys-in-memory-bytes SIZE    a larger state is on disk (1/16 of the memory, up to 256MiB)
-  --memtable-bytes SIZE          changes of keys on disk are written at this size (1/64, up to 16MiB)
+  --keys-in-memory-bytes SIZE    a state above this size moves to disk (1/16 of the memory, up to 256MiB)
+  --memtable-bytes SIZE          with the state on disk, flush changes at this size (1/64, up to 16MiB)
   --auto-compaction-mode MODE    periodic or revision (periodic)
   --auto-compaction-retention R  the history to keep: a time, such as 1h, or revisions (0: all)
-  --watch-progress-notify-interval D  how often idle watches tell the revision, if asked (10m)
+  --watch-progress-notify-interval D  how often idle watches with progress_notify get the revision (10m)
   --corrupt-check-time D         how often members compare their keys (1h)
-  --initial-corrupt-check        they also do when this one starts
+  --initial-corrupt-check        also compare the keys when this member starts
   --audit-log FILE               append a JSON line for each change, without values
   --warning-unary-request-duration D  log requests that take longer (300ms)
   --log-level LEVEL              debug, info, warn or error (info)
   --log-outputs LIST             stderr, stdout, systemd/journal or files (stderr)
   --log-format FORMAT            json or console (json)
-  --enable-log-rotation          rotate these files, as --log-rotation-config-json says
+  --enable-log-rotation          rotate log files, as --log-rotation-config-json says
   --unsafe-no-fsync              do not wait for the disk. A power cut loses data
-  --version                      print the version of etcd whose API it speaks, and its own
+  --version                      print the version of its etcd API, and of raftwright
 
-Each flag has a variable: ETCD_DATA_DIR for --data-dir. docs/store/configuration.md has all flags of etcd.
+Defaults are in parentheses. Each flag has a variable, such as ETCD_DATA_DIR for --data-dir.
+docs/store/configuration.md has all flags of etcd.
 `;
 
 export async function serveCommand(args: readonly string[]): Promise<number> {

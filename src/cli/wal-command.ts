@@ -40,7 +40,7 @@ docs/library/troubleshooting.md#when-a-node-refuses-to-start.
       --from INDEX    print only entries from this index on
       --to INDEX      print only entries up to this index
       --json          print one JSON object per line, for programs
-  verify      read everything as a starting node does, and print its objections. Changes nothing
+  verify      read everything as a starting node does, and print each problem. Changes nothing
   repair      print how a damaged store can be repaired, and what the repair loses. Changes nothing
       --yes           repair it; the old files are kept in DIR, with names that end in .damaged
 

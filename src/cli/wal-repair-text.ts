@@ -146,7 +146,7 @@ export function warning(losses: readonly Loss[], directory: string): string {
       (isVoteKnown ? '.' : ','),
     ...(isVoteKnown ? [] : ['and one term can have two leaders.']),
     'The safe way is still to remove it from the membership, and to add it again with an empty',
-    `directory; for that a majority of intact nodes is needed. Start it on ${directory} only when`,
+    `directory, which needs a majority of intact nodes. Start it on ${directory} only when`,
     'there is no other way. See docs/internals/log-on-disk.md#why-a-node-must-not-forget.',
   ].join('\n');
 }

@@ -36,8 +36,8 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** Set this for a node that is not in `nodes` and waits to become a member. Default: false. */
   readonly isJoining?: boolean;
   /**
-   * Lets a node whose directory was wiped or rolled back replace its former self, and come back in this
-   * role. A majority must agree, and the former self must be silent. It needs a directory and `TcpNetwork`.
+   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and come back
+   * in this role. A majority must agree, and that incarnation must be silent. It needs a directory and `TcpNetwork`.
    * Default: such a node takes no part until it is removed and added again.
    */
   readonly rejoinAs?: RejoinRole;

@@ -78,7 +78,7 @@ export interface Change {
 }
 
 /**
- * The next change of members for a node that asks to replace its former self, or null. The leader first
+ * The next change of members for a node that asks to replace its previous incarnation, or null. The leader first
  * removes the name, which a majority must commit. When the name is vacant, it adds it again.
  */
 export function rejoiningStep(

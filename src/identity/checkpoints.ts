@@ -23,7 +23,7 @@ interface Watched {
 /** How a guard sees a checkpoint. */
 export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
 
-/** A node that has lost its data gives way. Otherwise the process at the node's address is the node. */
+/** Ranks two processes with one name: first one that has its data, then the one at the node's address. */
 const rankOf = ({ connection, peerGreeting }: Watched): number =>
   (peerGreeting?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
 

@@ -4,7 +4,7 @@ import { check, count, type Fields, flag, object } from '../raft/parsing/fields.
 import type { TermRecord } from './history.ts';
 import type { Binding, ClusterRecord, Position } from './record.ts';
 
-/** What a node wants to be after it has replaced its former self. */
+/** What a node wants to be after it has replaced its previous incarnation. */
 export type RejoinRole = 'voter' | 'learner';
 
 /**
@@ -33,7 +33,7 @@ export interface Greeting {
   readonly loss: string | null;
   /** Such a node stays connected after a loss, although no messages pass. */
   readonly mayRejoin: boolean;
-  /** Not null while the node asks to replace its former self. */
+  /** Not null while the node asks to replace its previous incarnation. */
   readonly rejoinsAs: RejoinRole | null;
 }
 

@@ -11,7 +11,7 @@ import type { ClusterRecord } from './record.ts';
 export interface GuardState {
   readonly cluster: ClusterRecord | null;
   readonly pledge: Pledge | null;
-  /** The node has asked to replace its former self, and is not back in its role yet. */
+  /** The node has asked to replace its previous incarnation, and is not back in its role yet. */
   readonly isRejoining: boolean;
 }
 

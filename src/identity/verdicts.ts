@@ -1,5 +1,5 @@
 /**
- * Who is refused, and why.
+ * The reasons for which a node refuses a peer, or itself.
  *
  * A node judges by itself whether it has forgotten something, because only it knows its log at that moment.
  * It sends no message on a connection before it has merged the other side's record.

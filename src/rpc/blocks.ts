@@ -10,7 +10,7 @@ export const blockBytes: number = 64 * 1024;
 /** The most unused blocks: 128 MiB. */
 const maxSpare = 2048;
 
-/** Blocks that nobody has needed for so long are freed, in milliseconds. */
+/** The time after which unused blocks are freed, in milliseconds. */
 const keepMs = 10_000;
 
 const spare: Buffer[] = [];

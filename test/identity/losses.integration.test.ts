@@ -128,7 +128,7 @@ test('a member takes its place back from a clone that has called while it was do
 });
 
 for (const loss of ['wiped', 'rolled back']) {
-  test(`a member that was ${loss} replaces its former self, when a majority is there`, async () => {
+  test(`a member that was ${loss} replaces its previous incarnation, when a majority is there`, async () => {
     const story = new Story();
     const [leader, other, member] = byRole(await story.cluster());
     const disk = loss === 'wiped' ? member.newDisk() : member.copyDisk();
@@ -147,7 +147,7 @@ for (const loss of ['wiped', 'rolled back']) {
   });
 }
 
-test('a former self that comes back after it was replaced is refused', async () => {
+test('a previous incarnation that comes back after it was replaced is refused', async () => {
   const story = new Story();
   const [, , member] = byRole(await story.cluster());
   const former = member.disk;

@@ -133,7 +133,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'member add',
     usage: 'NAME',
     flags: ['learner', 'peer-urls'],
-    about: 'add a member, which is started afterwards',
+    about: 'add a member; start it afterwards',
     async run(session, [first = ''], { json, learner: isLearner, peerURLs: given }) {
       // Without the flag, the argument is the address.
       const [name, peerURLs] = given.length > 0 ? [first, given] : ['NAME', [first]];
@@ -189,10 +189,8 @@ export const clusterCommands: readonly CtlCommand[] = [
     },
   },
   changeOfMember('remove', 'MemberRemove', 'remove a member'),
-  changeOfMember('update', 'MemberUpdate', 'change where a member listens to others', [
-    'peer-urls',
-  ]),
-  changeOfMember('promote', 'MemberPromote', 'give a learner a vote'),
+  changeOfMember('update', 'MemberUpdate', 'change the peer URLs of a member', ['peer-urls']),
+  changeOfMember('promote', 'MemberPromote', 'make a learner a voter'),
   {
     name: 'alarm list',
     usage: '',
@@ -214,7 +212,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'compaction',
     usage: 'REVISION',
     flags: [],
-    about: 'forget all states before a revision',
+    about: 'delete the history before a revision',
     async run(session, [text = ''], { json }) {
       const revision = Number(text);
       if (!Number.isSafeInteger(revision) || revision < 1) {

@@ -13,7 +13,11 @@ import { snapshotCommands } from './snapshot.ts';
 import { userCommands } from './users.ts';
 
 const commands: readonly CtlCommand[] = [
-  ...[...keyCommands, doctorCommand, ...clusterCommands, ...snapshotCommands, ...userCommands],
+  ...keyCommands,
+  doctorCommand,
+  ...clusterCommands,
+  ...snapshotCommands,
+  ...userCommands,
 ];
 
 const commandLines = commands.map(({ name, usage, about }) => {
@@ -27,11 +31,11 @@ Works with raftwright serve and with etcd. Commands and flags have the names of 
 ${commandLines.join('\n')}
 
   --endpoints LIST            the servers (127.0.0.1:2379)
-  --prefix, --from-key        all keys that begin with KEY; all from it on
+  --prefix, --from-key        all keys that begin with KEY; all keys from KEY on
   --rev N                     get: the state at a revision. watch: all changes from there on
   --limit N, --keys-only, --count-only, --print-value-only   what get prints
-  --peer-urls LIST            member add, member update: where it listens to other members
-  --learner                   member add: without a vote at first
+  --peer-urls LIST            member add, member update: where other members reach it
+  --learner                   member add: add a learner, which has no vote
   --json                      print JSON, one value a line
   --user NAME:PASSWORD        or --user NAME --password PASSWORD
   --cacert FILE, --cert FILE, --key FILE   for https:// endpoints
@@ -51,7 +55,12 @@ const texts = [
   'command-timeout',
 ] as const;
 const switches = [
-  ...['prefix', 'from-key', 'keys-only', 'count-only', 'print-value-only', 'learner'],
+  'prefix',
+  'from-key',
+  'keys-only',
+  'count-only',
+  'print-value-only',
+  'learner',
 ] as const;
 
 export async function ctlCommand(args: readonly string[]): Promise<number> {

@@ -34,7 +34,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
     name: 'snapshot status',
     usage: 'FILE',
     flags: [],
-    about: 'check a backup, and say what it has',
+    about: 'check a backup, and print a summary',
     async run(_, [file = ''], { json }) {
       const status = await withProgress((onProgress) =>
         readBackup(file, { onProgress }, (backup) => statusOf(backup, onProgress)),

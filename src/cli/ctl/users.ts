@@ -79,8 +79,8 @@ function permissionOf([type = '', key = '', end = '']: readonly string[], isPref
 }
 
 export const userCommands: readonly CtlCommand[] = [
-  change('auth enable', '', 'check users from now on', 'AuthEnable', nothing),
-  change('auth disable', '', 'let everybody do everything', 'AuthDisable', nothing),
+  change('auth enable', '', 'start checking users', 'AuthEnable', nothing),
+  change('auth disable', '', 'stop checking users', 'AuthDisable', nothing),
   listing('auth status', '', 'print whether users are checked', 'AuthStatus', nothing, (answer) => [
     authStatusResponse.decode(answer).enabled ? 'enabled' : 'disabled',
   ]),

@@ -19,8 +19,8 @@
  * an epoch are in flight when the write of another is put in order, then the epoch can be slipped
  * in just before that write, in its shadow, and nobody can tell. Therefore:
  *
- * - A write in flight when another write is put in order is done; not spent, for its effect is
- *   still to be had.
+ * - A write in flight when another write is put in order is done. It is not spent, because its
+ *   effect can still be used.
  * - An epoch of which nothing remains need not be tried beforehand. It is put together when the
  *   first of its steps completes, of steps that were in flight when the latest write was put in
  *   order. (The latest shadow is the best one: what is in flight now and was when an earlier write

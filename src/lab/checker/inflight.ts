@@ -157,7 +157,7 @@ function reachable(
 
 /**
  * The bits of those flights that a state settles, among those invoked before a rank. An observation
- * that admits the state can happen there and then, for it changes nothing; so can a write of what
+ * that admits the state can happen at once, because it changes nothing. So can a write of what
  * is there already. A cas changes the state, and a pending step owes nothing.
  */
 export function settledAmong(flights: Iterable<Flight>, state: State, before: number): bigint {

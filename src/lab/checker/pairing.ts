@@ -15,7 +15,7 @@ import {
   type WriteOperation,
 } from './history.ts';
 
-/** The value of an event, and its two halves if it is a pair, for that is what a cas has. */
+/** The value of an event, and its two halves if it is a pair, as in a cas. */
 export interface EventValue {
   readonly value: Value;
   readonly pair: readonly [Value, Value] | undefined;

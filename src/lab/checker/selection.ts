@@ -14,7 +14,7 @@ const horizon = 32;
  * - **Least cost first.** An order that takes few pending steps to have happened has them left.
  * - **Least urgent first.** When everything completes is known beforehand. A configuration that has
  *   used steps with a long time left, and still owes those that complete soon, runs out of ways to
- *   come to them; the sooner a step completes, the more it counts.
+ *   come to them; the sooner a step completes, the higher its weight.
  * - **Something of every state.** Configurations of the same state mostly get stuck together, so
  *   the best of each state are taken in turns.
  */

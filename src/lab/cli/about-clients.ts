@@ -2,7 +2,7 @@
 
 import type { Clients } from '../checker/index.ts';
 
-/** Whose events were left out, and how clients are numbered where the history has names. */
+/** Which processes had their events left out, and how clients are numbered where the history has names. */
 export function aboutClients({ others, names }: Clients): readonly string[] {
   const left = [...others].map(([name, count]) => `${count} of ${name}`);
   const numbered = names.map((name, number) => `${number} is ${name}`);

@@ -10,12 +10,12 @@ const help =
        raftwright course check [PROGRAM] [flags]
        raftwright course check [flags] -- COMMAND ARGUMENT...
 
-Write Raft yourself, in any language. start writes a skeleton that has the input and output and
-nothing of Raft; it overwrites no file. check runs the stages up to the first that fails, and
+Write Raft yourself, in any language. start writes a skeleton that has only the input and output,
+and overwrites no file. check runs the stages up to the first that fails, and
 explains that failure. The course begins at ${pagePath('course/README.md')}
 
 PROGRAM is a .py, .js, .mjs, .ts, .go or .jar file, an executable, or a directory with such a file
-of the name node, main or raft; default: the current directory.
+named node, main or raft; default: the current directory.
 
       --stage N               check only this stage
       --up-to N               check stages 0 to N

@@ -8,7 +8,7 @@ import { parseSeeds } from './seed-flags.ts';
 
 const help = `Usage: raftwright simulate --identity [--seed N | --seeds FROM..TO] [flags]
 
-Founds a cluster beside another one with the same names, on virtual time. Its nodes crash, are wiped,
+Starts two clusters whose nodes have the same names, on virtual time. Its nodes crash, are wiped,
 get older copies of their directories, and are cloned, and addresses lead to the other cluster. Two
 histories must never mix. While a majority keeps its data, no acknowledged write may be lost, and every
 node must come back. A single run prints all that happens.

@@ -35,7 +35,7 @@ run on every machine.
       --seed N           one run; default: a new seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
       --jobs N           runs at a time; default: the number of cores
-      --nodes N          number of nodes, up to ${maxNodes}; default: depends on the seed, as for the next two
+      --nodes N          number of nodes, up to ${maxNodes}; default: from the seed, as for the next two flags
       --rate N           operations per second, all clients together
       --time-limit S     how long faults go on, in simulated seconds
       --no-faults        run without faults

@@ -16,8 +16,8 @@ import { parseSeeds } from './seed-flags.ts';
 const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [flags]
 
 Runs a cluster of the store and its clients on virtual time, in one process. The members run the code of
-\`raftwright serve\` without sockets, each with tiny thresholds of its own. They crash, pause, lose their
-disks and are cut off. Every answer, event and size must be that of a plain model. The same seed gives the
+\`raftwright serve\` without sockets, each with its own small thresholds. They crash, pause, lose their
+disks and are cut off. Every answer, event and size must match a simple model. The same seed gives the
 same run. A single run prints all that happens.
 
       --seed N           one run; default: a new seed

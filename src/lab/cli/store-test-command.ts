@@ -16,8 +16,8 @@ export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
 
 Runs members of the store, clients that read, write and watch, and faults. Meanwhile it compacts the
 history, and makes backups. Afterwards it checks that all answers are strictly serializable, that each range
-has the pairs of its revision, that each watch got each event once and in order, that no lease ended early
-or never, that each backup has the state of its revision, and that all members have the same keys. No member
+has the pairs of its revision, that each watch got each event once and in order, that each lease ended
+on time, that each backup has the state of its revision, and that all members have the same keys. No member
 may lose an acknowledged write, have a key of another cluster, or change its cluster_id, and all must vote at
 the end. Results go to store/store/<time>/.
 
@@ -37,13 +37,13 @@ the end. Results go to store/store/<time>/.
                                          what is not synced, as in a power failure
                               member     a member is replaced by an empty one
                               clock      a member's time of day jumps ahead or back
-                              wipe       a member starts without its data. It gets them back, or
-                                         --rejoin
+                              wipe       a member starts without its data. Later it gets them
+                                         back, or starts with --rejoin
                               rollback   the same with an older copy of its data
                               clone      a copy of a member runs beside it, at another address
-                              stranger   addresses lead to a second cluster with the same token and
-                                         names, and from it
-                              One of the last four also strikes while the cluster is founded.
+                              stranger   addresses get mixed up with those of a second cluster
+                                         that has the same token and names
+                              One of the last four also occurs at the cluster's first start.
                               member, wipe, rollback and clone need at least 3 members.
                               With --bin, only kill, pause and member
       --nemesis-interval S    average seconds between the beginnings and ends of faults; default 5

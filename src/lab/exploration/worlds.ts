@@ -269,7 +269,7 @@ const ofMemberships: readonly World[] = [
   }),
   worldOf({
     name: 'replacement',
-    aim: 'One voter takes the place of another, whose disk is slow and who may crash.',
+    aim: 'One voter takes the place of another, which has a slow disk and may crash.',
     ids: [a, b],
     voters: [a],
     slowDisks: [a],

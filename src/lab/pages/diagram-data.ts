@@ -54,7 +54,7 @@ class DiagramBuilder {
   readonly #header: TraceHeader;
   readonly #lanes = new Map<string, number>();
   readonly #mostLanes: number;
-  /** Who was heard to ask a node before anybody asked it. */
+  /** The clients: senders that sent a request before they received one. */
   readonly #clients = new Set<string>();
   readonly #arrows: Keeper<Arrow>;
   readonly #operationKeeper: Keeper<Operation>;

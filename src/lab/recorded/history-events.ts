@@ -23,7 +23,7 @@ export interface RecordedHistory {
   readonly events: readonly HistoryEvent[];
   /** The line of the file where each event begins. */
   readonly lines: readonly number[];
-  /** Who they are, and whose events are of no client. */
+  /** The clients, and the other processes that have events. */
   readonly clients: Clients;
   /** How many events of the nemesis make no sense here: a verdict does not hang on them. */
   readonly strange: number;

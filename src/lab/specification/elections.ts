@@ -55,7 +55,12 @@ function adoptTerm(node: Node, input: InputView, { currentTerm, role }: NodeView
     // No node has entered this term yet. (Dissertation 9.6)
     input.message.kind !== 'preVoteRequest';
   demand(wasTold, node.id, 'a term is learnt from a message, or begun by a candidate', currentTerm);
-  demand(role.kind === 'follower', node.id, 'who adopts a term becomes a follower', role.kind);
+  demand(
+    role.kind === 'follower',
+    node.id,
+    'a node that adopts a term becomes a follower',
+    role.kind,
+  );
   enterTerm(node, currentTerm);
 }
 
@@ -76,7 +81,7 @@ function grantVote(node: Node, input: InputView, { votedFor }: NodeView): void {
   demand(
     request?.kind === 'voteRequest' && request.term === node.term && request.from === votedFor,
     node.id,
-    'a vote is given to who asks for it in this term',
+    'a vote is given only to a node that asks for it in this term',
     votedFor,
   );
   const isComplete = isAtLeastAsUpToDate(request, node.log);

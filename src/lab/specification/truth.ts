@@ -88,7 +88,12 @@ function judgePreVoteRequest(node: Node, message: PreVoteRequestView): void {
       lastLogIndex === message.lastLogIndex &&
       lastLogTerm === message.lastLogTerm,
   );
-  demand(isTrue, node.id, 'who asks for pre-votes tells the next term and its log', message.term);
+  demand(
+    isTrue,
+    node.id,
+    'a pre-vote request has the next term and the log of its sender',
+    message.term,
+  );
   node.lastPreVoteRound = Math.max(node.lastPreVoteRound, message.round);
 }
 
@@ -247,6 +252,6 @@ function judgeAppend(node: Node, message: AppendRequestView): void {
 function judgeHandOver({ id, window }: Node, leading: Leading, to: string): void {
   const match = leading.match.get(to) ?? 0;
   const hasAll = leading.told.has(to) || match >= window.lastIndexBefore;
-  demand(hasAll, id, 'only who has the whole log is handed the leadership', to, match);
+  demand(hasAll, id, 'leadership is handed only to a node that has the whole log', to, match);
   leading.told.add(to);
 }

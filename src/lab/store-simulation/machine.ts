@@ -188,7 +188,7 @@ export class Machine {
     if (isFailure)
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
-      world.reach('a member replaces its former self');
+      world.reach('a member replaces its previous incarnation');
     if (level !== 'info' || /elected|the keys/.test(message))
       world.tell(`  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : ''}`);
   }

@@ -8,7 +8,7 @@ import { VirtualClock } from '../testbed/virtual-clock.ts';
 const sights = [
   'a member installs a snapshot',
   'a member is added',
-  'a member replaces its former self',
+  'a member replaces its previous incarnation',
   'a failing disk ends a member',
   'a lease expires',
   'the leader compacts by itself',

@@ -80,7 +80,8 @@ export function drawTransaction(
     const [target, revision] = [draw(4), known.newest - draw(30)];
     const wanted = [
       { version: draw(4) },
-      ...[{ createRevision: revision }, { modRevision: revision }],
+      { createRevision: revision },
+      { modRevision: revision },
       { value: `${id - draw(60)}.0` },
     ][target];
     const [first = '', last = ''] = [key(), key()].sort();

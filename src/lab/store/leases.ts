@@ -227,7 +227,7 @@ export class LeaseTimes {
   }
 }
 
-/** So much of the time between two answers counts at most, in milliseconds. */
+/** The most time between two answers that is counted, in milliseconds. */
 const mostMs = 1000;
 
 /** How old a lease may become without a renewal, in milliseconds. */

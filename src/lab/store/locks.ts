@@ -20,7 +20,7 @@ export interface Hold {
 
 const clients = 4;
 const name = 'lock';
-/** One who waits may have a shorter lease than the one before. */
+/** A waiting client may have a shorter lease than the client before it. */
 const leaseTtlSeconds = { least: 2, most: 5 };
 /** The longest time between two steps of a client, in milliseconds. */
 const maxPauseMs = 500;

@@ -100,21 +100,25 @@ export class StoreMembers {
     }
     for (const name of options.names) {
       const client = urlAt(members.#clientPorts.get(name) ?? 0);
-      members.#flags.set(name, [
-        ...['--name', name, '--data-dir', members.dataOf(name)],
-        ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--listen-peer-urls', listening.get(name) ?? ''],
-        ...['--initial-advertise-peer-urls', members.peerUrlOf(name)],
-        ...['--initial-cluster', members.#cluster, '--snapshot-count', String(snapshotEntries)],
-        // One member has its keys on disk. It must answer like the others.
-        ...(options.bin === null && name === options.names[0]
-          ? ['--keys-in-memory-bytes', '0', '--memtable-bytes', String(memtableBytes)]
-          : []),
-        // Otherwise members could hardly be changed while other faults go on.
-        ...(options.bin === null && name === options.names.at(-1)
-          ? ['--strict-reconfig-check=false']
-          : []),
-      ]);
+      const flags = [
+        ['--name', name],
+        ['--data-dir', members.dataOf(name)],
+        ['--listen-client-urls', client],
+        ['--advertise-client-urls', client],
+        ['--listen-peer-urls', listening.get(name) ?? ''],
+        ['--initial-advertise-peer-urls', members.peerUrlOf(name)],
+        ['--initial-cluster', members.#cluster],
+        ['--snapshot-count', String(snapshotEntries)],
+      ];
+      // One member has its keys on disk. It must answer like the others.
+      if (options.bin === null && name === options.names[0]) {
+        flags.push(['--keys-in-memory-bytes', '0'], ['--memtable-bytes', String(memtableBytes)]);
+      }
+      // Otherwise members could hardly be changed while other faults go on.
+      if (options.bin === null && name === options.names.at(-1)) {
+        flags.push(['--strict-reconfig-check=false']);
+      }
+      members.#flags.set(name, flags.flat());
     }
     return members;
   }
@@ -141,13 +145,16 @@ export class StoreMembers {
     const label = `${name}-clone`;
     const [client, peer] = [urlAt(await freePort()), urlAt(await freePort())];
     const cluster = this.names.map((it) => `${it}=${it === name ? peer : this.peerUrlOf(it)}`);
-    // Of two equal flags, the last one counts.
-    this.#flags.set(label, [
-      ...(this.#flags.get(name) ?? []),
-      ...['--data-dir', path, '--initial-cluster', cluster.join()],
-      ...['--listen-client-urls', client, '--advertise-client-urls', client],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-    ]);
+    const overrides = [
+      ['--data-dir', path],
+      ['--initial-cluster', cluster.join()],
+      ['--listen-client-urls', client],
+      ['--advertise-client-urls', client],
+      ['--listen-peer-urls', peer],
+      ['--initial-advertise-peer-urls', peer],
+    ];
+    // Of two equal flags, the last one is used.
+    this.#flags.set(label, [...(this.#flags.get(name) ?? []), ...overrides.flat()]);
     this.restart(label);
     return { label, endpoint: new URL(client).host };
   }

@@ -117,7 +117,7 @@ export class Nemesis {
         return clone(this.#context, span);
       case 'stranger':
         await this.#stranger.cross(span);
-        // It cuts links as a partition does. With both so often, members could hardly rejoin.
+        // It cuts links as a partition does. If both came at the full rate, members could hardly rejoin.
         return span.pause();
       case 'member':
         return this.#replace(span);

@@ -60,7 +60,7 @@ export class PeerLinks {
     for (const link of this.#links) this.#follow(link);
   }
 
-  /** Everything from and to a member takes so long. Null makes all links quick again. */
+  /** Delays everything from and to a member by `ms`. Null makes all links quick again. */
   slow(slow: { readonly member: string; readonly ms: number } | null): void {
     this.#slow = slow;
   }

@@ -27,8 +27,10 @@ export interface Known {
 }
 
 const filters = [
-  ...['minModRevision', 'maxModRevision'],
-  ...['minCreateRevision', 'maxCreateRevision'],
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
 ] as const;
 
 const timeoutMs = 2000;

@@ -65,7 +65,7 @@ const leaseTtlSeconds = { least: 2, most: 12 };
 const maxRenewedSeconds = 8;
 /** The longest time between two new leases, in milliseconds. */
 const maxBetweenLeasesMs = 1000;
-/** So long, there are no more faults: much of what is wrong shows only when clients get many answers. */
+/** The longest time without faults at the end of a run. Many errors show only when clients get many answers. */
 const maxCalmSeconds = 20;
 
 export async function runStoreTest(options: StoreTestOptions): Promise<StoreTestResult> {
@@ -277,7 +277,9 @@ class StoreTest {
   async #judgeFounding(): Promise<StoreTestResult> {
     const faults = [
       ...(await this.#judgeIdentity()),
-      ...[...this.#agreement.faults, ...this.#members.faults, ...this.#faults],
+      ...this.#agreement.faults,
+      ...this.#members.faults,
+      ...this.#faults,
     ];
     this.#write(storeCallsName, []);
     return {
@@ -306,7 +308,9 @@ class StoreTest {
     const events = own.filter(({ value }) => value !== 'marker');
     const faults = [
       ...ofIdentity,
-      ...[...this.#agreement.faults, ...this.#members.faults, ...this.#faults],
+      ...this.#agreement.faults,
+      ...this.#members.faults,
+      ...this.#faults,
       ...judgeCalls(calls, events),
       ...judgeRanges(ranges, own),
       ...judgeRanges(this.#manyKeys.ranges, all),
@@ -316,7 +320,10 @@ class StoreTest {
       ...this.#watchers.flatMap((watcher) => watcher.faults),
       ...judgeBackups(backups, all),
       ...judgeLocks(this.#locks.holds, all),
-      ...[...leases.faults, ...this.#upkeep.faults, ...this.#copies.faults, ...refusals],
+      ...leases.faults,
+      ...this.#upkeep.faults,
+      ...this.#copies.faults,
+      ...refusals,
     ];
     this.#write(storeCallsName, calls);
     this.#write('revisions.jsonl', events);

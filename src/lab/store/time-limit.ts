@@ -23,7 +23,7 @@ export class TimeLimit {
     return this.#interrupt.aborted ? 0 : Math.max(0, this.#untilMs - this.#clock.now());
   }
 
-  /** Resolves after so long, or when the time is over. */
+  /** Resolves after `ms`, or when the time is over. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {

@@ -1,4 +1,4 @@
-/** Users that are added and deleted. At the end, each member must know who is there. */
+/** Users that are added and deleted. At the end, each member must have the right users. */
 
 import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import { changeUser } from './gateway.ts';

@@ -62,7 +62,7 @@ export interface NodePicture {
   readonly leader: string | null;
   /** Null while the node is down or has halted. */
   readonly timer: TimerPicture | null;
-  /** Who has granted a candidate its votes, and how many it needs; one for each side when joint. */
+  /** The voters that have voted for a candidate, and how many it needs; one for each side when joint. */
   readonly granted: readonly string[];
   /** The end of its log. */
   readonly log: readonly CellPicture[];

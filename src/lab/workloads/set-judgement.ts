@@ -135,11 +135,11 @@ function describeDisorder(
   switch (disorder.kind) {
     case 'stale': {
       const { add, read } = disorder;
-      return `Not linearizable: ${thing} ${short(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, who did not find it.`;
+      return `Not linearizable: ${thing} ${short(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, and that read did not find it.`;
     }
     case 'back': {
       const { reads, element } = disorder;
-      return `Not linearizable: ${who(reads[0])} read ${thing} ${short(element)} before ${who(reads[1])} began to read, who did not find it.`;
+      return `Not linearizable: ${who(reads[0])} read ${thing} ${short(element)} before ${who(reads[1])} began to read, and that read did not find it.`;
     }
     case 'apart': {
       const { reads, elements } = disorder;

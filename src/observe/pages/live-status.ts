@@ -20,16 +20,16 @@ export interface LiveStatus {
   readonly role: RoleKind;
   readonly term: number;
   readonly votedFor: string | null;
-  /** Whom this node takes for the leader of its term. */
+  /** The leader of this node's term, as far as it knows. */
   readonly leader: string | null;
-  /** To whom this leader is handing over, if it is. */
+  /** The target of this leader's transfer, if there is one. */
   readonly transferTarget: string | null;
   /** Why this node has stopped for good; null while it goes on. */
   readonly haltReason: string | null;
   /** The lines of `Replica.explain`: why it waits. */
   readonly explanation: readonly string[];
 
-  /** Everybody of whom this node knows, itself included, in the order of their positions. */
+  /** All nodes that this node knows, itself included, in the order of their positions. */
   readonly members: readonly LiveMember[];
   readonly marks: LiveMarks;
   /** On a leader, how far each of the others is; empty otherwise. */

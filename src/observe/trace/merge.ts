@@ -77,7 +77,7 @@ function levelOf(base: TraceHeader, headers: readonly TraceHeader[]): TraceLevel
 interface Head {
   readonly events: Iterator<PlacedEvent>;
   readonly shiftMs: number;
-  /** Whose own trace it is. */
+  /** The node that wrote the trace. */
   readonly nodes: readonly string[];
   next: PlacedEvent | null;
   timeMs: number;

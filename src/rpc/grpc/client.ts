@@ -120,8 +120,18 @@ export class GrpcClient {
     let status: Headers = [];
     const stream = this.#connection.open(
       [
-        ...[':method', 'POST', ':scheme', this.#scheme, ':path', path],
-        ...[':authority', this.#authority, 'content-type', 'application/grpc', 'te', 'trailers'],
+        ':method',
+        'POST',
+        ':scheme',
+        this.#scheme,
+        ':path',
+        path,
+        ':authority',
+        this.#authority,
+        'content-type',
+        'application/grpc',
+        'te',
+        'trailers',
         ...(isLimited ? ['grpc-timeout', formatTimeout(timeoutMs)] : []),
         ...metadata,
       ],

@@ -3,24 +3,71 @@
 /** Names and values in turn. */
 export type Headers = readonly string[];
 
-const staticTable: Headers = [
-  ...[':authority', '', ':method', 'GET', ':method', 'POST', ':path', '/', ':path', '/index.html'],
-  ...[':scheme', 'http', ':scheme', 'https', ':status', '200', ':status', '204', ':status', '206'],
-  ...[':status', '304', ':status', '400', ':status', '404', ':status', '500'],
-  ...['accept-charset', '', 'accept-encoding', 'gzip, deflate', 'accept-language', ''],
-  ...['accept-ranges', '', 'accept', '', 'access-control-allow-origin', '', 'age', '', 'allow', ''],
-  ...['authorization', '', 'cache-control', '', 'content-disposition', '', 'content-encoding', ''],
-  ...['content-language', '', 'content-length', '', 'content-location', '', 'content-range', ''],
-  ...['content-type', '', 'cookie', '', 'date', '', 'etag', '', 'expect', '', 'expires', ''],
-  ...['from', '', 'host', '', 'if-match', '', 'if-modified-since', '', 'if-none-match', ''],
-  ...['if-range', '', 'if-unmodified-since', '', 'last-modified', '', 'link', '', 'location', ''],
-  ...['max-forwards', '', 'proxy-authenticate', '', 'proxy-authorization', '', 'range', ''],
-  ...['referer', '', 'refresh', '', 'retry-after', '', 'server', '', 'set-cookie', ''],
-  ...['strict-transport-security', '', 'transfer-encoding', '', 'user-agent', '', 'vary', ''],
-  ...['via', '', 'www-authenticate', ''],
+const staticTable: readonly (readonly [name: string, value: string])[] = [
+  [':authority', ''],
+  [':method', 'GET'],
+  [':method', 'POST'],
+  [':path', '/'],
+  [':path', '/index.html'],
+  [':scheme', 'http'],
+  [':scheme', 'https'],
+  [':status', '200'],
+  [':status', '204'],
+  [':status', '206'],
+  [':status', '304'],
+  [':status', '400'],
+  [':status', '404'],
+  [':status', '500'],
+  ['accept-charset', ''],
+  ['accept-encoding', 'gzip, deflate'],
+  ['accept-language', ''],
+  ['accept-ranges', ''],
+  ['accept', ''],
+  ['access-control-allow-origin', ''],
+  ['age', ''],
+  ['allow', ''],
+  ['authorization', ''],
+  ['cache-control', ''],
+  ['content-disposition', ''],
+  ['content-encoding', ''],
+  ['content-language', ''],
+  ['content-length', ''],
+  ['content-location', ''],
+  ['content-range', ''],
+  ['content-type', ''],
+  ['cookie', ''],
+  ['date', ''],
+  ['etag', ''],
+  ['expect', ''],
+  ['expires', ''],
+  ['from', ''],
+  ['host', ''],
+  ['if-match', ''],
+  ['if-modified-since', ''],
+  ['if-none-match', ''],
+  ['if-range', ''],
+  ['if-unmodified-since', ''],
+  ['last-modified', ''],
+  ['link', ''],
+  ['location', ''],
+  ['max-forwards', ''],
+  ['proxy-authenticate', ''],
+  ['proxy-authorization', ''],
+  ['range', ''],
+  ['referer', ''],
+  ['refresh', ''],
+  ['retry-after', ''],
+  ['server', ''],
+  ['set-cookie', ''],
+  ['strict-transport-security', ''],
+  ['transfer-encoding', ''],
+  ['user-agent', ''],
+  ['vary', ''],
+  ['via', ''],
+  ['www-authenticate', ''],
 ];
 
-export const staticEntries: number = staticTable.length / 2;
+export const staticEntries: number = staticTable.length;
 
 export const defaultTableBytes = 4096;
 
@@ -32,9 +79,7 @@ export const fieldOf = (name: string, value: string): Field => ({
   bytes: name.length + value.length + entryOverheadBytes,
 });
 
-const staticFields: readonly Field[] = Array.from({ length: staticEntries }, (_, at) =>
-  fieldOf(staticTable[2 * at] as string, staticTable[2 * at + 1] as string),
-);
+const staticFields: readonly Field[] = staticTable.map(([name, value]) => fieldOf(name, value));
 
 /** An entry of the tables. */
 export interface Field {
@@ -106,7 +151,7 @@ export class HeaderTable {
 const staticIndices = new Map<string, number>();
 const staticNames = new Map<string, number>();
 for (let index = staticEntries; index > 0; index--) {
-  const [name = '', value = ''] = staticTable.slice(2 * index - 2, 2 * index);
+  const { name, value } = staticFields[index - 1] as Field;
   staticIndices.set(`${name}\0${value}`, index);
   staticNames.set(name, index);
 }

@@ -196,7 +196,7 @@ export const closedError = (): StoreError =>
   new StoreError(codes.cancelled, 'the client is closed', false);
 
 /**
- * Waits for up to so long: if many clients wait, they should not all come back together.
+ * Waits for a random time of up to `ms`, so that waiting clients do not all retry together.
  *
  * @param closed ends the wait
  */

@@ -45,7 +45,12 @@ const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]
   names: ['revision', 'mayBeOld', 'signal', ...names],
   shared: ['ttlSeconds', 'limit'],
   hints: [
-    ...[keys, timeout, codec, order, filter, ...hints],
+    keys,
+    timeout,
+    codec,
+    order,
+    filter,
+    ...hints,
     [['from', 'rev', 'at', 'version'], 'an earlier state is { revision }', 'revision'],
     [['serializable', 'consistency', 'stale'], 'write mayBeOld: true', 'mayBeOld'],
   ],
@@ -113,7 +118,10 @@ export const forms: { readonly [name in Name]: Form } = {
     // A watch always has the values before.
     shared: ['ttlSeconds', 'mayBeOld', 'prevKv'],
     hints: [
-      ...[keys, timeout, codec, filter],
+      keys,
+      timeout,
+      codec,
+      filter,
       [starts, 'from is the first revision to see, such as range.revision + 1', 'from'],
       [['limit'], 'leave the loop', 'revision'],
     ],
@@ -123,7 +131,10 @@ export const forms: { readonly [name in Name]: Form } = {
     names: ['signal'],
     shared: ['ttlSeconds', 'mayBeOld'],
     hints: [
-      ...[keys, timeout, codec, filter],
+      keys,
+      timeout,
+      codec,
+      filter,
       [['from', 'limit', ...starts], 'it begins with all current values. See watch and range'],
     ],
   },

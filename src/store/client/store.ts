@@ -299,8 +299,8 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Waits until this client leads those who campaign for a name. Release the lease that is returned to
-   * resign.
+   * Waits until this client wins the election of this name. To resign, release the lease that is
+   * returned.
    *
    * @param value what others see of the leader
    */
@@ -312,7 +312,7 @@ export class StoreClient<Value> {
     return this.#hold(fromByteString(key), stored, holdingOf(form, optionsAt(form, arguments, 2)));
   }
 
-  /** The value of who leads; undefined if nobody does. */
+  /** The leader's value; undefined if there is no leader. */
   leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
     const span = spanBelow(`${nameOf(forms.leader, name)}/`);

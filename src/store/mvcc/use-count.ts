@@ -1,4 +1,4 @@
-/** Counts those who use something, so that the last one can release it. */
+/** Counts the users of a resource, so that the last one can release it. */
 export class UseCount {
   readonly #onNone: () => void;
   #count = 0;

@@ -58,7 +58,7 @@ export interface TcpNetworkOptions {
    */
   readonly maxWaitingBytes?: number;
   readonly observer?: TcpObserver;
-  /** What a node is told that asks who the members are. Default: such questions are refused. */
+  /** The answer to a node that asks for the members. Default: such questions are refused. */
   readonly introduction?: () => Promise<string>;
   /** What this node tells its peers about itself when it connects, such as its version. */
   readonly about?: string;

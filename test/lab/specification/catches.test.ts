@@ -106,7 +106,7 @@ const lies: { readonly [rule: string]: Lie } = {
         ? { ...view, votedFor: 'somebody' }
         : null,
   },
-  'a vote is given to who asks for it in this term': {
+  'a vote is given only to a node that asks for it in this term': {
     view: (view, { kind }) =>
       view.votedFor === null && kind === 'tick' ? { ...view, votedFor: 'n1' } : null,
   },

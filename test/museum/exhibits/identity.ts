@@ -88,7 +88,7 @@ export const identity: readonly Exhibit[] = [
   },
   {
     number: 192,
-    title: 'a member that has replaced its former self campaigns before it has the log',
+    title: 'a member that has replaced its previous incarnation campaigns before it has the log',
     note: 'In the first membership it is the only voter, so it wins.',
     file: 'identity/guard.ts',
     find: '    if (knowledge.isCatchingUp(core)) return true;\n',

@@ -7,8 +7,8 @@
  * Where logs are linearizable, also:
  *
  * - sends of all clients to a key get increasing offsets;
- * - a poll shows something of each key when there was something to show, unless it was shown so much
- *   that the server's limit may have cut it off;
+ * - a poll shows something of each key when there was something to show, unless the server's limit
+ *   on its length may have cut it off;
  * - a committed offset that is shown was committed, and is not below any that was committed or
  *   shown before. Maelstrom's clients ask for committed offsets and make no use of them.
  */

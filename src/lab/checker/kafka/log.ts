@@ -60,7 +60,7 @@ export class KeyLog {
     );
   }
 
-  /** Who was the first to see anything at an offset. */
+  /** The first observation of each offset. */
   sightingAt(offset: number): Sighting | undefined {
     return this.#byOffset.get(offset)?.[0];
   }

@@ -4,8 +4,8 @@
  *
  * What is searched is not the graph itself but pairs of a node and what matters of the way to it:
  * the labels combined, and whether the last edge forbids or shortens the next. Of several edges of
- * real time in a row only the first is counted, for together they are one: who ended before another
- * began that ended before a third began has ended before the third.
+ * real time in a row only the first is counted, because together they are one: if A ended before B
+ * began, and B ended before C began, then A ended before C began.
  */
 
 import { componentsOf, noComponent } from './components.ts';

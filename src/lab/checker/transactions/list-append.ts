@@ -12,7 +12,7 @@
  *
  * An append that took effect and that the longest read does not show comes after all that this read
  * shows, since lists only grow: there is a ww edge to its transaction from that of the last element,
- * and an rw edge from all who read as much. In which order such appends came is open.
+ * and an rw edge from each transaction that read the whole list. The order of such appends is open.
  *
  * For strict serializability nothing else has to hold: when the graph has no cycle, its transactions
  * in topological order are an order that explains every read.

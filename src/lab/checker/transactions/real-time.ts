@@ -33,7 +33,7 @@ export function linkRealTime(
   events.sort((a, b) => a.rank - b.rank);
 
   let frontier: number[] = [];
-  /** Whom those that are open began after, where they have an end. */
+  /** For each open transaction that will end: the transactions after which it began. */
   const beganAfter = new Map<number, ReadonlySet<number>>();
   for (const { node, isEnd } of events) {
     if (isEnd) {

@@ -1,4 +1,4 @@
-/** Who wrote what. Each value is written at most once to a key: else reads would not tell by whom. */
+/** The writer of each value. A value is written at most once to a key, so a read identifies its writer. */
 
 import { MalformedHistory } from '../history.ts';
 import type { Transaction } from './transaction.ts';

@@ -1,6 +1,6 @@
 /**
  * Shortens Maelstrom's messages. Its logs and results contain Clojure data, which is unreadable
- * when it is cut in the middle. So long parts of the data are left out completely: `{:valid?
+ * when it is cut in the middle. Therefore, long parts of the data are left out completely: `{:valid?
  * false, :error-types (:lost-write), :lost-write {…}}`.
  */
 

@@ -46,7 +46,7 @@ function readLog(files: RunFiles): LogFindings {
   }
 }
 
-/** The results list exceptions too, but call the run valid; for a log that is not there. */
+/** Adds the exceptions that the results list, although they call the run valid. The log may be missing. */
 function withExceptions(findings: LogFindings, results: Edn): LogFindings {
   const exceptions = at(results, 'exceptions', 'exceptions');
   if (exceptions === undefined || findings.ofNodes.length > 0) return findings;

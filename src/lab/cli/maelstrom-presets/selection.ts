@@ -18,7 +18,7 @@ Maelstrom is found through the variable MAELSTROM, which is the path of its scri
 script's directory, and otherwise as maelstrom on PATH.
 
 Exit status: 0 every run was good, 1 a run was not, 130 interrupted, 254 wrong flags, or something
-that Maelstrom needs is missing. Some presets demand total availability, which a Raft cannot give.
+that Maelstrom needs is missing. Some presets demand total availability, which Raft cannot give.
 A run that lacks only this is marked LIMIT, and gives status 1 only if you name its preset yourself.
 `;
 

@@ -18,7 +18,7 @@ import { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
 import { dueMs } from './scene/timing.ts';
 
-/** Timeouts that differ do so long before this many elections, even if they take only two values. */
+/** Enough elections to see two different timeouts, even if the node has only two values. */
 const maxElections = 30;
 
 /** The time from one election of the node to its next. */

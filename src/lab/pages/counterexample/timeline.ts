@@ -123,7 +123,7 @@ function tipOf(operation: ShownOperation): string {
   }
   if (outcome === 'info' && !operation.isLoosened) lines.push('may have happened, then or later');
   if (operation.isLoosened) {
-    lines.push('was answered; here it counts only that it may have happened');
+    lines.push('was answered; here it is treated as an operation that may have happened');
   }
   if (place !== null) lines.push(`number ${place} in the order: leaves ${leaves ?? ''}`);
   if (operation.isImpossible) lines.push('cannot have happened');

@@ -16,7 +16,7 @@ export interface Arrow extends Kept {
   fate: Fate;
   readonly from: number;
   readonly to: number;
-  /** Who has sent what is relayed here; null for a message that goes straight. */
+  /** The original sender of a relayed message; null for a message that goes straight. */
   readonly origin: number | null;
   readonly packet: number;
   readonly body: Body;

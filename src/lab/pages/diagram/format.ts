@@ -71,7 +71,7 @@ export interface SpanColumns {
   /** Position in `values` of the role: as the trace has it, `down`, or `unknown`. */
   readonly role: Column;
   readonly term: Column;
-  /** Position in `values` of why, and of whom the node takes for the leader: text or null. */
+  /** Positions in `values` of the reason, and of the node's leader: text or null. */
   readonly reason: Column;
   readonly leader: Column;
   readonly votedFor: Column;

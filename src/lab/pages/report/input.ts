@@ -90,7 +90,7 @@ export interface ReportFault {
   readonly fromMs: number;
   /** The same as `fromMs` for what is over at once. */
   readonly toMs: number;
-  /** Who was hit, in a few words. */
+  /** The affected nodes, in a few words. */
   readonly text: string;
 }
 

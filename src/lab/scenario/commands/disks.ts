@@ -33,7 +33,7 @@ export const disks: Commands = {
   },
   weigh: {
     usage: 'weigh NODE BYTES',
-    does: 'The next snapshot that the node takes is so long, instead of as long as its commands.',
+    does: 'The next snapshot that the node takes has this size, instead of that of its commands.',
     run({ world }, words) {
       takeNode(world, words).weighSnapshot(words.count('BYTES'));
       return undefined;

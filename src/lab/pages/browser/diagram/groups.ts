@@ -65,7 +65,7 @@ export const groups: readonly Group[] = [
     dash: [],
     width: 2.5,
     head: 'triangle',
-    help: 'parts of a snapshot, for who is too far behind',
+    help: 'parts of a snapshot, for a follower that is too far behind',
     isRoutine: false,
   },
   {
@@ -105,7 +105,7 @@ export const groups: readonly Group[] = [
     dash: [1, 4],
     width: 1,
     head: 'barb',
-    help: 'who hears whom: what is needed to pass messages on round broken links',
+    help: 'which links work, so that messages can go around broken ones',
     isRoutine: true,
     isHiddenAtFirst: true,
   },

@@ -24,7 +24,7 @@ export interface Messages {
   readonly shape: Uint16Array;
   /** The row of its contents among those of its shape. */
   readonly row: Int32Array;
-  /** Whose message it is, when it is relayed; otherwise the same as `from`. */
+  /** The original sender of a relayed message; otherwise the same as `from`. */
   readonly origin: Uint16Array;
   /** -1 where a message has none. */
   readonly term: Float64Array;

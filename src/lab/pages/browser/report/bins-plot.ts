@@ -57,7 +57,7 @@ export class BinsPlot implements Plot {
     brush.time();
   }
 
-  /** Steps, for a value is that of its whole stretch. */
+  /** Draws steps, because a value holds for its whole stretch. */
   #curve(brush: Brush, { colour, values, isDashed = false }: Curve): void {
     const { context } = brush;
     context.strokeStyle = brush.colour(colour);

@@ -100,7 +100,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Keeps who the members are, and drops how they were. */
+  /** Keeps the list of members, and drops their states. */
   #forget(banner: Banner | null = null): void {
     const members = this.#roster.members?.map(({ ID = '0', name = '', clientURLs = [] }) => ({
       ID,

@@ -18,14 +18,21 @@ test('the store answers as the model does, through the faults of a seed', async 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
+/** These shorten the search, and nothing else depends on them. */
+const seedsOfRareModes = [23, 30, 36, 83, 122];
+
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
-  // Any change of the store changes what a seed reaches. So the search goes on until the rarest mode has come.
-  for (let seed = 1; seed <= (isDeep ? 300 : 20) || (missed.size > 0 && seed <= 1000); seed++) {
+  const check = async (seed: number): Promise<void> => {
     const { violation, reached } = await simulateStore(seed);
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
     for (const mode of reached.keys()) missed.delete(mode);
-  }
+  };
+  const usual = isDeep ? 300 : 20;
+  for (let seed = 1; seed <= usual; seed++) await check(seed);
+  for (const seed of seedsOfRareModes) await check(seed);
+  // A change of the store may change what a seed reaches. Then the search goes on until each mode has come.
+  for (let seed = usual + 1; missed.size > 0 && seed <= 1000; seed++) await check(seed);
   assert.deepEqual([...missed], []);
 });
 

@@ -71,7 +71,7 @@ rules: build ## regenerate test/scenarios/rules.md: which function follows each 
 	UPDATE=1 node --test dist/test/scenarios/rules.test.js
 
 guide: build ## regenerate the blocks of docs/learn/guide: traces, quoted code, what commands print
-	UPDATE=1 node --test dist/test/guide/guide.test.js
+	UPDATE=1 node --test dist/test/guide/guide.integration.test.js
 
 api: docs/api/README.md ## write docs/api, which git ignores: what the package exports, from its doc comments
 docs/api/README.md: dist/.built $(API_TOOLS)

@@ -59,7 +59,7 @@ export class Workshop {
     const workshop = new Workshop(directory);
     process.once('exit', () => workshop.close());
     try {
-      for (const folder of ['src', 'test', 'course']) {
+      for (const folder of ['src', 'test', 'bench', 'course']) {
         cpSync(repositoryFile(folder), join(directory, folder), { recursive: true });
       }
       for (const exhibit of exhibits) {

@@ -119,8 +119,8 @@ function createCandidate(isTransfer: boolean): Candidate {
 /** Asks all voters that have not answered yet. */
 function requestVotes(state: RaftState<unknown>, role: Candidate): void {
   for (const voter of membersThatDecide(membershipInEffect(state))) {
-    if (voter === state.id || role.granted.includes(voter) || role.refused.includes(voter))
-      continue;
+    const hasAnswered = role.granted.includes(voter) || role.refused.includes(voter);
+    if (voter === state.id || hasAnswered) continue;
     sendWhenDurable(state, {
       kind: 'voteRequest',
       term: state.currentTerm,

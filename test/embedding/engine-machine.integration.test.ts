@@ -145,6 +145,8 @@ test('a node that needs a second snapshot gets only the files that are new', asy
       }),
   });
   let [a, , c] = [await start('a'), await start('b'), await start('c')];
+  // A leader changes no membership before it has committed an entry.
+  await a.command(['first', '']);
   // Each leader has other files.
   await a.changeMembership(['a'], ['b', 'c']);
   const catchUp = async (prefix: string, value: string): Promise<number> => {

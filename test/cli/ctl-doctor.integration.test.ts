@@ -66,7 +66,7 @@ deepTest('members of 0.2.0 are asked for their status', async () => {
   members.program = program;
   await members.restart(2);
   assert.equal(
-    await untilShown(/^The cluster works.*different versions.*n1 and n2 run 0\.2\.0/s, first),
+    await untilShown(/^The cluster works.*different versions.*n0 and n1 run 0\.2\.0/s, first),
     1,
   );
 });

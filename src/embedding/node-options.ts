@@ -95,7 +95,10 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly metrics?: NodeMetrics;
   /** Receives events of this node, for your own logs and metrics. */
   readonly observer?: NodeObserver<NoInfer<Command>, NoInfer<Result>>;
-  /** Time and randomness, for tests. Default: the real clock, and a new seed at each start. */
+  /**
+   * Time and randomness, for tests. Never fix the seed in production. Default: the real clock, and a
+   * new seed at each start.
+   */
   readonly clock?: Clock;
   readonly seed?: number;
 }

@@ -10,7 +10,7 @@
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import { Slabs } from '../../../common/slabs.ts';
-import type { Steps } from '../../mvcc/steps.ts';
+import { atOnce, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './earlier-commands.ts';
@@ -67,10 +67,19 @@ export class BatchResult {
     this.#bytes += result.length;
   }
 
-  /** Copies one result in each step. The earlier command `puts` has the result of its last put. */
-  *encode(): Steps<Uint8Array> {
+  /** The result of a command that is not a batch. The earlier command `puts` has the result of its last put. */
+  get #last(): Uint8Array {
+    return this.#results.at(-1) ?? leftOut;
+  }
+
+  encode(): Uint8Array {
+    return this.#isBatch ? atOnce(this.encodeInSteps()) : this.#last;
+  }
+
+  /** Copies one result in each step. */
+  *encodeInSteps(): Steps<Uint8Array> {
     const results = this.#results;
-    if (!this.#isBatch) return results.at(-1) ?? leftOut;
+    if (!this.#isBatch) return this.#last;
     const bytes = Buffer.allocUnsafe(joinedBytes(results));
     let at = 0;
     for (const result of results) {

@@ -153,8 +153,8 @@ export class StoreMachine
       isPausing ||= result instanceof Promise || results.bytes > thresholds.shortResultBytes;
       results.add((isPausing ? yield result : result) as Uint8Array);
     }
-    if (disk === null || !isPausing) return atOnce(results.encode());
-    return (yield stepByStep(results.encode(), () => disk.pause())) as Uint8Array;
+    if (disk === null || !isPausing) return results.encode();
+    return (yield stepByStep(results.encodeInSteps(), () => disk.pause())) as Uint8Array;
   }
 
   /** Applies a short write at once, and a long one in steps. A refusal is a result, too. */

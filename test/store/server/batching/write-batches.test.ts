@@ -13,7 +13,6 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import {
   BatchResult,
   batchOf,
@@ -307,7 +306,7 @@ test('results beyond the limit are left out, and the first never is', () => {
     resultBytes: 3,
   });
   for (const text of ['long', 'a']) results.add(Buffer.from(text));
-  assert.deepEqual(resultsIn(atOnce(results.encode()), 2), [Buffer.from('long'), null]);
+  assert.deepEqual(resultsIn(results.encode(), 2), [Buffer.from('long'), null]);
 });
 
 test('a batch and its result keep their form', () => {

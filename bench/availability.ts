@@ -8,7 +8,7 @@ import { type FaultKind, faultKinds } from '../src/lab/testbed/nemesis.ts';
 import { linKv } from '../src/lab/workloads/lin-kv.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure } from './benchmark.ts';
 
 interface Preset {
   readonly name: string;
@@ -50,13 +50,29 @@ function preset(
   return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency, seeds: [18] };
 }
 
+/** The columns for the page. The others are only printed. */
+const shown = [
+  'nodes',
+  'faults',
+  'could be answered',
+  'of these answered',
+  'longest time without an ok',
+];
+
 export const availability: Benchmark = {
   name: 'availability',
   title: 'Availability under faults',
   async measure(print) {
     const head = [
-      ...['preset', 'faults', 'verdict', 'invoked', 'could be answered', 'of these answered'],
-      ...['longest time without an ok', 'messages for each operation'],
+      'preset',
+      'nodes',
+      'faults',
+      'verdict',
+      'invoked',
+      'could be answered',
+      'of these answered',
+      'longest time without an ok',
+      'messages for each operation',
     ];
     const rows: string[][] = [];
     for (const each of presets) {
@@ -69,15 +85,13 @@ export const availability: Benchmark = {
       }
       rows.push(rowOf(each, results));
     }
-    return `Each preset runs real processes of \`bin/lin-kv\` for ${timeLimitSeconds} s (partition3: twice), at 100 operations
-a second (slow5: 50, with a mean latency of 20 ms, exponential).
+    return `Real processes of \`bin/lin-kv\` get 100 operations a second for ${timeLimitSeconds} s. The first row has two runs. The last has 50
+operations a second, and an exponential latency of 20 ms. The benchmark fails if a history is not linearizable.
 
-The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered). It allows no time for
-an election, so the share depends on the faults that a seed draws. The share leaves out uncertain requests. The benchmark
-fails if a history is not linearizable, a node exits, or a request is answered that no protocol could answer.
+The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered). It allows no
+time for elections, so the share depends on the faults that a seed draws.
 
-${table([head, ...rows])}
-`;
+${excerpt([head, ...rows], shown, print)}`;
   },
 };
 
@@ -122,7 +136,7 @@ function describe({ name }: Preset, seed: number, { verdict, bound }: BenchResul
 }
 
 function rowOf(
-  { name, nodeCount, faults, intervalSeconds }: Preset,
+  { name, nodeCount, faults, intervalSeconds, latency }: Preset,
   results: readonly BenchResult[],
 ): string[] {
   const sum = (of: (result: BenchResult) => number): number =>
@@ -136,7 +150,8 @@ function rowOf(
   const verdicts = new Set(results.map(({ verdict }) => verdict));
   return [
     name,
-    `${nodeCount} nodes; ${faults.join(', ')} every ${intervalSeconds} s`,
+    String(nodeCount),
+    `${faults.join(', ')} every ${intervalSeconds} s${latency.meanMs > 0 ? ', with latency' : ''}`,
     [...verdicts].join(', '),
     figure(invoked),
     figure(attainable),

@@ -50,6 +50,25 @@ export function table(rows: readonly (readonly (string | number)[])[]): string {
   return [head, rule, ...body].join('\n');
 }
 
+/**
+ * Prints a whole table, and returns the columns with the given titles as a table for the page.
+ *
+ * @throws Error when the first row lacks one of the titles
+ */
+export function excerpt(
+  rows: readonly (readonly (string | number)[])[],
+  titles: readonly string[],
+  print: (line: string) => void,
+): string {
+  print(table(rows));
+  const columns = titles.map((title) => {
+    const column = rows[0]?.indexOf(title) ?? -1;
+    if (column === -1) throw new Error(`the table has no column "${title}"`);
+    return column;
+  });
+  return table(rows.map((row) => columns.map((column) => row[column] ?? '')));
+}
+
 /** A number with commas between thousands, and as many digits after the point as are told. */
 export function figure(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {

@@ -1,10 +1,18 @@
-/** Compares the checker with the usual search: the time, and the histories left undecided. */
+/**
+ * Compares the checker with the usual search, test/lab/checker/plain-search.ts: the time, and the
+ * histories left undecided. Each class runs in a separate process.
+ *
+ * The histories are those of test/lab/checker/simulated.ts. One operation in twenty takes up to ten
+ * times as long as the others. Of those that end with info, a quarter never happens, and half may
+ * happen much later. A stale read or a double cas makes a history with own values invalid; with few
+ * values, many such histories are still valid.
+ */
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Verdict } from '../src/lab/checker/index.ts';
 import type { Simulated } from '../test/lab/checker/simulated.ts';
-import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import type { Answer, Checked, Task } from './checker-child.ts';
 
 /** Histories of the same kind, one for each seed. */
@@ -16,8 +24,6 @@ interface Class {
 }
 
 const count = 8;
-/** These histories are easier, so their rows are only printed. */
-const fewerClients = 30;
 const peerCount = 2;
 const peerLimitMs = 500;
 const unique = { values: 'unique' } as const;
@@ -32,7 +38,7 @@ const long: readonly Class[] = [
   sound('one key, 5 clients, own values', { operations: 100_000, clients: 5, ...unique }),
 ];
 
-const crowded: readonly Class[] = [fewerClients, 100].flatMap((clients) => {
+const crowded: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 2000, clients };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
@@ -53,7 +59,7 @@ const crowded: readonly Class[] = [fewerClients, 100].flatMap((clients) => {
   ];
 });
 
-const indefinite: readonly Class[] = [fewerClients, 100].flatMap((clients) => {
+const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
   const all = { operations: 1000, clients, info: 0.05 };
   return [
     sound(`${clients} clients`, { ...all, ...few }),
@@ -72,30 +78,34 @@ export const checker: Benchmark = {
   name: 'checker',
   title: 'Deciding whether a history is linearizable',
   async measure(print) {
-    const sections = [head()];
-    for (const [title, classes, runs] of [
-      ['100,000 operations', long, 3],
-      ['2,000 operations on one key', crowded, count],
-      ['1,000 operations on one key, 5 % of them indefinite', indefinite, count],
+    const rows: (readonly string[])[] = [columns];
+    for (const [operations, classes, runs] of [
+      ['100,000', long, 3],
+      ['2,000', crowded, count],
+      ['1,000, 5 % of them info', indefinite, count],
     ] as const) {
-      const rows: (readonly string[])[] = [columns];
       for (const one of classes) {
-        const row = await rowOf(one, runs);
+        const row = [operations, ...(await rowOf(one, runs))];
         print(row.join('  '));
-        if (one.histories.clients !== fewerClients) rows.push(row);
+        if (shownClasses.includes(one.name)) rows.push(row);
       }
-      sections.push(`### ${title}\n\n${table(rows)}`);
     }
-    sections.push(tail);
-    return sections.join('\n\n');
+    return [head, excerpt(rows, shownColumns, print), tail].join('\n\n');
   },
 };
 
-const tail = `The hardest class has a hundred clients that do almost only cas with five values. All successful operations must form
-one path through five states, and some twenty are concurrent. The checker returns \`unknown\` after 4,000,000
-configurations.`;
+const head = `Simulated clients read, write and compare-and-set (cas) in equal shares, on one key with 5 values unless a row says
+otherwise. With *own values*, each value is written once. *Cas only* means 99 % cas, and in a *double cas* two of
+them replace the same value.
+
+Each row has ${count} histories; the first two rows have 3. Times are processor time. The peer is Wing and Gong's search
+with memoization, which gets ${figure(peerLimitMs / 1000, 1)} s for each of the first ${peerCount} histories.`;
+
+const tail = `The checker returns \`unknown\` after 4,000,000 configurations. *Cas only* is the hardest class, because all
+successful operations must form one path through five states, and some twenty are concurrent.`;
 
 const columns = [
+  'operations',
   'histories',
   'valid, invalid, unknown',
   'check: median, s',
@@ -105,27 +115,24 @@ const columns = [
   'the peer decides',
 ];
 
-function head(): string {
-  return `Each client of a simulated register does one operation at a time. An operation takes a random time, and takes effect at a
-random moment of it; one in twenty takes up to ten times as long. By default, reads, writes and cas have equal shares, with 5 values.
+/** The rows and columns for the page. The others are only printed. */
+const shownClasses = [
+  '200 keys, 200 clients',
+  'one key, 5 clients',
+  '100 clients',
+  '100 clients, own values, a stale read',
+  '100 clients, cas only, a double cas',
+];
+const shownColumns = [
+  'operations',
+  'histories',
+  'valid, invalid, unknown',
+  'check: median, s',
+  'max, s',
+  'the peer decides',
+];
 
-| term | meaning |
-|---|---|
-| own values | each write and cas uses a new value, and a cas expects what its client saw last |
-| mostly cas | 68 % cas, 30 % reads |
-| cas only | 99 % cas, the rest writes |
-| indefinite | the operation ends with info: a quarter never happens, and half may happen much later |
-| stale read | returns a value that was overwritten before the read began |
-| double cas | finds a value that another cas had just replaced |
-
-The last two make a history with own values invalid. With few values, many such histories are still valid. The benchmark
-fails if a verdict is known to be wrong.
-
-Each row has ${count} seeds (the first three rows 3), in a separate process. Times are processor time. The peer is Wing and Gong's
-search with memoization, as in known checkers (test/lab/checker/plain-search.ts), on the first ${peerCount} of the same histories,
-for up to ${figure(peerLimitMs / 1000, 1)} s each. The command also prints rows for ${fewerClients} clients.`;
-}
-
+/** @throws Error when a verdict is known to be wrong */
 async function rowOf({ name, histories, truth }: Class, runs: number): Promise<readonly string[]> {
   const limitMs = peerLimitMs;
   const mine = await answerTo({ by: 'checker', histories, count: runs, limitMs });

@@ -2,7 +2,7 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import type { Allocations, Rate } from './core-child.ts';
 
 /** Proposals that are stepped before anything is drained. */
@@ -10,21 +10,23 @@ const windows: readonly number[] = [1, 64, 1024];
 
 const rounds = 3;
 
-const text = `Three cores in one process have a log in memory and get commands of eight bytes. A *window* is the number of proposals
-passed to the leader at once. Then all cores are drained in turns, writes are reported as durable at once, and
-messages are delivered without encoding, until the leader has applied the whole window. Snapshots follow the default settings.
+/** The columns for the page. The others are only printed. */
+const shown = ['window', 'commands a second', 'baseline', 'allocations'];
 
-- Rates are per second of processor time, including the garbage collector's threads, so they show one processor.
-- The baseline is a loop that creates the same entries, appends them to three arrays, and cuts these like the logs. It
-  has no messages and writes. Core and baseline alternate in separate processes; the table has medians of ${rounds}.
-- Allocations are those of core and driver on all three nodes for each command, as counted by V8.
-- All invariants are checked after each step and drain, as in production.`;
+const text = `Three cores in one process replicate commands of eight bytes, without disks or encoding, and check their invariants
+as in production. A *window* is the number of commands proposed at once. The baseline only appends the same entries
+to three arrays. Rates are per second of processor time, and medians of ${rounds}. Allocations are those of one command on
+all nodes.`;
 
 function run<Figures>(what: string, window: number): Promise<Figures> {
   const file = fileURLToPath(new URL('./core-child.js', import.meta.url));
   return answerOf(fork(file, [what, String(window)]), what);
 }
 
+/**
+ * Core and baseline alternate in separate processes. Processor time includes the threads of the
+ * garbage collector. Allocations include those of the driver, as counted by V8.
+ */
 async function rowOf(window: number, print: (line: string) => void): Promise<string[]> {
   const cores: Rate[] = [];
   const baselines: Rate[] = [];
@@ -61,7 +63,7 @@ async function measure(print: (line: string) => void): Promise<string> {
     ],
   ];
   for (const window of windows) rows.push(await rowOf(window, print));
-  return `${text}\n\n${table(rows)}`;
+  return `${text}\n\n${excerpt(rows, shown, print)}`;
 }
 
 export const core: Benchmark = { name: 'core', title: 'The core alone', measure };

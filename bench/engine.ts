@@ -63,44 +63,20 @@ async function bareFile(path: string): Promise<BareFigures> {
 
 const ratio = (one: number, other: number): string => figure(one / other, 2);
 
-function comparison(own: EngineFigures, native: EngineFigures, bare: BareFigures): string {
+/** Reads from the cache are synchronous in both engines. */
+function comparison(own: EngineFigures, native: EngineFigures): string {
+  const row = (title: string, show: (figures: EngineFigures) => string): string[] => [
+    title,
+    show(own),
+    show(native),
+  ];
   return table([
-    ['', 'raftwright', 'LevelDB', 'ratio of speed', 'bare file'],
-    [
-      'random writes a second',
-      figure(own.writesPerSecond),
-      figure(native.writesPerSecond),
-      ratio(own.writesPerSecond, native.writesPerSecond),
-      `${figure(bare.writesPerSecond)}, in order`,
-    ],
-    [
-      'processor time of a write, all threads',
-      `${figure(own.microsPerWrite, 1)} µs`,
-      `${figure(native.microsPerWrite, 1)} µs`,
-      ratio(native.microsPerWrite, own.microsPerWrite),
-      '',
-    ],
-    [
-      'read from the cache',
-      `${figure(own.cachedReadMicros, 1)} µs`,
-      `${figure(native.cachedReadMicros, 1)} µs`,
-      ratio(native.cachedReadMicros, own.cachedReadMicros),
-      '',
-    ],
-    [
-      'read from a file',
-      `${figure(own.coldReadMicros)} µs`,
-      `${figure(native.coldReadMicros)} µs`,
-      ratio(native.coldReadMicros, own.coldReadMicros),
-      `${figure(bare.readMicros)} µs`,
-    ],
-    [
-      'most memory of the process',
-      `${figure(own.maxMebibytes)} MiB`,
-      `${figure(native.maxMebibytes)} MiB`,
-      '',
-      '',
-    ],
+    ['', 'raftwright', 'LevelDB'],
+    row('random writes a second', (it) => figure(it.writesPerSecond)),
+    row('processor time of a write, all threads', (it) => `${figure(it.microsPerWrite, 1)} µs`),
+    row('read from the cache', (it) => `${figure(it.cachedReadMicros, 1)} µs`),
+    row('read from a file', (it) => `${figure(it.coldReadMicros)} µs`),
+    row('most memory of the process', (it) => `${figure(it.maxMebibytes)} MiB`),
   ]);
 }
 
@@ -126,28 +102,20 @@ export const engine: Benchmark = {
       rmSync(join(directory, `own-${keys}`), { recursive: true });
       const native = await run('native', keys);
       const bare = await bareFile(join(directory, 'bare'));
-      return `${figure(keys)} keys of 16 bytes with values of 84 bytes, written in random order, 100 at a time. Both engines have a
-cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without sync. This
-engine needs none, because Raft has one. Reads from the cache are synchronous in both. Reads from a file are mostly served
-by the system's cache.
+      const cachedGrowth = ratio(own.cachedReadMicros, few.cachedReadMicros);
+      const coldGrowth = ratio(own.coldReadCpuMicros, few.coldReadCpuMicros);
+      return `${figure(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
+cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
+sync; this engine relies on Raft's. Most reads from a file hit the system's cache.
 
-The baseline is a bare file of the same size, written in order and read in random blocks through the thread pool of
-Node.js. The engine does quick reads in the calling thread, so it can read faster than that.
+${comparison(own, native)}
 
-${comparison(own, native, bare)}
+For each byte of data, the engine writes ${figure(own.writeAmplification, 1)} bytes to the disk, and keeps ${figure(own.spaceAmplification, 2)}. It blocks the event loop for at
+most ${figure(own.pauseMs, 1)} ms of processor time. A new process opens it and reads a key in ${figure(readyMs)} ms. When keys and cache grow tenfold
+to this size, a read from the cache takes ${cachedGrowth} times the processor time, and a read from a file ${coldGrowth} times.
 
-${table([
-  ['', 'raftwright'],
-  ['longest pause of the event loop, as processor time', `${figure(own.pauseMs, 1)} ms`],
-  ['from opening the engine to the first read, in a new process', `${figure(readyMs)} ms`],
-  [
-    'processor time of a read from the cache, divided by that with a tenth of the keys and cache',
-    ratio(own.cachedReadMicros, few.cachedReadMicros),
-  ],
-  ['the same for a read from a file', ratio(own.coldReadCpuMicros, few.coldReadCpuMicros)],
-  ['bytes written to the disk for each byte of data', figure(own.writeAmplification, 1)],
-  ['bytes used on the disk for each byte of data', figure(own.spaceAmplification, 2)],
-])}`;
+The baseline is a bare file, written in order at ${figure(bare.writesPerSecond)} such entries a second. A random read of it through the
+thread pool of Node.js takes ${figure(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }

@@ -5,15 +5,26 @@
 
 import type { Latency } from '../src/lab/testbed/latency.ts';
 import { type Answer, LiveCluster } from '../test/maelstrom/live-cluster.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
 
 const losses = ['killed', 'cut off'] as const;
 type Loss = (typeof losses)[number];
 
 const head = [
-  ...['nodes', 'latency', 'leader', 'times', 'median', 'p90', 'longest'],
-  ...['median in round trips', 'all back: median', 'longest'],
+  'nodes',
+  'latency',
+  'leader',
+  'times',
+  'median, ms',
+  'p90, ms',
+  'longest, ms',
+  'median in round trips',
+  'all back: median, ms',
+  'all back: longest, ms',
 ];
+
+/** The columns for the page. The others are only printed. */
+const shown = ['nodes', 'latency', 'leader', 'median, ms', 'longest, ms', 'all back: median, ms'];
 
 interface Series {
   readonly nodeCount: number;
@@ -45,7 +56,7 @@ const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => lat
 /** Writes a second at each node: enough to see the moment, and little to do. */
 const writesPerSecond = { fast: 100, slow: 20 };
 
-/** The pause between two losses, in which the nodes measure round trips again. */
+/** The pause between two losses, plus 10 round trips, in which the nodes measure round trips again. */
 const restMs = 1000;
 
 /** Nothing is waited for longer than this. */
@@ -68,19 +79,13 @@ export const failover: Benchmark = {
     print(
       quiet.map((latency, at) => `${describe(latency)}: ${elections[at]} elections`).join('\n'),
     );
-    return `The leader of a cluster of real processes is killed or completely cut off. The table shows the time until another node
-answers a write that was invoked afterwards. Clients write ${writesPerSecond.fast} times a second at each node, and ${writesPerSecond.slow} times with
-latency. Then the lost node returns, and the next failure follows after ${restMs / 1000} s and 10 round trips. A round trip is
-twice the mean latency.
+    return `The leader of a cluster of real processes is killed or cut off, ${times} times for each row. The table shows the time
+until another node answers a new write. Each node gets ${writesPerSecond.fast} writes a second, or ${writesPerSecond.slow} with latency. *All back* is the
+time from the return of the lost node until every node has answered a write.
 
-${table([head, ...rows])}
+${excerpt([head, ...rows], shown, print)}
 
-*All back* is the time from the return of the lost node until every node has answered a write. The benchmark
-waits for at most ${mostMs / 1000} s.
-
-Three nodes also run for ${quietSeconds} s without a failure, with each of these latencies at the same time.
-Elections in all of these runs: ${figure(elections.reduce((sum, count) => sum + count))}.
-`;
+Three nodes also run for ${quietSeconds} s without a failure, at each of these latencies. Elections in those runs: ${figure(elections.reduce((sum, count) => sum + count))}.`;
   },
 };
 
@@ -152,7 +157,6 @@ function rowOf(
   returnsMs: readonly number[],
 ): string[] {
   const sorted = outagesMs.toSorted((a, b) => a - b);
-  const ms = (value: number): string => `${figure(value)} ms`;
   const p90 = sorted[Math.ceil(0.9 * sorted.length) - 1] ?? Number.NaN;
   const roundTripMs = 2 * latency.meanMs;
   const middle = median(sorted);
@@ -161,12 +165,12 @@ function rowOf(
     describe(latency),
     losses.join(' or '),
     String(outagesMs.length),
-    ms(middle),
-    ms(p90),
-    ms(sorted.at(-1) ?? Number.NaN),
+    figure(middle),
+    figure(p90),
+    figure(sorted.at(-1) ?? Number.NaN),
     roundTripMs === 0 ? '' : figure(middle / roundTripMs, 1),
-    ms(median(returnsMs)),
-    ms(Math.max(...returnsMs)),
+    figure(median(returnsMs)),
+    figure(Math.max(...returnsMs)),
   ];
 }
 

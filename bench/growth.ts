@@ -73,11 +73,11 @@ async function fill(client: StoreClient<string>, from: number, to: number): Prom
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-const costHead = ['puts a second', 'processor time', 'median'];
+const costHead = ['puts a second', 'processor time, µs', 'median, ms'];
 const costRow = ({ perSecond, micros, medianMs }: Cost): string[] => [
   figure(perSecond),
-  `${figure(micros)} µs`,
-  `${figure(medianMs, 1)} ms`,
+  figure(micros),
+  figure(medianMs, 1),
 ];
 
 type Print = (line: string) => void;
@@ -99,7 +99,7 @@ async function withCluster<Result>(
 
 async function byMembers(print: Print): Promise<string> {
   const rows: string[][] = [];
-  for (const size of [1, 3, 5, 7, 9]) {
+  for (const size of [1, 3, 5, 9]) {
     const row = [`${size}`, ...costRow(await withCluster(size, (cluster) => puts(cluster)))];
     print(`members: ${row.join('  ')}`);
     rows.push(row);
@@ -124,6 +124,10 @@ function byLoad(
   });
 }
 
+/**
+ * A state that outgrows `--keys-in-memory-bytes` moves to the disk, and a start applies only the log
+ * after the last snapshot. So memory and the time of a start grow little with the keys.
+ */
 function byKeys(print: Print): Promise<string> {
   return withCluster(1, async (cluster) => {
     const rows: string[][] = [];
@@ -155,29 +159,23 @@ export const growth: Benchmark = {
       (clients) => [figure(clients), { clients, connections: clients }] as const,
     );
     const ofValues = [100, 1000, 10_000, 100_000, 1_000_000].map(
-      (valueBytes) => [`${figure(valueBytes)} bytes`, { valueBytes }] as const,
+      (valueBytes) => [figure(valueBytes), { valueBytes }] as const,
     );
-    return `Puts of ${usual.valueBytes} bytes by ${usual.clients} clients on ${usual.connections} connections, each synced to disk by a majority. Members and clients share
-the processors. Processor time is that of all members for one put.
+    return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. Processor time is that of all members
+for one put. Each cluster is a few seconds old, so V8 is still compiling its code.
 
 ${await byMembers(print)}
 
-Each cluster is a few seconds old, so V8 is still compiling its code.
-
 Three members, and values of other sizes:
 
-${await byLoad(print, 'value', ofValues)}
-
-A state that outgrows \`--keys-in-memory-bytes\` moves to the disk.
+${await byLoad(print, 'bytes', ofValues)}
 
 Three members, and clients with a connection each:
 
 ${await byLoad(print, 'clients', ofClients)}
 
-One member, with 100 bytes in each key and its value. After the puts it is killed, and started again:
+One member, with 100 bytes in each key and its value. After the puts it is killed and restarted:
 
-${await byKeys(print)}
-
-A start applies the log after the last snapshot.`;
+${await byKeys(print)}`;
   },
 };

@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { type Answer, LiveCluster } from '../test/maelstrom/live-cluster.ts';
-import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 import { type Abuse, abuses } from './http-abuse.ts';
 
@@ -60,7 +60,7 @@ export const http: Benchmark = {
       bystander.kill();
       await live.stop();
     }
-    return describe(phases, live.elections.length - 1);
+    return describe(phases, live.elections.length - 1, print);
   },
 };
 
@@ -148,7 +148,22 @@ function scrape(ports: readonly number[], measured: Measured): () => Promise<voi
   };
 }
 
-function describe(phases: ReadonlyMap<Phase, Measured>, elections: number): string {
+/** The columns for the page. The others are only printed. */
+const shown = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answered'];
+
+/**
+ * Ratios are medians over neighbouring phases. The ratio to quiet phases includes the processor time
+ * of the abuse itself; that to the abuse elsewhere shows the cost for the nodes. "Processor" is the
+ * additional use of each node compared with the abuse elsewhere, of one processor.
+ *
+ * Pipelined requests are expensive, because Node.js parses all that arrive in one write, although
+ * the server closes the connection at the first excess one.
+ */
+function describe(
+  phases: ReadonlyMap<Phase, Measured>,
+  elections: number,
+  print: (line: string) => void,
+): string {
   const of = (phase: Phase): Measured => phases.get(phase) ?? nothing();
   const quiet = of('quiet');
   const rows = abuses.map((abuse) => {
@@ -170,24 +185,27 @@ function describe(phases: ReadonlyMap<Phase, Measured>, elections: number): stri
     ];
   });
   const head = [
-    ...['abuse', 'how often', 'ok', 'median', '÷ quiet', '÷ elsewhere'],
-    ...['p99', '÷ quiet', '÷ elsewhere', 'processor', 'scrapes answered'],
+    'abuse',
+    'how often',
+    'ok',
+    'median',
+    'median ÷ quiet',
+    'ratio of median',
+    'p99',
+    'p99 ÷ quiet',
+    'ratio of p99',
+    'processor',
+    'scrapes answered',
   ];
-  return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations a second, half of them reads, while clients of another process
-abuse their metrics ports. For each kind of abuse, three phases of ${phaseSeconds} s alternate ${rounds} times: quiet, the same abuse of
-metrics servers in another process (*elsewhere*), and abuse of the nodes.
+  const quietMs = quiet.rounds.flat();
+  print(`quiet: median ${figure(median(quietMs), 2)} ms, p99 ${figure(p99(quietMs), 1)} ms`);
+  print(`quiet: a node uses ${figure(100 * share(quiet))} % of a processor`);
+  return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations a second, half of them reads, while another process abuses
+their metrics ports. The ratios compare the clients' latency with that during the same abuse of another server on
+the machine. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
+Elections during the benchmark: ${elections}.
 
-- Latencies are of operations that ended ok, measured by clients. Ratios are medians of neighbouring phases.
-- The ratio to *quiet* phases (median ${figure(median(quiet.rounds.flat()), 2)} ms, p99 ${figure(p99(quiet.rounds.flat()), 1)} ms) includes the processor time of the abuse itself. The ratio to
-  *elsewhere* shows the cost for the nodes.
-- *Processor* is the additional use of each node compared with *elsewhere*, of one processor. In
-  quiet phases a node used ${figure(100 * share(quiet))} %.
-- A scraper requests the metrics of each node twice a second over one connection, and waits 1 s at most.
-- Pipelined requests are expensive, because Node.js parses all that arrive in one write, although the server closes the
-  connection at the first excess one.
-- Elections during the benchmark: ${elections}.
-
-${table([head, ...rows])}`;
+${excerpt([head, ...rows], shown, print)}`;
 }
 
 function percent(here: Measured, elsewhere: Measured): string {

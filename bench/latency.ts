@@ -7,7 +7,7 @@ import type { Envelope, NetworkEvent } from '../src/lab/testbed/maelstrom-networ
 import type { Body } from '../src/maelstrom/message.ts';
 import { parsePackets } from '../src/maelstrom/peer-packets.ts';
 import { LiveCluster } from '../test/maelstrom/live-cluster.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
 
 type Type = 'read' | 'write';
 const standings = ['leader', 'follower'] as const;
@@ -46,11 +46,14 @@ const countedSeconds = 4;
 /** Operations a second. */
 const countedRates: readonly number[] = [0, 10, 1000];
 
+/** The columns of the delays for the page. The others are only printed. */
+const shown = ['operation', 'at', 'bound', 'delays'];
+
 export const latency: Benchmark = {
   name: 'latency',
   title: 'Delays and messages of an operation',
   async measure(print) {
-    const delays = await measureDelays();
+    const delays = await measureDelays(print);
     const counts = [];
     for (const nodeCount of [3, 5]) {
       for (const rate of countedRates) counts.push(await countMessages(nodeCount, rate));
@@ -85,7 +88,7 @@ class Watch {
   }
 }
 
-async function measureDelays(): Promise<string> {
+async function measureDelays(print: (line: string) => void): Promise<string> {
   const head = ['operation', 'at', 'operations', 'bound', 'delays', 'median', 'messages for each'];
   const rows: string[][] = [head];
   let elections = 0;
@@ -128,12 +131,11 @@ async function measureDelays(): Promise<string> {
   }
   const leaders =
     elections === 0 ? 'No run changed its leader.' : `**The leader changed ${elections} times.**`;
-  return `Three nodes get ${delayedRate} operations a second, and each message between servers takes ${delayMs} ms. The table shows medians of the
-time from a request's arrival at its node until the reply leaves, in delays of ${delayMs} ms. The bound is what any protocol needs:
-an answer of a majority, and a follower must first send a write to the leader. Messages between servers are counted
-over all operations of a run. ${leaders}
+  return `Three nodes get ${delayedRate} operations a second, and each message between servers takes one *delay* of ${delayMs} ms. The table
+shows the median time from a request's arrival until its reply. The bound is a round trip to a majority, except
+under the leader's lease; a follower must also forward a write. ${leaders}
 
-${table(rows)}`;
+${excerpt(rows, shown, print)}`;
 }
 
 interface MessageCounts {
@@ -146,6 +148,11 @@ interface MessageCounts {
   readonly parts: ReadonlyMap<string, number>;
 }
 
+/**
+ * A bundle counts as one message. With five nodes, the leader sends a single operation to four
+ * others and needs the two fastest answers. Asking fewer would save messages, but each operation
+ * would wait for the chosen nodes.
+ */
 async function countMessages(nodeCount: number, rate: number): Promise<MessageCounts> {
   const byType = new Map<string, number>();
   const parts = new Map<string, number>();
@@ -201,11 +208,9 @@ function describeCounts(counts: readonly MessageCounts[], print: (line: string) 
       figure(messages / countedSeconds),
     ];
   });
-  return `Messages between servers without latency. Half of the operations are reads and half writes, at all nodes in turn.
-A bundle is one message. The command also prints the messages by type.
-With five nodes, the leader sends a single operation to four others and needs the two fastest answers. Asking fewer
-would save messages, but each operation would wait for the chosen nodes.
+  const head = ['nodes', 'operations', 'messages for each', 'messages a second'];
+  return `The next table counts messages between servers, without latency. Half of the operations are reads, and they go to
+all nodes in turn. Under load, many operations share a message.
 
-${table([['nodes', 'operations', 'messages for each', 'messages a second'], ...rows])}
-`;
+${table([head, ...rows])}`;
 }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { LinKvWorkload, linKvProtocol } from '../src/lab/workloads/lin-kv.ts';
 import { createRandom } from '../src/raft/index.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
 const loops = ['bare', 'node', 'promises'] as const;
@@ -123,7 +123,7 @@ async function measure(print: (line: string) => void): Promise<string> {
     print((rows.at(-1) ?? []).join('  '));
   }
   for (const loop of fed.values()) await loop.stop();
-  return text(rows);
+  return text(rows, print);
 }
 
 /** @throws AssertionError when one says anything else than another: its speed would mean nothing */
@@ -134,6 +134,10 @@ async function agree(all: readonly FedLoop[]): Promise<void> {
   for (const each of answers) assert.deepEqual(each, answers[0]);
 }
 
+/**
+ * Ratios use processor time, because rates on a busy machine depend on the scheduler. With one
+ * request a write, nearly all of the time is the kernel's: a read, a write and a wait.
+ */
 function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string[] {
   const of = (loop: Loop): readonly Round[] => results.get(loop) ?? [];
   const rate = (loop: Loop): number =>
@@ -150,20 +154,17 @@ function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string
   ];
 }
 
-function text(rows: readonly (readonly string[])[]): string {
+/** The columns for the page. The others are only printed. */
+const shown = ['requests a write', 'node/s', 'node µs', 'async µs', 'bare µs'];
+
+function text(rows: readonly (readonly string[])[], print: (line: string) => void): string {
   const rates = ['requests a write', 'bare/s', 'node/s', 'async/s'];
   const cpu = ['bare µs', 'node µs', 'async µs', 'bare : node', 'bare : async'];
-  return `
-A \`MaelstromNode\` answers lin-kv requests at once. It is compared with a bare loop that splits its input at newlines,
-calls \`JSON.parse\` and \`JSON.stringify\`, writes once for each chunk, and checks nothing. Both are child processes, and
-get the same requests in turns, ${batchesInFlight} writes at a time. *Async* is the node with handlers that return promises.
+  return `A \`MaelstromNode\` answers lin-kv requests at once; *async* has handlers that return promises. The baseline, *bare*,
+only splits lines, and calls \`JSON.parse\` and \`JSON.stringify\`. The three take turns for ${rounds} rounds of ${roundMs} ms. Times
+are processor time for a request, kernel included.
 
-- Messages a second are medians of ${rounds} rounds of ${roundMs} ms. Ratios use the child's processor time for each message, kernel
-  included, because rates on a busy machine depend on the scheduler.
-- With one request a write, nearly all of the time is the kernel's: a read, a write and a wait.
-
-${table([[...rates, ...cpu], ...rows])}
-`;
+${excerpt([[...rates, ...cpu], ...rows], shown, print)}`;
 }
 
 export const loop: Benchmark = {

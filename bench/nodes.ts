@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { repositoryFile } from '../test/process.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, median } from './benchmark.ts';
 import { DrivenCluster, type LoadFigures, type Mix } from './driven-cluster.ts';
 
 const mixes: readonly Mix[] = ['mixed', 'writes'];
@@ -62,7 +62,7 @@ async function measure(print: (line: string) => void): Promise<string> {
       print([...saturationRow(measured), ...latencyRow(measured)].join('  '));
     }
   }
-  return text(results);
+  return text(results, print);
 }
 
 const saturationHead = [
@@ -79,6 +79,21 @@ const saturationHead = [
   'bench alone : with nodes',
 ];
 
+/** The columns for the page. The others are only printed. */
+const saturationShown = [
+  'nodes',
+  'operations',
+  'op/s',
+  'bench alone, op/s',
+  'leader µs/op',
+  'follower µs/op',
+];
+
+/**
+ * An operation costs the processor time of bench and nodes together, which gives the rate "if alone
+ * on the processors". The bench has one thread, and does not limit the nodes while it uses less than
+ * one processor.
+ */
 function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {
   const { operationsPerSecond, nodeCpuUs, benchCpuUs, benchShare, messagesPerOperation } =
     saturated;
@@ -102,11 +117,27 @@ function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] 
 const latencyHead = [
   'nodes',
   'operations',
-  ...['saturated, median', 'p99'],
-  ...openLoopParts.flatMap((part) => [`${100 * part} %, reached`, 'median', 'p99']),
+  'saturated: median',
+  'saturated: p99',
+  ...openLoopParts.flatMap((part) =>
+    ['reached', 'median', 'p99'].map((what) => `${100 * part} % load: ${what}`),
+  ),
   'unanswered',
 ];
 
+const latencyShown = [
+  'nodes',
+  'operations',
+  'saturated: median',
+  'saturated: p99',
+  '50 % load: median',
+  '50 % load: p99',
+];
+
+/**
+ * At saturation, the latency is the number of clients divided by the rate. Below it, no operation
+ * starts while all clients wait, so the reached rate can be lower than the intended one.
+ */
 function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[] {
   const loads = [saturated, ...openLoop];
   const latencies = (load: LoadFigures): string[] =>
@@ -126,25 +157,16 @@ function quantile({ latenciesMs }: LoadFigures, part: number): number {
   return latenciesMs[Math.floor(part * latenciesMs.length)] ?? Number.NaN;
 }
 
-function text(results: readonly Measured[]): string {
-  return `
-Processes of \`bin/lin-kv\`, all in memory, run under the network, clients, history and message log of
-\`raftwright test\`, without latency or faults. All share ${availableParallelism()} processors.
+function text(results: readonly Measured[], print: (line: string) => void): string {
+  return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} processors with the bench. Each node has ${clientsPerNode} clients,
+which send a request as soon as they have an answer. *Mixed* is the lin-kv workload, half of it reads. The
+baseline, *bench alone*, has nodes that answer at once. Processor time includes the kernel.
 
-- *Mixed* is the lin-kv workload, half of it reads. *Writes* has only writes.
-- At saturation, ${clientsPerNode} clients a node send the next request as soon as they have an answer.
-- *Bench alone* has nodes that answer at once. It is the baseline.
-- Processor time includes the kernel. An operation costs that of bench and nodes together, which gives the rate *if alone
-  on the processors*. The bench has one thread, and does not limit the nodes while it uses less than one processor.
+${excerpt([saturationHead, ...results.map(saturationRow)], saturationShown, print)}
 
-${table([saturationHead, ...results.map(saturationRow)])}
+Latency in milliseconds at the clients, at that rate and with random arrivals at half of it:
 
-Latency in milliseconds, measured by clients: at saturation, where it is the number of clients divided by the rate, and
-with operations that start at random times at a share of that rate. While all clients wait, no operation starts, so
-the reached rate can be lower.
-
-${table([latencyHead, ...results.map(latencyRow)])}
-`;
+${excerpt([latencyHead, ...results.map(latencyRow)], latencyShown, print)}`;
 }
 
 export const nodes: Benchmark = {

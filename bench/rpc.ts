@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { GrpcClient } from '../src/rpc/grpc/client.ts';
-import { answerOf, type Benchmark, figure, median, table } from './benchmark.ts';
+import { answerOf, type Benchmark, figure, median } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
 const kinds = ['src/rpc', 'node:http2'] as const;
@@ -36,17 +36,10 @@ export const rpc: Benchmark = {
     } finally {
       for (const child of children) child.kill();
     }
-    const [own, other] = kinds.map((kind) => median(perSecond[kind]));
-    const ratio = (own ?? 0) / (other ?? 1);
-    return `${connections} connections with ${callsAtOnce} calls of 256 bytes each at a time; medians of ${rounds} rounds in turns.
-The peer is a gRPC server on the HTTP/2 of Node.js.
-
-${table([
-  ['server', 'calls per processor second'],
-  ['`src/rpc`', figure(own ?? 0)],
-  ['`node:http2`', figure(other ?? 0)],
-  ['ratio', figure(ratio, 1)],
-])}`;
+    const own = median(perSecond['src/rpc']);
+    const other = median(perSecond['node:http2']);
+    return `The store's gRPC server answers ${figure(own)} calls per processor second, ${figure(own / other, 1)} times the ${figure(other)} of a server on
+\`node:http2\`. These are medians of ${rounds} rounds, with ${callsAtOnce} open calls of 256 bytes on each of ${connections} connections.`;
   },
 };
 

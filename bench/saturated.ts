@@ -9,7 +9,7 @@ import type { BenchResult } from '../src/lab/testbed/bench-options.ts';
 import { linKv } from '../src/lab/workloads/lin-kv.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure } from './benchmark.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const rate = 2000;
@@ -35,6 +35,9 @@ const programs: readonly Program[] = [
   },
 ];
 
+/** The columns for the page. The others are only printed. */
+const shown = ['node program', 'turn', 'operations', 'server messages for each'];
+
 export const saturated: Benchmark = {
   name: 'saturated',
   title: 'Saturated by messages',
@@ -55,14 +58,12 @@ export const saturated: Benchmark = {
         rows.push(row);
       }
     }
-    return `The lin-kv workload on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
-\`--message-cost ${messageCostMs}\`: the network uses as much processor time for each message as Maelstrom's. Bench and nodes share
-${availableParallelism()} processors and fill them, so each message between servers reduces the number of operations. The baseline
-is a program that answers at once and sends no such messages. Compare the turns first: other work on a shared machine
-can halve a figure.
+    const byProgram = rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''));
+    return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${figure(rate)} requests a second from ${clientsPerNode * nodes.length} clients and
+[\`--message-cost ${messageCostMs}\`](testing/bench.md#a-saturated-machine), which fills the ${availableParallelism()} processors. The baseline is a
+program that answers at once. Other work on the machine can halve a turn, so compare the best turn of each program.
 
-${table([head, ...rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''))])}
-`;
+${excerpt([head, ...byProgram], shown, print)}`;
   },
 };
 

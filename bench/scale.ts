@@ -7,7 +7,7 @@ import { parseJson, stringifyJson } from '../src/machine/json.ts';
 import { KeyValueMachine } from '../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../src/machine/key-value-wire.ts';
 import { asLogIndex, asNodeId, asTerm, type Entry, membershipOf, Raft } from '../src/raft/index.ts';
-import { type Benchmark, figure, median, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, median, table } from './benchmark.ts';
 import { LineCluster } from './line-cluster.ts';
 
 /** Of this process, in microseconds. */
@@ -66,9 +66,10 @@ async function withCluster<T>(size: number, use: (cluster: LineCluster) => Promi
   return result;
 }
 
+/** The leader sends each entry to every other node, so the cost grows with their number. */
 async function byNodes(): Promise<string> {
-  const rows: string[][] = [['nodes', 'µs of CPU for a write, all nodes', 'for each node']];
-  for (const size of [3, 5, 7, 9]) {
+  const rows: string[][] = [['nodes', 'µs of CPU for a write, all nodes']];
+  for (const size of [3, 5, 9]) {
     const costs = await withCluster(size, async (cluster) => {
       await writes(cluster, 3000, 256, (number) => ({ key: number % 100, value: number }));
       const measured: number[] = [];
@@ -79,16 +80,15 @@ async function byNodes(): Promise<string> {
       return measured;
     });
     const micros = median(costs);
-    rows.push([String(size), figure(micros, 1), figure(micros / size, 1)]);
+    rows.push([String(size), figure(micros, 1)]);
   }
   return table(rows);
 }
 
+/** An `apply` looks up one key in a hash table, but more keys mean more misses in the caches. */
 async function byKeys(): Promise<string> {
-  const rows = [
-    ['keys', 'µs for an `apply`', 'snapshot, ms', 'and its bytes for each key', 'restore, ms'],
-  ];
-  for (const keys of [1e3, 1e4, 1e5, 1e6]) {
+  const rows = [['keys', 'µs for an `apply`', 'snapshot, ms', 'restore, ms']];
+  for (const keys of [1e3, 1e6]) {
     const machine = new KeyValueMachine();
     const fill = (): void => {
       for (let key = 0; key < keys; key++) machine.apply({ kind: 'write', key, value: key % 5 });
@@ -113,16 +113,20 @@ async function byKeys(): Promise<string> {
       figure(keys),
       figure(median(applies), 2),
       figure(snapshotMs, 1),
-      figure(bytes.length / keys, 1),
       figure(restoreMs, 1),
     ]);
   }
   return table(rows);
 }
 
+/**
+ * With more keys than entries between two snapshots, each write pays for more than one key. A
+ * snapshot is written in parts between other work. Only the list of items and the garbage collection
+ * block the process in proportion to the keys.
+ */
 async function byStoredKeys(): Promise<string> {
   const rows = [['keys', 'µs of CPU for a write, three nodes', 'longest stall of all three, ms']];
-  for (const keys of [1e3, 1e5, 5e5]) {
+  for (const keys of [1e3, 5e5]) {
     const { micros, stallMs } = await withCluster(3, async (cluster) => {
       await writes(cluster, keys, 1024, (number) => ({ key: number, value: number % 5 }));
       return await writes(cluster, 150_000, 1024, (n) => ({
@@ -135,10 +139,10 @@ async function byStoredKeys(): Promise<string> {
   return table(rows);
 }
 
-/** What a start and a commit of a single node cost, by the length of its log. */
+/** A start reads all entries once. The cost of a commit does not depend on earlier entries. */
 function byLog(): string {
   const rows = [['entries in the log', 'start, ms', 'µs for a commit']];
-  for (const length of [1e3, 1e4, 1e5, 1e6]) {
+  for (const length of [1e3, 1e6]) {
     const entries: Entry<number>[] = Array.from({ length }, (_, position) => ({
       kind: 'command',
       index: asLogIndex(position + 1),
@@ -193,11 +197,16 @@ function commitMicros(core: Raft<number>): number {
   return median(measured);
 }
 
-async function byValue(): Promise<string> {
-  const rows = [
-    ['bytes of the value', 'µs of CPU for a write, three nodes', 'MB a second', 'of bare JSON'],
-  ];
-  for (const bytes of [10, 100, 1e3, 1e4, 1e5, 1e6]) {
+/**
+ * Up to a kilobyte, the fixed cost of a command dominates: some messages, an entry, a response.
+ * Beyond that, its bytes do. They are encoded or decoded as JSON six to eight times: in the client's
+ * request, when it is forwarded (from two of three nodes), and in two appends. "Of bare JSON", which
+ * is only printed, compares with a program that only encodes and decodes them three times.
+ */
+async function byValue(print: (line: string) => void): Promise<string> {
+  const shown = ['bytes of the value', 'µs of CPU for a write, three nodes', 'MB a second'];
+  const rows = [[...shown, 'of bare JSON']];
+  for (const bytes of [10, 1e3, 1e6]) {
     const value = 'x'.repeat(bytes);
     const count = Math.max(60, Math.min(8000, Math.round(2e7 / bytes)));
     const concurrency = Math.max(8, Math.min(256, Math.round(1e7 / bytes)));
@@ -222,7 +231,7 @@ async function byValue(): Promise<string> {
       figure(bare / micros, 2),
     ]);
   }
-  return table(rows);
+  return excerpt(rows, shown, print);
 }
 
 /** A write as a line, written and read as often as it must be: from the client, and to each of two. */
@@ -237,29 +246,13 @@ function bareMicros(value: string, count: number): number {
   return (cpuMicros() - before) / count;
 }
 
-const byNodesText = `### Nodes
-
-All nodes run in one process and exchange lines of JSON. 256 writes are open at once, at all nodes in turn. The leader sends
-each entry to every other node, so the cost grows with the number of nodes, and stays about the same for each.`;
-
-const byKeysText = `### Keys
-
-The key-value machine alone. An \`apply\` looks up one key in a hash table, and more keys mean more misses in the processor's
-caches. Snapshots grow in proportion to the keys.`;
-
-const byStoredKeysText = `Three nodes with this number of keys get 150,000 writes, 1,024 open at once. A node takes a snapshot after each 100,000
-entries, so with more keys each write pays for more than one of them. A snapshot is written in parts between other work. Only
-the list of items and the garbage collection block the process in proportion to the keys.`;
-
-const byLogText = `### Log
-
-One node with its log in memory. The cost of a commit does not depend on earlier entries. A start reads all of them once.`;
-
-const byValueText = `### Values
-
-Three nodes in one process. Up to a kilobyte, the fixed cost of a command dominates: some messages, an entry, a response. Beyond
-that, its bytes do. They are encoded or decoded as JSON six to eight times: in the client's request, when it is forwarded (from
-two of three nodes), and in two appends. "Of bare JSON" compares with a program that only encodes and decodes them three times.`;
+const byNodesText =
+  'All nodes run in one process and exchange lines of JSON, with 256 writes open at once:';
+const byKeysText = 'The key-value machine alone:';
+const byStoredKeysText =
+  'Three nodes get 150,000 writes, 1,024 open at once, and take a snapshot after each 100,000 entries:';
+const byLogText = 'One core with its log in memory:';
+const byValueText = 'Three nodes in one process, and values of growing size:';
 
 export const scale: Benchmark = {
   name: 'scale',
@@ -274,7 +267,7 @@ export const scale: Benchmark = {
     await add(byKeysText, byKeys());
     await add(byStoredKeysText, byStoredKeys());
     await add(byLogText, byLog());
-    await add(byValueText, byValue());
+    await add(byValueText, byValue(print));
     return parts.join('\n\n');
   },
 };

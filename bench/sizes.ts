@@ -6,7 +6,7 @@ import { broadcast } from '../src/lab/workloads/broadcast.ts';
 import { linKv } from '../src/lab/workloads/lin-kv.ts';
 import { repositoryFile } from '../test/process.ts';
 import { type BenchRun, runOnce } from './bench-run.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure, table } from './benchmark.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
 const timeLimitSeconds = 8;
@@ -20,9 +20,10 @@ const linKvLoad = {
   latencyMs: 0,
   clientsPerNode: 2,
   models: [],
-  nodeCounts,
+  nodeCounts: [3, 5, 25],
 };
 const loads = [
+  // The load of the Gossip Glomers exercise.
   // Held to linearizability, so that the bound demands a majority.
   {
     workload: broadcast,
@@ -35,6 +36,16 @@ const loads = [
   linKvLoad,
 ];
 
+/** The columns for the page. The others are only printed. */
+const shown = [
+  'workload',
+  'faults',
+  'nodes',
+  'share answered',
+  'median',
+  'messages for each operation',
+];
+
 export const sizes: Benchmark = {
   name: 'sizes',
   title: 'Messages and availability by size',
@@ -43,7 +54,7 @@ export const sizes: Benchmark = {
     for (const size of nodeCounts) idle.push(figure(await countIdleMessages(size)));
     const head = [
       ...['workload', 'faults', 'nodes', 'verdict', 'invoked', 'could be answered'],
-      ...['of these answered', 'median', 'messages for each operation'],
+      ...['share answered', 'median', 'messages for each operation'],
     ];
     const rows: string[][] = [];
     for (const load of loads) {
@@ -52,25 +63,24 @@ export const sizes: Benchmark = {
           const result = await runOnce(runOf(load, size, faults));
           const row = [load.workload.name, faults[0] ?? 'none', `${size}`, ...cellsOf(result)];
           print([row.join(', '), ...result.reasons].join('\n  '));
+          if (result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
           rows.push(row);
         }
       }
     }
-    return `Real processes of \`bin/raft-node\` run for ${timeLimitSeconds} s under \`raftwright test\`. Messages are those between servers.
-Without requests, they are counted from second ${settlingSeconds} on:
+    const idleTable = table([
+      ['nodes', ...nodeCounts],
+      ['messages a second, idle', ...idle],
+    ]);
+    return `Real processes of \`bin/raft-node\` run for ${timeLimitSeconds} s. Messages are those between servers, including heartbeats and
+elections. Without requests, they are counted from second ${settlingSeconds} on:
 
-${table([
-  ['nodes', ...nodeCounts],
-  ['messages a second, idle', ...idle],
-])}
+${idleTable}
 
-Broadcast has \`--rate 100 --latency 100\`, as in the Gossip Glomers exercise, and must be linearizable. Lin-kv has
-\`--rate 20 --concurrency 2n\`. Partitions begin or end every ${intervalSeconds} s on average. The bound is
-[what any protocol could have answered](testing/bench.md#what-could-have-been-answered) with a majority. Messages for each
-operation include heartbeats and elections.
+Broadcast has \`--rate 100 --latency 100\`, and must be linearizable. Lin-kv has \`--rate 20 --concurrency 2n\`.
+Partitions begin or end about every ${intervalSeconds} s. The share counts only requests that could be answered.
 
-${table([head, ...rows])}
-`;
+${excerpt([head, ...rows], shown, print)}`;
   },
 };
 

@@ -54,8 +54,15 @@ export function summarize(rounds: readonly MeasuredRound[]): Figures {
   };
 }
 
-const columns: readonly (readonly [title: string, show: (figures: Figures) => string])[] = [
+type Column = readonly [title: string, show: (figures: Figures) => string];
+
+/** The columns of a short table. */
+export const rateColumns: readonly Column[] = [
   ['operations a second', ({ perSecond }) => figure(perSecond)],
+];
+
+const allColumns: readonly Column[] = [
+  ...rateColumns,
   ['processor time, µs', ({ cpuMicros }) => figure(cpuMicros)],
   ['median, ms', ({ medianMs }) => figure(medianMs, 1)],
   ['99th percentile, ms', ({ p99Ms }) => figure(p99Ms)],
@@ -86,7 +93,10 @@ function ratioCells(results: readonly Result[], values: readonly number[]): read
 }
 
 /** The table of all workloads, and a line for each in which operations have failed. */
-export function resultTable(results: readonly Result[]): string {
+export function resultTable(
+  results: readonly Result[],
+  columns: readonly Column[] = allColumns,
+): string {
   const pair = ({ own, peer }: Result, show: (figures: Figures) => string): string =>
     peer === undefined ? show(own) : `${show(own)} / ${show(peer)}`;
   const hasPeer = results.every(({ peer }) => peer !== undefined);

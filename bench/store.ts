@@ -12,13 +12,20 @@ import { segmentNumbers } from '../src/storage/segment-file.ts';
 import { type Benchmark, figure, table } from './benchmark.ts';
 import { settle } from './settle.ts';
 import { ownStore, StoreCluster } from './store-cluster.ts';
-import { type MeasuredRound, type Result, resultTable, summarize } from './store-figures.ts';
+import {
+  type MeasuredRound,
+  type Result,
+  rateColumns,
+  resultTable,
+  summarize,
+} from './store-figures.ts';
 import { connectionCount, StoreSide } from './store-side.ts';
 import { type Dataset, datasets, largestDataset, type StoreWorkload } from './store-workloads.ts';
 
 const rounds = 3;
 
 interface Settings {
+  /** Draws keys and values. */
   readonly seed: number;
   /** Multiplies the numbers of keys. */
   readonly scale: number;
@@ -99,6 +106,10 @@ const fillHead = [
   'memory',
 ];
 
+/**
+ * A turn ends when the members are idle again, so that a store's background work counts as its own
+ * processor time, and does not slow the other store.
+ */
 async function takeTurns(
   workload: StoreWorkload,
   sides: readonly Side[],
@@ -124,11 +135,11 @@ async function takeTurns(
   return { name: workload.name, isPaced: workload.perSecond !== undefined, own: first, peer };
 }
 
-/** Runs all workloads on one cluster of each program. Returns the tables of speed and of space. */
+/** Runs all workloads on one cluster of each program. Returns their results, and the table of space. */
 async function compare(
   settings: Settings,
   hasTls: boolean,
-): Promise<{ readonly speed: string; readonly space: string }> {
+): Promise<{ readonly results: readonly Result[]; readonly space: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
   const sides: Side[] = [];
   try {
@@ -151,7 +162,7 @@ async function compare(
         await settle(store.cluster);
       }
     }
-    return { speed: resultTable(results), space };
+    return { results, space };
   } finally {
     for (const { store } of sides) {
       store.close();
@@ -190,43 +201,43 @@ export const store: Benchmark = {
     };
     const plain = await compare(settings, false);
     const secured = await compare(settings, true);
+    print(resultTable(secured.results));
     const peer = etcd
       ? `The peer is ${etcd.name}. A pair of figures is raftwright / etcd. A ratio above 1 means that raftwright is better.`
       : 'The peer is etcd, which was not installed.';
-    return `Each store has three members, which sync each write to disk. They serve the workloads one after the other. Members and
-clients share the processors. Clients share ${connectionCount} connections to all members, and their reads are linearizable. Values
-are field names between random ids, and compress about as Kubernetes' objects do.
+    return `Each store has three members, which sync each write to disk. Members and clients share the processors. Clients
+share ${connectionCount} connections to all members, and their reads are linearizable. Values compress about as well as Kubernetes'
+objects.
 
 ${workloadTable(settings)}
 
-The stores take turns, for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s. A turn ends when the members are idle again, so background work is
-included in a store's processor time, and does not slow the other store.
+The workloads run in this order. In each, the stores take turns for ${rounds} rounds of ${figure(settings.roundMs / 1000, 1)} s.
 
 - Figures are medians of the rounds. The longest wait and the memory of a member are maxima.
-- Processor time is that of all members for one operation. In *steady*, *update* and *blob*, it includes a compaction
-  after each round.
-- The speed of *steady* is its 99th percentile. Its waits are measured from the moment when an operation was due.
+- Processor time is that of all members for one operation. It includes background work until the members are idle,
+  and in *steady*, *update* and *blob* a compaction after each round.
+- The speed of *steady* is its 99th percentile, measured from the moment when an operation was due.
 
 ${peer}
 
-${plain.speed}
+${resultTable(plain.results)}
 
 The clients' own work limits the ratio of speed, so processor time is the better guide.
 
 ### With TLS and users
 
-Clients and peers use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
+All connections use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
 
-${secured.speed}
+${resultTable(secured.results, rateColumns)}
 
 ### Space
 
-One member without TLS, right after the ${figure(keysOf(largestDataset, settings))} objects of list and read were written. The directory includes what the earlier
-workloads have left. The newest writes may be only in the Raft log.
+One member without TLS, right after the ${figure(keysOf(largestDataset, settings))} objects of *list* and *read* were written. The directory includes
+what earlier workloads have left, and the newest writes may be only in the Raft log.
 
 ${plain.space}
 
-To repeat this section, put etcd into \`PATH\`, or its path into \`ETCD\`. The settings were \`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`.
-The seed draws keys and values, and the scale multiplies the number of values at the start.`;
+To repeat this section, put etcd into \`PATH\`, or its path into \`ETCD\`. The settings were
+\`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`; the scale multiplies the number of values at the start.`;
   },
 };

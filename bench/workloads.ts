@@ -6,7 +6,7 @@ import type { BenchWorkload } from '../src/lab/workloads/bench-workload.ts';
 import { workloads as allWorkloads } from '../src/lab/workloads/index.ts';
 import { repositoryFile } from '../test/process.ts';
 import { runOnce } from './bench-run.ts';
-import { type Benchmark, figure, table } from './benchmark.ts';
+import { type Benchmark, excerpt, figure } from './benchmark.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const faults: readonly FaultKind[] = ['partition', 'kill'];
@@ -16,6 +16,9 @@ const rate = 100;
 const seed = 18;
 /** Each workload is held to those of them that it knows. */
 const models: readonly string[] = ['linearizable', 'strict-serializable'];
+
+/** The columns for the page. The others are only printed. */
+const shown = ['workload', 'could be answered', 'of these answered', 'median'];
 
 export const workloads: Benchmark = {
   name: 'workloads',
@@ -32,15 +35,12 @@ export const workloads: Benchmark = {
       if (result.verdict === 'invalid') throw new Error(result.reasons.join('\n'));
       rows.push(rowOf(workload, result));
     }
-    return `Five real processes of \`bin/raft-node --machine NAME --data-dir DIR\` get ${rate} requests a second from ${4 * nodes.length} clients for
-${timeLimitSeconds} s, with independent partitions and kills every ${intervalSeconds} s. Histories must be linearizable or strictly
-serializable, if the workload has such a check. The benchmark fails if a history is invalid.
+    return `Five real processes of \`bin/raft-node\`, with data directories, get ${rate} requests a second from ${4 * nodes.length} clients for ${timeLimitSeconds} s,
+with partitions and kills every ${intervalSeconds} s. The benchmark fails if a history is invalid, and demands linearizability or
+strict serializability where it can be checked. One node could make ids alone, but raftwright takes them from the
+log, so a node that is cut off has none.
 
-The bound is [what any protocol could have answered](testing/bench.md#what-could-have-been-answered) with a majority. For
-ids and echoes, one node is enough for the bound, but raftwright takes ids from the log, so a node that is cut off has none.
-
-${table([head, ...rows])}
-`;
+${excerpt([head, ...rows], shown, print)}`;
   },
 };
 

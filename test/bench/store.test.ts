@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
+import { excerpt, table } from '../../bench/benchmark.ts';
 import { withRun, withSection } from '../../bench/page.ts';
 import { settle } from '../../bench/settle.ts';
 import { StoreData } from '../../bench/store-data.ts';
@@ -64,4 +65,16 @@ test('a whole run replaces the commit and machine of the introduction, and nothi
   const page = (name: string): string =>
     `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;
   assert.equal(withRun(page('old'), run('new')), page('new'));
+});
+
+test('an excerpt has the given columns, and the whole table is printed', () => {
+  const rows = [
+    ['a', 'b', 'c'],
+    [1, 2, 3],
+  ];
+  const printed: string[] = [];
+  const print = (line: string): void => void printed.push(line);
+  assert.equal(excerpt(rows, ['c', 'a'], print), '| c | a |\n|---|---|\n| 3 | 1 |');
+  assert.deepEqual(printed, [table(rows)]);
+  assert.throws(() => excerpt(rows, ['d'], print), /no column "d"/);
 });

@@ -1,4 +1,4 @@
-/** The examples of docs/testing/transactions.md: what happened, and the report that the page shows of it. */
+/** Histories with each anomaly, and their reports, which reports.md beside this file shows. */
 
 import {
   checkListAppend,

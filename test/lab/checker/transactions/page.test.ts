@@ -1,4 +1,4 @@
-/** docs/testing/transactions.md shows reports as they are. */
+/** docs/testing/transactions.md and reports.md beside this file show reports as they are. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -12,8 +12,11 @@ import { repositoryFile } from '../../../process.ts';
 import { everyOrderReport, exampleReports } from './page-examples.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/transactions.md'), 'utf8');
+const examples = readFileSync(repositoryFile('test/lab/checker/transactions/reports.md'), 'utf8');
 
-test('the page has a report of every anomaly, word for word', () => {
+const fenced = (report: string | undefined): string => `\`\`\`\n${report}\n\`\`\`\n`;
+
+test('the examples have a report of every anomaly, word for word', () => {
   const reports = exampleReports();
   // Of those with the order of processes one shows the form of all.
   const isShown = (name: string): boolean =>
@@ -21,12 +24,19 @@ test('the page has a report of every anomaly, word for word', () => {
   for (const name of anomalyNames.filter(isShown)) {
     const report = reports.get(name);
     assert.ok(report !== undefined, `there is no example of ${name}`);
-    assert.ok(page.includes(`\`\`\`\n${report}\n\`\`\`\n`), `the page lacks:\n${report}`);
+    assert.ok(examples.includes(fenced(report)), `reports.md lacks:\n${report}`);
   }
 });
 
-test('the page has a report of a cycle that there is in every order of the writes', () => {
-  assert.ok(page.includes(`\`\`\`\n${everyOrderReport()}\n\`\`\`\n`), everyOrderReport());
+test('the examples have a report of a cycle that there is in every order of the writes', () => {
+  assert.ok(examples.includes(fenced(everyOrderReport())), everyOrderReport());
+});
+
+test('the page explains every anomaly, and shows one report word for word', () => {
+  for (const name of anomalyNames) {
+    assert.ok(page.includes(`\n| ${name.replace(/-(process|realtime)$/, '')} | `), name);
+  }
+  assert.ok(page.includes(fenced(exampleReports().get('G-single-realtime'))));
 });
 
 test('the page says of every consistency model what it rules out', () => {

@@ -79,14 +79,13 @@ export function renderTables(families: readonly CollectedFamily[]): string {
   return `${sections.join('\n')}`;
 }
 
-const header = ['| name | type | labels | unit | meaning |', '|---|---|---|---|---|'];
+const header = ['| name | type | labels | meaning |', '|---|---|---|---|'];
 
 function rowOf(family: CollectedFamily): string {
   const cells = [
     `\`${family.name}\``,
     typeOf(family),
     family.labels.map((label, position) => labelText(family, label, position)).join('; '),
-    family.unit ?? '',
     family.help,
   ];
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;

@@ -96,7 +96,7 @@ soak: build ## simulate many seeds of the core and of the store, on all cores: m
 explore: build ## visit every state of all small worlds, some minutes; see docs/testing/simulation.md
 	bin/raftwright explore
 
-exploration: build ## regenerate the table in docs/testing/simulation.md: how many states each world has
+exploration: build ## regenerate test/lab/exploration/worlds.md: how many states each world has
 	UPDATE=1 node --test dist/test/lab/exploration/worlds.integration.test.js
 
 museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000

@@ -1,4 +1,4 @@
-/** Every state of the small worlds keeps the rules, and there are as many as the guide says. */
+/** Every state of the small worlds keeps the rules, and there are as many as worlds.md says. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { explore, type World, worlds } from '../../../src/lab/exploration/index.
 import { repositoryFile } from '../../process.ts';
 import { deepUnless } from '../../tiers.ts';
 
-const guide = repositoryFile('docs/testing/simulation.md');
+const page = repositoryFile('test/lab/exploration/worlds.md');
 const isUpdate = process.env['UPDATE'] === '1';
 const largest = isUpdate ? Number.POSITIVE_INFINITY : 20_000;
 
@@ -25,11 +25,11 @@ function rowOf({ name, aim }: World, { states, transitions, depth, cuts }: Count
 const rows = /^\| ([a-z0-9-]+) \| (\d+) \| (\d+) \| (\d+) \| (\d+) \| (.*) \|$/gm;
 
 function documented(): ReadonlyMap<string, { readonly row: string; readonly states: number }> {
-  const found = readFileSync(guide, 'utf8').matchAll(rows);
+  const found = readFileSync(page, 'utf8').matchAll(rows);
   return new Map([...found].map((it) => [it[1] ?? '', { row: it[0], states: Number(it[2]) }]));
 }
 
-test('every world is in the guide, with its aim', { skip: isUpdate }, () => {
+test('every world is in the table, with its aim', { skip: isUpdate }, () => {
   const table = documented();
   assert.deepEqual(
     [...table.keys()],
@@ -55,12 +55,12 @@ for (const world of worlds) {
 }
 
 function writeTable(): void {
-  const text = readFileSync(guide, 'utf8')
+  const text = readFileSync(page, 'utf8')
     .replaceAll(rows, '')
     .replace(/\n{3,}/g, '\n\n');
   const ruler = '| --- | ---: | ---: | ---: | ---: | --- |\n';
   assert.ok(text.includes(ruler), 'the table has a head');
-  writeFileSync(guide, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
+  writeFileSync(page, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
 }
 
-if (isUpdate) test('the table in the guide is regenerated', writeTable);
+if (isUpdate) test('the table is regenerated', writeTable);

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateIdentity } from '../../src/lab/identity/run.ts';
-import { isDeep } from '../tiers.ts';
 import { repositoryFile, run } from '../process.ts';
+import { isDeep } from '../tiers.ts';
 
 test('no history mixes and no write is lost, whatever happens to directories and addresses', async () => {
   const stories: string[] = [];

@@ -17,9 +17,9 @@ import {
   type Snapshot,
 } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { isDeep } from '../tiers.ts';
 import { disksAfter } from '../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../storage/recorded-disk.ts';
+import { isDeep } from '../tiers.ts';
 import { bytesOf, PlainEngine, textOf, toChanges, toTexts } from './plain-engine.ts';
 import { drawChanges } from './random-operations.ts';
 

@@ -8,9 +8,9 @@ import { writeRunPages } from '../run-pages/write-run-pages.ts';
 import type { ClientEvent } from '../testbed/history.ts';
 import type { RunDirectory } from '../testbed/run-directory.ts';
 import { completedOperations, computeStatistics } from '../testbed/statistics.ts';
+import type { Injected } from './fault-context.ts';
 import { type Call, showWrites } from './judge.ts';
 import { checkRegisters, registerEvents, smallestFault } from './registers.ts';
-import type { Injected } from './fault-context.ts';
 import type { Write } from './timeline.ts';
 
 export interface StoreReport {

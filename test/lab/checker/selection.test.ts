@@ -5,8 +5,8 @@ import {
   initialConfiguration,
 } from '../../../src/lab/checker/configuration.ts';
 import { registerOf } from '../../../src/lab/checker/register.ts';
-import { mostPromising } from '../../../src/lab/checker/selection.ts';
 import type { Flight } from '../../../src/lab/checker/segments.ts';
+import { mostPromising } from '../../../src/lab/checker/selection.ts';
 import { timeline } from './timeline.ts';
 
 /** Three reads in flight together; the first of them completes first, the last one last. */

@@ -8,8 +8,8 @@ import { aboutMessage, cutLinks } from '../../../src/lab/theatre/commands.ts';
 import { flightsOf } from '../../../src/lab/theatre/flights.ts';
 import { Session } from '../../../src/lab/theatre/session.ts';
 import { epilogueOf, stepsOf } from '../../../src/lab/theatre/steps.ts';
-import { isDeep } from '../../tiers.ts';
 import { readScenarios } from '../../scenarios/collection.ts';
+import { isDeep } from '../../tiers.ts';
 
 const election = ['cluster n1 n2 n3', 'timeout n1', 'settle', 'propose n1 x', 'settle', ''].join(
   '\n',

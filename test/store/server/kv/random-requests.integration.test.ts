@@ -23,8 +23,8 @@ import { StoreMachine } from '../../../../src/store/server/machine/store-machine
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { isDeep } from '../../../tiers.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { isDeep } from '../../../tiers.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 import { drawOperation, drawRevision } from '../drawn-requests.ts';

@@ -1,6 +1,5 @@
 /** Long leases in a cluster that elects and restarts often, on virtual time. */
 
-import { integrationTest } from '../../../tiers.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -14,6 +13,7 @@ import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
+import { integrationTest } from '../../../tiers.ts';
 
 interface Running {
   readonly keyspace: Keyspace;
@@ -172,31 +172,34 @@ test('renewals of short leases are not written to the log, and those of long one
   assert.equal(cluster.commandCount, 2);
 });
 
-integrationTest('no lease ends early, despite elections, restarts and earlier versions', async () => {
-  for (let seed = 1; seed <= 5; seed++) {
-    const random = createRandom(seed);
-    const draw = (below: number): number => nextInteger(random, 0, below);
-    const cluster = new Cluster();
-    await cluster.elect('a');
-    const promised = new Map<bigint, number>();
-    for (let step = 1; step < 150; step++) {
-      const [kind, name = ''] = [draw(30), names[draw(3)]];
-      if (kind === 0) cluster.restart(name);
-      if (kind < 3) await cluster.elect(names[draw(3)] ?? null, draw(4) === 0);
-      const ttl = 50 + draw(200);
-      cluster.grant(BigInt(step), ttl);
-      promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
-      for (const id of promised.keys()) {
-        const renewed = draw(15) === 0 ? await cluster.renew(id) : 0;
-        if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
+integrationTest(
+  'no lease ends early, despite elections, restarts and earlier versions',
+  async () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const random = createRandom(seed);
+      const draw = (below: number): number => nextInteger(random, 0, below);
+      const cluster = new Cluster();
+      await cluster.elect('a');
+      const promised = new Map<bigint, number>();
+      for (let step = 1; step < 150; step++) {
+        const [kind, name = ''] = [draw(30), names[draw(3)]];
+        if (kind === 0) cluster.restart(name);
+        if (kind < 3) await cluster.elect(names[draw(3)] ?? null, draw(4) === 0);
+        const ttl = 50 + draw(200);
+        cluster.grant(BigInt(step), ttl);
+        promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
+        for (const id of promised.keys()) {
+          const renewed = draw(15) === 0 ? await cluster.renew(id) : 0;
+          if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
+        }
+        await cluster.pass(draw(20));
+        for (const [id, untilMs] of promised) {
+          if (cluster.has(id)) continue;
+          assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} ends early`);
+          promised.delete(id);
+        }
       }
-      await cluster.pass(draw(20));
-      for (const [id, untilMs] of promised) {
-        if (cluster.has(id)) continue;
-        assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} ends early`);
-        promised.delete(id);
-      }
+      assert.ok(promised.size < 120, `seed ${seed}: leases end`);
     }
-    assert.ok(promised.size < 120, `seed ${seed}: leases end`);
-  }
-});
+  },
+);

@@ -21,9 +21,9 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { isDeep } from '../../../tiers.ts';
 import { disksAfter } from '../../../storage/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../../../storage/recorded-disk.ts';
+import { isDeep } from '../../../tiers.ts';
 import { putOf, rangeOf } from '../../mvcc/requests.ts';
 import { allAreNew } from '../all-are-new.ts';
 

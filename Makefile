@@ -13,7 +13,7 @@ ETCD_TOOLS := test/etcd/bin/.built
 .PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison bench profile bench-storage torture clean
 
 help: ## show this list
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 22
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
 
 run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
 	bin/raftwright test -w lin-kv --bin bin/lin-kv --node-count 5 --time-limit 20 --rate 100 \
@@ -24,7 +24,7 @@ maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice mo
 
 test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in two minutes; ONLY=raft runs a folder or a file
 
-unit: build ## the quick tests without the linter
+unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
 integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in a quarter of an hour; ONLY=store
@@ -49,13 +49,17 @@ $(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
 fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other
 	FUZZ_SEEDS=$(or $(SEEDS),10000) node --test --test-concurrency=1 dist/test/fuzz/*.test.js
 
-build: dist/.built ## install and compile
-dist/.built: node_modules/.package-lock.json build.js node-globals.js tsconfig.json tsconfig.examples.json $(SOURCES)
+build: dist/.built dist/examples/.built ## install, and compile what has changed
+
+dist/.built: node_modules/.package-lock.json build.js node-globals.js tsconfig.json $(SOURCES)
 	@# The compiler keeps the output of a removed file, so a removal starts from nothing.
 	@test -f $@ && xargs ls < $@ > /dev/null 2>&1 || rm -rf dist
 	npm run --silent build
-	$(BIN)/tsc -p tsconfig.examples.json
 	@echo $(filter %.ts,$(SOURCES)) > $@
+
+dist/examples/.built: dist/.built tsconfig.examples.json
+	$(BIN)/tsc -p tsconfig.examples.json
+	@touch $@
 
 node_modules/.package-lock.json: package.json package-lock.json
 	npm ci --no-audit --no-fund --ignore-scripts
@@ -99,7 +103,7 @@ explore: build ## visit every state of all small worlds, some minutes; see docs/
 exploration: build ## regenerate test/lab/exploration/worlds.md: how many states each world has
 	UPDATE=1 node --test dist/test/lab/exploration/worlds.integration.test.js
 
-museum: build ## put known bugs back in, one at a time, and see which nets catch them; SEEDS=20000
+museum: build ## put known bugs back in, one at a time, and see which kinds of tests catch them; SEEDS=20000
 	node dist/test/museum/run.js --write --seeds $(or $(SEEDS),1000)
 
 course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'

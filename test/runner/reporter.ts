@@ -1,5 +1,5 @@
 /**
- * The output of `make test`: the report of Node.js, followed by the reasons of skipped tests and the names
+ * The output of a run: the report of Node.js, followed by the reasons of skipped tests and the names
  * of failed ones. These come last, so that a log of which only the end was kept still has them.
  */
 

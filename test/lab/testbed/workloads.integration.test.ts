@@ -10,7 +10,7 @@ import { repositoryFile, run } from '../../process.ts';
 import { deepTest, deepUnless } from '../../tiers.ts';
 import { bench, found, nodeProgram, raftwright, resultsOf, type Shows } from './benching.ts';
 
-/** The workloads whose own nodes and planted faults `make test` runs. */
+/** The workloads whose own nodes and planted faults run without `make deep`. */
 const usual: readonly string[] = ['g-set'];
 
 const base = ['--node-count', '3', '--time-limit', '1.2', '--rate', '100', '--quiet-time', '0.4'];

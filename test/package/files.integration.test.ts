@@ -121,6 +121,7 @@ test('nothing else is packed', () => {
     /^(course|deploy|docs|examples|maelstrom|monitoring|src)\//,
     /^test\/(guide\/failing-run|museum\/exhibits|scenarios|lab\/nodes)\//,
     /^test\/(guide|museum)\/README\.md$/,
+    /^test\/lab\/(checker\/transactions\/reports|exploration\/worlds)\.md$/,
     /^dist\/src\/(?!lab\/theatre\/)[\w/-]+\.(js|d\.ts)$/,
     /^dist\/programs\/[\w-]+\.js$/,
   ];

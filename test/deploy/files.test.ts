@@ -38,3 +38,11 @@ test('the unit is also where scripts for version 0.2.0 look for it', () => {
   const unit = readFileSync(repositoryFile('systemd/raftwright.service'), 'utf8');
   assert.equal(unit, deployFile('raftwright.service'));
 });
+
+test('the build of the image gets the sources of every program', () => {
+  const allowed = deployFile('Dockerfile.dockerignore').split('\n');
+  const build = readFileSync(repositoryFile('build.js'), 'utf8');
+  const folders = new Set([...build.matchAll(/: 'dist\/(\w+)\//g)].map(([, folder]) => folder));
+  assert.ok(folders.has('src'), 'the programs were found');
+  for (const folder of folders) assert.ok(allowed.includes(`!${folder}`), folder);
+});

@@ -27,11 +27,11 @@ test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in two 
 unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
-integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in a quarter of an hour; ONLY=store
+integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in ten minutes; ONLY=store
 	@sh test/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
-deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds, in an hour; ONLY=lsm
+deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds, in forty minutes; ONLY=lsm
 	@sh test/tools.sh check
 	node dist/test/run.js deep $(ONLY)
 

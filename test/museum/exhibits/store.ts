@@ -121,7 +121,7 @@ export const store: readonly Exhibit[] = [
     note: 'A range of this revision lacks the keys that the next one has changed.',
     file: 'store/mvcc/collector.ts',
     find: 'const last = yield* read({ from, to: sortable(until + 1) });',
-    replace: 'const last = yield* read({ from, to: sortable(state.compactRevision + 2) });',
+    replace: 'const last = yield* read({ from, to: sortable(until + 2) });',
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: the events of each revision lead from the state before to the state after',

@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { TestContext } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import {
@@ -49,6 +50,8 @@ type Retained = readonly [heap: number, buffers: number];
 class Churning {
   readonly port: number;
   readonly #client: GrpcClient;
+  #visits = 0;
+  #pause: Promise<void> = Promise.resolve();
 
   constructor(port: number, client: GrpcClient) {
     this.port = port;
@@ -60,7 +63,10 @@ class Churning {
   }
 
   /** Opens a stream, and cancels it after its first answer. */
-  visit(method: string, request: Uint8Array): Promise<void> {
+  async visit(method: string, request: Uint8Array): Promise<void> {
+    // A member closes a connection that cancels many more streams a second.
+    if (++this.#visits % 5000 === 0) this.#pause = setTimeout(1000);
+    await this.#pause;
     return new Promise((resolve) => {
       const stream = this.#client.stream(`/${method}`, long, {
         onMessage: () => stream.cancel(),

@@ -64,7 +64,7 @@ class Churning {
 
   /** Opens a stream, and cancels it after its first answer. */
   async visit(method: string, request: Uint8Array): Promise<void> {
-    // A member closes a connection that cancels many more streams a second.
+    // A member closes a connection that cancels more than 10,000 streams a second.
     if (++this.#visits % 5000 === 0) this.#pause = setTimeout(1000);
     await this.#pause;
     return new Promise((resolve) => {

@@ -11,6 +11,9 @@ import { dataDirectory } from '../../src/cli/data-directory.ts';
 
 const byItself = { env: {}, parentPid: process.pid };
 
+/** Newer versions of Node.js do not name their process after its program. */
+const asJava = `process.title = 'java';`;
+
 function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'raftwright-data-'));
   t.after(() => rmSync(path, { recursive: true, force: true }));
@@ -45,7 +48,10 @@ test('under Maelstrom, a Java virtual machine, each of its processes is a run', 
   const java = join(directory(t), 'java');
   symlinkSync(process.execPath, java);
   const start = async (): Promise<string> => {
-    const maelstrom = spawn(java, ['-e', 'setInterval(() => {}, 1000); console.log("up")']);
+    const maelstrom = spawn(java, [
+      '-e',
+      `${asJava} setInterval(() => {}, 1000); console.log('up')`,
+    ]);
     t.after(() => maelstrom.kill('SIGKILL'));
     await once(maelstrom.stdout, 'data');
     const parentPid = maelstrom.pid ?? 0;
@@ -66,7 +72,7 @@ test('a Maelstrom that runs several tests keeps their data apart, and a killed n
   // Opens and closes the logs of nodes as it is told, as Maelstrom does.
   const maelstrom = spawn(java, [
     '-e',
-    `const fs = require('node:fs');
+    `${asJava} const fs = require('node:fs');
     const open = new Map();
     require('node:readline').createInterface({ input: process.stdin }).on('line', (path) => {
       if (open.has(path)) fs.closeSync(open.get(path));

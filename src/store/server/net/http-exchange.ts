@@ -80,6 +80,11 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
     body: request,
     begin: (status, fields) => void response.writeHead(status, fields),
     write(text) {
+      // If the socket is not corked, Node.js 26 corks the response, and joins its writes into one chunk.
+      if (socket.writableCorked === 0) {
+        socket.cork();
+        process.nextTick(() => socket.uncork());
+      }
       if (leftBytes === 0) return void response.write(text);
       leftBytes -= Buffer.byteLength(text);
       socket.write(leftBytes === 0 ? `${text}\r\n` : text);

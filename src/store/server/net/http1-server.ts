@@ -18,6 +18,14 @@ export interface Http1Events {
 /** The most requests that a connection may send ahead of its answers. */
 const maxOpenRequests = 100;
 
+const serverOptions = {
+  maxHeaderSize: 64 * 1024,
+  // As in etcd, idle connections stay open: a client would lose the request that it sends as one closes.
+  keepAliveTimeout: 0,
+  // Node.js 26 keeps the body of an upgrade, so such a request cannot be parsed again. Node.js 20 lacks this option.
+  shouldUpgradeCallback: isWebSocket,
+};
+
 interface Connection {
   readonly socket: Socket;
   readonly client: Client;
@@ -29,8 +37,7 @@ interface Connection {
 export class Http1Server {
   readonly #events: Http1Events;
   readonly #connections = new WeakMap<Socket, Connection>();
-  /** As in etcd, idle connections stay open: a client would lose the request that it sends as one closes. */
-  readonly #http = createServer({ maxHeaderSize: 64 * 1024, keepAliveTimeout: 0 });
+  readonly #http = createServer(serverOptions);
 
   constructor(events: Http1Events) {
     this.#events = events;

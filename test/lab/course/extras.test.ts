@@ -7,7 +7,7 @@ import { snapshots } from '../../../src/lab/course/stages/13-snapshots.ts';
 import { preVote } from '../../../src/lab/course/stages/14-pre-vote.ts';
 import { stages } from '../../../src/lab/course/stages.ts';
 import { isDeep } from '../../tiers.ts';
-import { withPreVote, withSnapshots } from './extras.ts';
+import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 
 test('a program with both extras passes all stages', async () => {
@@ -17,6 +17,14 @@ test('a program with both extras passes all stages', async () => {
     assert.equal((await short.check(program))?.mistake.message, undefined, stage.title);
   }
 });
+
+for (const [name, variant] of Object.entries(snapshotVariants)) {
+  if (name.endsWith('at once')) continue;
+  test(`Snapshots: a program passes with ${name}`, async () => {
+    const failure = await snapshots.check(shortRaft([...withSnapshots, ...variant]));
+    assert.equal(failure?.mistake.message, undefined, failure?.situation);
+  });
+}
 
 const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
 
@@ -45,13 +53,13 @@ type Wrong = [rule: string, ...mistake: Replacement];
 const shareTheMap = "Object.defineProperty(this.snapshot, 'data', { get: () => [...this.store] })";
 
 const wrongSnapshots: Wrong[] = [
+  ['take-snapshot', 'const index = this.lastApplied;', 'const index = this.log.length;'],
   [
-    'take-snapshot',
-    'index: this.lastApplied, term: this.termAt(this.lastApplied)',
-    'index: this.log.length, term: this.lastLogTerm()',
+    'send-snapshot',
+    'this.sentSnapshots.set(this.wire.send(peer, request), request)',
+    'this.wire.send(peer, request)',
   ],
-  ['send-snapshot', 'this.sentSnapshots.set(id, index)', 'null'],
-  ['indexes-go-on', 'return this.termAt(this.log.length)', 'return this.log.at(-1)?.term ?? 0'],
+  ['indexes-go-on', '?.term ?? this.snapshot.term', '?.term ?? 0'],
   ['save-snapshot', 'this.store = new Map(this.snapshot.data);', ''],
   ['refuse-stale-snapshot', 'if (term < this.currentTerm) return;', ''],
   [
@@ -59,17 +67,17 @@ const wrongSnapshots: Wrong[] = [
     'this.restore(); // installed',
     'this.commitIndex = this.lastApplied = index;',
   ],
-  ['delete-conflicting-log', 'if (this.termAt(index) !== lastIncludedTerm) this.log = [];', ''],
-  ['keep-later-entries', 'if (this.termAt(index) !== lastIncludedTerm) ', ''],
+  ['delete-conflicting-log', 'this.termAt(index) === lastIncludedTerm', 'true'],
+  ['keep-later-entries', 'this.termAt(index) === lastIncludedTerm', 'false'],
   ['ignore-late-snapshot', 'if (index <= this.commitIndex) return;', ''],
   [
     'ignore-late-snapshot',
     'index <= this.commitIndex) return;',
     'index <= this.snapshot.index) return;',
   ],
-  ['send-snapshot', 'this.sentSnapshots.get(body.in_reply_to)', 'this.log.length'],
-  ['copy-the-map', 'data: [...this.store] });', `data: [...this.store] }), ${shareTheMap};`],
-  ['copy-the-map', 'after a restart\nthis.restore();', `\nthis.restore(); ${shareTheMap};`],
+  ['send-snapshot', 'result, request.lastIncludedIndex)', 'result, this.log.length)'],
+  ['copy-the-map', 'this.log.slice(index));', `this.log.slice(index)); ${shareTheMap};`],
+  ['copy-the-map', '// restarted', `${shareTheMap};`],
   ['copy-the-map', '// installed', `${shareTheMap};`],
 ];
 

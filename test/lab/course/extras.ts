@@ -3,58 +3,183 @@
 import type { Replacement } from './short-raft.ts';
 
 const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];
+const after = (find: string, added: string): Replacement => [find, `${find}\n${added}`];
 
-/** Deleted entries leave holes in the array, so that the short Raft's indexes stay as they are. */
+/**
+ * The log is really shortened: `log.entries[0]` has the index `log.offset + 1`. Its methods count as
+ * the whole array did, so the other changes of the short Raft still fit.
+ */
 export const withSnapshots: readonly Replacement[] = [
+  before(
+    'class Raft implements',
+    `class Log {
+  constructor(offset, entries) {
+    this.offset = offset;
+    this.entries = entries;
+  }
+  get length() {
+    return this.offset + this.entries.length;
+  }
+  set length(length) {
+    this.entries.length = length - this.offset;
+  }
+  entryAt(index) {
+    return this.entries[index - this.offset - 1];
+  }
+  push(entry) {
+    this.entries.push(entry);
+  }
+  slice(from, to = this.length) {
+    return this.entries.slice(from - this.offset, to - this.offset);
+  }
+  findIndex(isWanted) {
+    return this.offset + this.entries.findIndex(isWanted);
+  }
+  toJSON() {
+    return this.entries;
+  }
+}`,
+  ),
   before(
     '  // Volatile.\n',
     'snapshot = { index: 0, term: 0, data: [] }; sentSnapshots = new Map();',
   ),
-  ['after a restart\n', 'after a restart\nthis.restore();\n'],
-  ['index === 0 ? 0 : this.log', 'index === this.snapshot.index ? this.snapshot.term : this.log'],
-  ['this.log.at(-1)?.term ?? 0', 'this.termAt(this.log.length)'],
+  after(
+    'and log, after a restart',
+    `this.log = new Log(this.snapshot.index, this.log);
+    this.restore(); // restarted`,
+  ),
+  [
+    'index === 0 ? 0 : this.log[index - 1]',
+    'index === this.snapshot.index ? this.snapshot.term : this.log.entryAt(index)',
+  ],
+  ['this.log.at(-1)?.term ?? 0', 'this.log.entries.at(-1)?.term ?? this.snapshot.term'],
+  after('Then they agree up to there.', 'if (prevLogIndex >= this.snapshot.index)'),
+  before('      // Keep what agrees', 'if (index <= this.snapshot.index) continue;'),
   before(
     "      case 'read':",
     `case 'compact':
-    return this.keep({ index: this.lastApplied, term: this.termAt(this.lastApplied), data: [...this.store] });
-  case 'InstallSnapshot':
-    this.onInstallSnapshot(body);
-    return this.wire.reply(message, { type: 'InstallSnapshotResult', term: this.currentTerm });
-  case 'InstallSnapshotResult':
-    return this.onAppendEntriesResult(src, { ...body, success: true, matchIndex: this.sentSnapshots.get(body.in_reply_to) });`,
+        return this.compact();
+      case 'InstallSnapshot':
+        this.onInstallSnapshot(body);
+        return this.wire.reply(message, { type: 'InstallSnapshotResult', term: this.currentTerm });
+      case 'InstallSnapshotResult':
+        return this.onInstallSnapshotResult(src, body);`,
   ),
-  before(
-    '    this.wire.send<AppendEntries>(',
-    `const { index, term, data } = this.snapshot;
-    if (prevLogIndex < index) {
-      const id = this.wire.send(peer, { type: 'InstallSnapshot', term: this.currentTerm, leaderId: this.wire.id,
-        lastIncludedIndex: index, lastIncludedTerm: term, offset: 0, data, done: true });
-      return this.sentSnapshots.set(id, index);
-    }`,
+  after(
+    'const prevLogIndex = (this.nextIndex.get(peer) ?? 1) - 1;',
+    'if (prevLogIndex < this.snapshot.index) return this.sendSnapshot(peer);',
   ),
   before(
     '  // ---- Clients',
-    `keep(snapshot) {
+    `compact() {
+    const index = this.lastApplied;
+    this.keep({ index, term: this.termAt(index), data: [...this.store] }, this.log.slice(index));
+  }
+  keep(snapshot, entries) {
     this.snapshot = snapshot;
-    this.log.length = Math.max(this.log.length, snapshot.index);
-    this.log.fill(null, 0, snapshot.index);
+    this.log = new Log(snapshot.index, entries);
     this.wire.save({ snapshot, log: this.log });
   }
   restore() {
     this.store = new Map(this.snapshot.data);
-    this.commitIndex = this.lastApplied = this.snapshot.index;
+    this.commitIndex = this.snapshot.index;
+    this.lastApplied = this.snapshot.index;
   }
-  onInstallSnapshot({ term, leaderId, lastIncludedIndex: index, lastIncludedTerm, data }) {
+  sendSnapshot(peer) {
+    const { index, term, data } = this.snapshot;
+    const request = { type: 'InstallSnapshot', term: this.currentTerm, leaderId: this.wire.id,
+      lastIncludedIndex: index, lastIncludedTerm: term, offset: 0, data, done: true };
+    this.sentSnapshots.set(this.wire.send(peer, request), request);
+  }
+  onInstallSnapshotResult(peer, result) {
+    const request = this.sentSnapshots.get(result.in_reply_to);
+    if (request?.term !== this.currentTerm) return;
+    this.hasInstalled(peer, result, request.lastIncludedIndex);
+  }
+  hasInstalled(peer, result, matchIndex) {
+    if (this.nextIndex.get(peer) <= matchIndex) this.nextIndex.set(peer, 1 + matchIndex);
+    this.onAppendEntriesResult(peer, { ...result, success: true, matchIndex });
+  }
+  onInstallSnapshot(request) {
+    const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm } = request;
     if (term < this.currentTerm) return;
     Object.assign(this, { role: 'follower', leaderId, heardAt: this.now });
-    this.resetElectionTimer();
+    this.resetElectionTimer(); // heard
     if (index <= this.commitIndex) return;
-    if (this.termAt(index) !== lastIncludedTerm) this.log = [];
-    this.keep({ index, term: lastIncludedTerm, data });
+    const data = request.data;
+    const entries = this.termAt(index) === lastIncludedTerm ? this.log.slice(index) : [];
+    this.keep({ index, term: lastIncludedTerm, data }, entries);
     this.restore(); // installed
   }`,
   ),
 ];
+
+/**
+ * A snapshot travels as JSON text in `count` chunks, which the follower collects in any order. A result
+ * does not say whether the follower has them all, so the leader asks with an `AppendEntries`.
+ */
+const inChunks = (count: number, send: string, onResult: string): Replacement[] => [
+  [
+    'this.sentSnapshots.set(this.wire.send(peer, request), request);',
+    `const size = Math.ceil(JSON.stringify(data).length / ${count});
+    const text = JSON.stringify(data).padEnd(size * ${count});
+    const chunks = Array.from({ length: ${count} }, (_, at) => (
+      { ...request, offset: at * size, data: text.slice(at * size, (at + 1) * size), done: at === ${count - 1} }));
+    const send = (chunk) => this.sentSnapshots.set(this.wire.send(peer, chunk), chunk);
+    ${send}`,
+  ],
+  [
+    'this.hasInstalled(peer, result, request.lastIncludedIndex);',
+    `this.sentSnapshots.delete(result.in_reply_to);
+    if (this.role !== 'leader' || this.nextIndex.get(peer) > request.lastIncludedIndex) return;
+    this.heard?.set(peer, this.now); // for check-quorum
+    ${onResult}
+    if (request.done) this.nextIndex.set(peer, request.lastIncludedIndex + 1);
+    this.sendAppendEntries(peer);`,
+  ],
+  [
+    'const data = request.data;',
+    `if (this.incoming?.term !== term || this.incoming.index !== index) this.incoming = { term, index, parts: [] };
+    const { parts } = this.incoming;
+    parts[request.offset / request.data.length] = request.data;
+    if (Object.keys(parts).length < ${count}) return;
+    const data = JSON.parse(parts.join(''));`,
+  ],
+];
+
+const allAtOnce = (count: number): Replacement[] =>
+  inChunks(count, 'chunks.forEach(send);', 'if (!request.done) return;');
+
+/** Other right ways with snapshots. Each comes after `withSnapshots`. */
+export const snapshotVariants: { readonly [name: string]: readonly Replacement[] } = {
+  '3 chunks at once': allAtOnce(3),
+  '40 chunks at once': allAtOnce(40),
+  'one chunk after the other': [
+    before('  // Volatile.\n', 'dueChunks = new Map();'),
+    ...inChunks(
+      4,
+      `const due = this.dueChunks.get(peer);
+      if (due?.term !== request.term || due.lastIncludedIndex !== index) this.dueChunks.set(peer, { ...request });
+      send(chunks[this.dueChunks.get(peer).offset / size]);`,
+      `const due = this.dueChunks.get(peer);
+      if (due.lastIncludedIndex !== request.lastIncludedIndex || due.offset !== request.offset) return;
+      due.offset = request.done ? 0 : due.offset + request.data.length;`,
+    ),
+  ],
+  // Without the hint, the leader would step back, further into the snapshot.
+  'a follower refuses a request that begins inside its snapshot': [
+    [
+      'if (prevLogIndex >= this.snapshot.index)',
+      'if (prevLogIndex < this.snapshot.index) return { ...result, success: false, snapshotIndex: this.snapshot.index };',
+    ],
+    before(
+      '    if (result.success && result.matchIndex > matchIndex) {',
+      `if (result.snapshotIndex >= nextIndex) this.nextIndex.set(peer, result.snapshotIndex + 1);
+      if (result.snapshotIndex !== undefined) return;`,
+    ),
+  ],
+};
 
 export const withPreVote: readonly Replacement[] = [
   before('  heartbeatDue = 0;', 'preVotes = new Set(); heardAt = -Infinity;'),

@@ -2,10 +2,16 @@
 
 import type { Json } from '../../../machine/json.ts';
 import { isDefiniteCode } from '../../../maelstrom/errors.ts';
-import { checkHistory, minimize, whyNot } from '../../checker/index.ts';
-import { asCheckerHistory } from '../../testbed/checker-history.ts';
-import type { ClientOperation, Completion } from '../../testbed/client-operation.ts';
-import { History } from '../../testbed/history.ts';
+import {
+  checkHistory,
+  type EventValue,
+  type HistoryEvent,
+  minimize,
+  observationOf,
+  Pairing,
+  whyNot,
+} from '../../checker/index.ts';
+import { textOf } from '../../workloads/value-text.ts';
 import type { Message } from '../program.ts';
 import { Mistake } from '../stage.ts';
 import { Breach, type Journal, type Line } from './journal.ts';
@@ -21,9 +27,11 @@ export interface Call {
   answer: Line | null;
 }
 
+type Event = Pick<HistoryEvent, 'type'> & Partial<HistoryEvent>;
+
 export class Clients {
   readonly #journal: Journal;
-  readonly #history = new History();
+  readonly #events: HistoryEvent[] = [];
   readonly #calls = new Map<string, Call>();
 
   constructor(journal: Journal) {
@@ -40,7 +48,7 @@ export class Clients {
     const message = { src: `c${client}`, dest: node, body: { ...command, msg_id: 1 } };
     const call = { client, command, request: this.#journal.line(nowMs, message), answer: null };
     this.#calls.set(message.src, call);
-    this.#history.invoke(nowMs, client, operationOf(command));
+    this.#record(call, { type: 'invoke' });
     return call;
   }
 
@@ -62,14 +70,16 @@ export class Clients {
       throw new Breach(new Mistake(rules.answer, expected, came), [...this.#wayOf(call), line]);
     }
     call.answer = line;
-    this.#history.complete(line.atMs, call.client, operationOf(call.command), completionOf(body));
+    this.#record(call, endOf(body));
   }
 
   /** @throws Breach when the answers so far are not linearizable */
   judge(): void {
     if (this.count === 0) return;
     const strictly = { strict: true };
-    const { keys } = checkHistory(asCheckerHistory(this.#history.events), strictly);
+    const pairing = new Pairing();
+    for (const event of this.#events) pairing.add(event);
+    const { keys } = checkHistory(pairing.finish(), strictly);
     const key = keys.find((it) => it.verdict === 'invalid');
     if (key === undefined) return;
     const { operation, possible, refused } = key.counterexample;
@@ -84,6 +94,20 @@ export class Clients {
     throw new Breach(new Mistake(rules.linearizable, expected, came), evidence);
   }
 
+  #record({ client, command }: Call, event: Event): void {
+    this.#events.push({
+      line: this.#events.length + 1,
+      index: undefined,
+      timeNs: undefined,
+      process: client,
+      f: command.type,
+      key: textOf(command.key),
+      value: valueIn(command),
+      observation: undefined,
+      ...event,
+    });
+  }
+
   /** The request, the first message with its entry if it writes, and the answer. */
   #wayOf({ command, request, answer }: Call): Line[] {
     const text = showCommand(command);
@@ -95,15 +119,18 @@ export class Clients {
   }
 }
 
-function operationOf(command: Command): ClientOperation {
-  const { type: f, key } = command;
-  if (command.type === 'cas') return { f, key, value: [command.from, command.to] };
-  return { f, key, value: command.type === 'write' ? command.value : null };
+/** As text, so that null is a value like any other, and not the lack of one. */
+const plain = (value: Json): EventValue => ({ value: textOf(value), pair: undefined });
+
+function valueIn(command: Command): EventValue | undefined {
+  if (command.type !== 'cas') return command.type === 'write' ? plain(command.value) : undefined;
+  const { from, to } = command;
+  return { value: textOf([from, to]), pair: [textOf(from), textOf(to)] };
 }
 
-function completionOf(body: Message['body']): Completion {
-  if (body.type === 'read_ok') return { type: 'ok', value: (body['value'] ?? null) as Json };
+function endOf(body: Message['body']): Event {
+  if (body.type === 'read_ok') return { type: 'ok', value: plain(body['value'] as Json) };
   if (body.type !== 'error') return { type: 'ok' };
   const code = Number(body['code']);
-  return { type: isDefiniteCode(code) ? 'fail' : 'info', error: [code, ''] };
+  return { type: isDefiniteCode(code) ? 'fail' : 'info', observation: observationOf(code) };
 }

@@ -59,6 +59,8 @@ export class Cluster {
   readonly clients: Clients = new Clients(this.journal);
   /** When a node first wrote to another: about the program's election timeout. */
   firstMessageMs: number | null = null;
+  /** The number of InstallSnapshot messages so far. */
+  snapshotsSent = 0;
   /** The cost of the run so far, in lines that nodes have read. */
   work = 0;
   readonly #clock = new VirtualClock();
@@ -154,6 +156,14 @@ export class Cluster {
     await member.stop();
   }
 
+  compact(node: string): void {
+    if (!this.#member(node)?.isUp) return;
+    const message = { src: 'disk', dest: node, body: { type: 'compact' } };
+    const line: Line = { kind: 'message', atMs: this.nowMs, message, arrivesMs: null };
+    this.journal.event(line);
+    this.#arrive(line);
+  }
+
   /** The next node that writes a line of this type crashes right after it. */
   setTrap(line: string, downMs: number): void {
     this.#trap = { line, downMs };
@@ -236,6 +246,7 @@ export class Cluster {
     const line = this.journal.line(this.nowMs, message);
     if (!this.names.includes(dest)) return this.clients.answer(line);
     this.firstMessageMs ??= this.nowMs;
+    if (body.type === 'InstallSnapshot') this.snapshotsSent += 1;
     this.#network.send({ src: member.name, dest, body: { type: body.type, line } });
     this.#watch.sent(line);
   }

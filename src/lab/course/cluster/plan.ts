@@ -3,6 +3,7 @@
  * and wait for elections. So a plan fits fast and slow programs, and keeps its sense without some steps.
  */
 
+import type { Json } from '../../../machine/json.ts';
 import { createRandom, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import { type AnyPartitionShape, allPartitionShapes } from '../../testbed/partitions.ts';
 
@@ -10,9 +11,9 @@ import { type AnyPartitionShape, allPartitionShapes } from '../../testbed/partit
 export type Target = 'leader' | 'former' | number;
 
 export type Command =
-  | { readonly type: 'read'; readonly key: number }
-  | { readonly type: 'write'; readonly key: number; readonly value: number }
-  | { readonly type: 'cas'; readonly key: number; readonly from: number; readonly to: number };
+  | { readonly type: 'read'; readonly key: Json }
+  | { readonly type: 'write'; readonly key: Json; readonly value: Json }
+  | { readonly type: 'cas'; readonly key: Json; readonly from: Json; readonly to: Json };
 
 export type Weather = 'calm' | 'lossy' | 'slow' | 'late';
 
@@ -28,29 +29,55 @@ export type Step =
   | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
   | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
   /** The next node that writes a line of this type crashes right after it. */
-  | { readonly kind: 'trap'; readonly line: string; readonly downMs: number };
+  | { readonly kind: 'trap'; readonly line: string; readonly downMs: number }
+  | { readonly kind: 'compact'; readonly targets: readonly Target[] }
+  /** Waits until a snapshot is under way, but only for a moment. */
+  | { readonly kind: 'snapshot' }
+  /** Ends all faults, makes the node at this position the leader, and reads its whole map. */
+  | { readonly kind: 'inspect'; readonly position: number };
 
 export interface Plan {
   readonly seed: number;
   readonly nodeCount: number;
+  readonly keys: readonly Json[];
   readonly steps: readonly Step[];
 }
 
-export const keys: readonly number[] = [1, 2, 3];
+/** Keys that a careless snapshot merges, and values that it drops or changes. */
+const oddKeys: readonly Json[] = [1, '1', true, [1], 2];
+const oddValues: readonly Json[] = [0, false, null, '', [1, '1']];
 
 const episodesPerPlan = 10;
 
 /** Every third seed has five nodes. */
-export function drawPlan(seed: number): Plan {
+export function drawPlan(seed: number, compacts: boolean): Plan {
   const nodeCount = seed % 3 === 0 ? 5 : 3;
-  const draw = new Draw(createRandom(seed), nodeCount);
-  const steps: Step[] = [election];
-  for (let count = 0; count < episodesPerPlan; count++) steps.push(...draw.oneOf(episodes)(draw));
-  return { seed, nodeCount, steps };
+  const keys = compacts ? oddKeys : [1, 2, 3];
+  const draw = new Draw(seed, nodeCount, keys);
+  const steps = compacts ? stepsWithSnapshots(draw) : usualSteps(draw);
+  return { seed, nodeCount, keys, steps: [election, ...steps] };
+}
+
+function usualSteps(draw: Draw): Step[] {
+  return Array.from({ length: episodesPerPlan }).flatMap(() => draw.oneOf(episodes)(draw));
+}
+
+function stepsWithSnapshots(draw: Draw): Step[] {
+  const faults = episodesOfSnapshots.flatMap((episode) => [
+    ...episode(draw),
+    ...draw
+      .oneOf(episodes)(draw)
+      .flatMap((step) => [...(step.kind === 'request' ? [] : draw.maybe(draw.compact())), step]),
+  ]);
+  const inspections = draw.all().map((_, position) => inspect(position));
+  return [...faults, inspect(0), ...spreadOddValues(draw), ...inspections];
 }
 
 const election: Step = { kind: 'election' };
 const heal: Step = { kind: 'heal' };
+const snapshot: Step = { kind: 'snapshot' };
+const compact = (...targets: Target[]): Step => ({ kind: 'compact', targets });
+const inspect = (position: number): Step => ({ kind: 'inspect', position });
 
 /** Faults that matter only together. They also outlast their episode, and so meet the next ones. */
 const episodes: readonly ((draw: Draw) => Step[])[] = [
@@ -125,18 +152,102 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
   (draw) => [heal, draw.weather('calm'), draw.wait(200), ...draw.requests(), draw.wait(100)],
 ];
 
+/** The leader deletes entries that a follower lacks, and commits further ones. */
+const outrun = (draw: Draw): Step[] => [
+  heal,
+  draw.weather('calm'),
+  draw.wait(200),
+  { kind: 'isolate', targets: draw.minority(draw.follower()) },
+  ...draw.requests('leader'),
+  draw.wait(100),
+  compact(...draw.oneOf<Target[]>([['leader'], draw.all()])),
+  ...draw.requests('leader'),
+];
+
+const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
+  // A newer snapshot replaces one that is under way.
+  (draw) => [
+    ...outrun(draw),
+    draw.weather(draw.oneOf(['lossy', 'slow', 'late'])),
+    heal,
+    snapshot,
+    compact(...draw.all()),
+    ...draw.requests('leader'),
+    draw.wait(400),
+  ],
+  // The sender or the receiver of a snapshot crashes.
+  (draw) => [
+    ...outrun(draw),
+    { kind: 'trap', line: draw.oneOf(['InstallSnapshot', 'InstallSnapshotResult']), downMs: 0 },
+    heal,
+    snapshot,
+    draw.wait(100),
+    ...draw.maybe(draw.isolateLeader(), election),
+  ],
+  // A node that is behind campaigns against nodes whose logs are empty but for a snapshot.
+  (draw) => [
+    ...outrun(draw),
+    draw.wait(200),
+    compact(...draw.all()),
+    draw.isolateLeader(),
+    election,
+    ...draw.requests('leader'),
+  ],
+  // A deposed leader gets a snapshot that conflicts with its log.
+  (draw) => [
+    draw.isolateLeader(),
+    ...draw.requests('leader'),
+    ...draw.requests('leader'),
+    election,
+    ...draw.requests('leader'),
+    draw.wait(100),
+    compact('leader'),
+    ...draw.maybe(draw.weather('late')),
+    heal,
+    snapshot,
+    draw.wait(100),
+  ],
+  // A node crashes while it takes a snapshot.
+  (draw) => [
+    ...draw.requests('leader'),
+    { kind: 'trap', line: 'save', downMs: 0 },
+    compact(draw.oneOf(['leader', draw.follower()])),
+    draw.wait(200),
+  ],
+];
+
+/** Each node then has its map from a snapshot: one that it has taken, installed or restarted with. */
+function spreadOddValues(draw: Draw): Step[] {
+  const shift = draw.below(oddValues.length);
+  const writes = oddKeys.map((key, at): Step => {
+    const value = oddValues[(at + shift) % oddValues.length] ?? null;
+    return { kind: 'request', target: 'leader', command: { type: 'write', key, value } };
+  });
+  return [
+    { kind: 'isolate', targets: [draw.follower()] },
+    ...writes,
+    { kind: 'wait', ms: 300 },
+    compact(...draw.all()),
+    heal,
+    { kind: 'wait', ms: 200 },
+    { kind: 'crash', targets: ['leader'], downMs: 0 },
+  ];
+}
+
 const lines = ['save', 'AppendEntries', 'AppendEntriesResult', 'RequestVote', 'write_ok'];
 
 class Draw {
   readonly #random: Random;
   readonly #nodeCount: number;
+  readonly #keys: readonly Json[];
   /** The value of each key if all requests succeed. No value is written twice. */
-  readonly #values = new Map<number, number>();
+  readonly #values = new Map<Json, number>();
   #lastValue = 0;
 
-  constructor(random: Random, nodeCount: number) {
-    this.#random = random;
+  constructor(seed: number, nodeCount: number, keys: readonly Json[]) {
+    this.#random = createRandom(seed);
     this.#nodeCount = nodeCount;
+    this.#keys = keys;
   }
 
   below(limit: number): number {
@@ -179,6 +290,11 @@ class Draw {
     return { kind: 'isolate', targets: this.minority('leader') };
   }
 
+  compact(): Step {
+    const [follower, all] = [this.follower(), this.all()];
+    return compact(...this.oneOf<Target[]>([['leader'], ['leader', 'leader'], [follower], all]));
+  }
+
   /** One to three requests in quick succession; without a target, each to any node. */
   requests(target?: Target): Step[] {
     return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
@@ -192,7 +308,7 @@ class Draw {
   }
 
   #command(): Command {
-    const key = this.oneOf(keys);
+    const key = this.oneOf(this.#keys);
     const type = this.oneOf(['read', 'read', 'write', 'write', 'cas']);
     if (type === 'read') return { type, key };
     const from = this.#values.get(key) ?? 0;

@@ -1,5 +1,6 @@
 /** Runs a plan, then ends all faults and demands that the cluster serves its clients. */
 
+import type { Json } from '../../../machine/json.ts';
 import { createRandom } from '../../../raft/index.ts';
 import { isAnswerOfRegister } from '../../checker/observation.ts';
 import { drawPartition } from '../../testbed/partitions.ts';
@@ -8,7 +9,8 @@ import { type Happening, Mistake } from '../stage.ts';
 import type { Call } from './clients.ts';
 import { Cluster } from './cluster.ts';
 import { Breach } from './journal.ts';
-import { type Command, keys, type Plan, type Step, type Target } from './plan.ts';
+import { tickMs } from './member.ts';
+import type { Command, Plan, Step, Target } from './plan.ts';
 import { rules } from './rules.ts';
 
 export interface FailedRun {
@@ -34,11 +36,11 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
     await cluster.pass(maxTimeoutMs, () => cluster.firstMessageMs !== null);
     for (const step of plan.steps) {
       steps.push(step);
-      await perform(cluster, step);
+      await perform(cluster, step, plan.keys);
       if (step.kind === 'election') cluster.clients.judge();
     }
     cluster.clients.judge();
-    await recover(cluster);
+    await recover(cluster, plan.keys);
     return { failure: null, work: cluster.work };
   } catch (error) {
     if (!(error instanceof Breach)) throw error;
@@ -53,7 +55,7 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
   }
 }
 
-async function perform(cluster: Cluster, step: Step): Promise<void> {
+async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Promise<void> {
   const { names } = cluster;
   switch (step.kind) {
     case 'request':
@@ -65,11 +67,11 @@ async function perform(cluster: Cluster, step: Step): Promise<void> {
       const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
       return cluster.pass(3 * timeoutMs, () => cluster.leaders.length > before);
     }
-    case 'isolate': {
-      const here = new Set(step.targets.map((target) => nodeOf(cluster, target)));
-      const there = new Set(names.filter((name) => !here.has(name)));
-      return cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
-    }
+    case 'isolate':
+      return isolate(
+        cluster,
+        step.targets.map((target) => nodeOf(cluster, target)),
+      );
     case 'partition':
       return cluster.partition(drawPartition(step.shape, names, createRandom(step.seed)));
     case 'heal':
@@ -83,7 +85,23 @@ async function perform(cluster: Cluster, step: Step): Promise<void> {
       return;
     case 'trap':
       return cluster.setTrap(step.line, step.downMs);
+    case 'compact':
+      for (const target of step.targets) cluster.compact(nodeOf(cluster, target));
+      return cluster.pass(tickMs);
+    case 'snapshot': {
+      const before = cluster.snapshotsSent;
+      return cluster.pass(500, () => cluster.snapshotsSent > before);
+    }
+    case 'inspect':
+      return inspect(cluster, step.position, keys);
   }
+}
+
+function isolate(cluster: Cluster, nodes: readonly string[]): void {
+  const { names } = cluster;
+  const here = new Set(nodes);
+  const there = new Set(names.filter((name) => !here.has(name)));
+  cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
 }
 
 function nodeOf({ names, leaders }: Cluster, target: Target): string {
@@ -95,14 +113,38 @@ function nodeOf({ names, leaders }: Cluster, target: Target): string {
 }
 
 /**
+ * Only a leader shows its map. One half of the other nodes misses a write, and then the other half
+ * is cut off. Of the majority that is left, only this node can win an election.
+ */
+async function inspect(cluster: Cluster, position: number, keys: readonly Json[]): Promise<void> {
+  const node = cluster.names[position];
+  if (node === undefined) return;
+  cluster.endFaults();
+  const leader = nodeOf(cluster, 'leader');
+  if (node !== leader) {
+    const others = [leader, ...cluster.names.filter((name) => name !== node && name !== leader)];
+    isolate(cluster, others.slice(others.length / 2));
+    await serve(cluster, node, write);
+    isolate(cluster, others.slice(0, others.length / 2));
+  }
+  for (const key of keys) await serve(cluster, node, read(key));
+  cluster.heal();
+}
+
+/** Makes the command of a client. */
+type Ask = (client: number) => Command;
+
+const read =
+  (key: Json): Ask =>
+  () => ({ type: 'read', key });
+const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
+
+/**
  * Each node must serve a request. Then the leader goes for good, which shows whether the followers
  * have caught up, and what they have applied.
  */
-async function recover(cluster: Cluster): Promise<void> {
+async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   cluster.endFaults();
-  let value = 1000;
-  const read = (key: number) => (): Command => ({ type: 'read', key });
-  const write = (): Command => ({ type: 'write', key: 0, value: ++value });
   for (const [position, node] of cluster.names.entries()) {
     const key = keys[position];
     await serve(cluster, node, key === undefined ? write : read(key));
@@ -110,11 +152,11 @@ async function recover(cluster: Cluster): Promise<void> {
   const heir = nodeOf(cluster, 0);
   cluster.remark('as in every run, the last leader is stopped, and the others must go on');
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
-  for (const draw of [write, ...keys.map(read)]) await serve(cluster, heir, draw);
+  for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
 }
 
 /** Asks a node until it gives a result. */
-async function serve(cluster: Cluster, node: string, draw: () => Command): Promise<void> {
+async function serve(cluster: Cluster, node: string, ask: Ask): Promise<void> {
   // Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat.
   const limitMs = 10 * 2000 + 500 * cluster.clients.count;
   const endMs = cluster.nowMs + limitMs;
@@ -122,7 +164,7 @@ async function serve(cluster: Cluster, node: string, draw: () => Command): Promi
   const isServed = (): boolean => calls.some(hasResult);
   // Each request may lengthen the log, so they come ever more slowly.
   for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
-    calls.push(cluster.ask(node, draw()));
+    calls.push(cluster.ask(node, ask(cluster.clients.count + 1)));
     await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
   }
   cluster.clients.judge();

@@ -9,6 +9,8 @@ import type { FailedRun, Outcome } from './run.ts';
 
 /** The kinds of steps that often can all go at once. */
 const kinds: readonly Step['kind'][] = [
+  'inspect',
+  'compact',
   'weather',
   'trap',
   'pause',

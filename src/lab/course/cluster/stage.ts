@@ -12,8 +12,18 @@ export interface Seeds {
   readonly to: number;
 }
 
+export interface Runs {
+  /** One run for each. */
+  readonly seeds: Seeds;
+  /** Whether `disk` sends `compact`. */
+  readonly compacts: boolean;
+}
+
 /** Some fifteen seconds for a Python program. */
 const defaultSeeds: Seeds = { from: 1, to: 12 };
+
+/** For the cluster at the end of an extra. */
+export const seedsOfExtras: Seeds = { from: 1, to: 4 };
 
 /** Little more than a passing check costs. Work is counted, not timed, so that the result repeats. */
 const maxShrinkingWork = 100_000;
@@ -26,28 +36,47 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
     page: '12-a-whole-cluster.md',
     isExtra: false,
     async check(program) {
-      for (let seed = seeds.from; seed <= seeds.to; seed++) {
-        const { failure, work } = await runPlan(program, drawPlan(seed));
-        if (failure === null) continue;
-        if (Number.isFinite(work)) return explain(program, failure);
-        const situation = `${failure.plan.nodeCount} of your nodes form a cluster, under the faults of seed ${seed}.`;
-        return { situation, mistake: failure.mistake, story: failure.story };
-      }
-      return null;
+      const repeats = (seed: number): string => `--seed ${seed} repeats it.`;
+      return firstFailure(program, { seeds, compacts: false }, repeats);
     },
   };
 }
 
-async function explain(program: Program, found: FailedRun): Promise<Failure> {
+/** The cluster of stage 12, for a stage whose seeds no flag changes. */
+export function checkCluster(program: Program, runs: Runs): Promise<Failure | null> {
+  return firstFailure(program, runs, () => 'Each check of this stage repeats it.');
+}
+
+async function firstFailure(
+  program: Program,
+  { seeds, compacts }: Runs,
+  repeats: (seed: number) => string,
+): Promise<Failure | null> {
+  for (let seed = seeds.from; seed <= seeds.to; seed++) {
+    const plan = drawPlan(seed, compacts);
+    const { failure, work } = await runPlan(program, plan);
+    if (failure === null) continue;
+    if (Number.isFinite(work)) return explain(program, plan, failure, repeats(seed));
+    const situation = `${plan.nodeCount} of your nodes form a cluster, under the faults of seed ${seed}.`;
+    return { situation, mistake: failure.mistake, story: failure.story };
+  }
+  return null;
+}
+
+async function explain(
+  program: Program,
+  planned: Plan,
+  found: FailedRun,
+  repeats: string,
+): Promise<Failure> {
   const run = (plan: Plan): Promise<Outcome> => runPlan(program, plan);
   const { plan, mistake, story } = await shrink(found, run, maxShrinkingWork);
   const again = await run(plan);
-  const planned = drawPlan(plan.seed);
   const situation = [
     `${plan.nodeCount} of your nodes form a cluster.`,
     `Seed ${plan.seed} has ${sizeOf(planned)}; the smallest failing run that was found has ${sizeOf(plan)}.`,
     isDeepStrictEqual(again.failure?.story, story)
-      ? `--seed ${plan.seed} repeats it.`
+      ? repeats
       : 'This run has happened, but it does not repeat: your program depends on something besides its input, such as chance that ignores `seed`.',
   ];
   return { situation: situation.join(' '), mistake, story };
@@ -57,7 +86,7 @@ function sizeOf({ steps }: Plan): string {
   const requests = steps.filter(({ kind }) => kind === 'request').length;
   const faults = steps.filter(
     (step) =>
-      !['request', 'wait', 'election', 'heal'].includes(step.kind) &&
+      !['request', 'wait', 'election', 'heal', 'snapshot'].includes(step.kind) &&
       !(step.kind === 'weather' && step.weather === 'calm'),
   ).length;
   const count = (number: number, noun: string): string =>

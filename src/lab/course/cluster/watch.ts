@@ -84,6 +84,11 @@ export class Watch {
     if (body.type === 'RequestVoteResult' && body['voteGranted']) {
       remember(this.#voters, `${dest} ${termOf(line)}`, new Set<string>()).add(src);
     }
+    if (body.type === 'InstallSnapshot') {
+      for (const [key, { holders }] of this.#entries) {
+        if (Number.parseInt(key, 10) <= Number(body['lastIncludedIndex'])) holders.add(dest);
+      }
+    }
     if (body.type !== 'AppendEntries') return;
     const { prevLogIndex, entries } = requestOf(line);
     for (const [offset, { term }] of entries.entries()) {

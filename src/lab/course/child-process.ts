@@ -38,8 +38,15 @@ const slowSeconds = 3;
 /** For the last output of a process that has ended, or whose input was closed. */
 const graceSeconds = 2;
 
-/** Without a buffer, Python would hide a missing flush. With a fixed hash seed, its sets keep their order. */
-const env = { ...process.env, PYTHONUNBUFFERED: undefined, PYTHONHASHSEED: '0' };
+const env = {
+  ...process.env,
+  // Without a buffer, Python would hide a missing flush.
+  PYTHONUNBUFFERED: undefined,
+  // Python's sets keep their order.
+  PYTHONHASHSEED: '0',
+  // With this, Node.js takes more than twice as long to start. A node opens no connection.
+  NODE_EXTRA_CA_CERTS: undefined,
+};
 
 interface Delivery {
   readonly messages: readonly Message[];

@@ -10,6 +10,10 @@ export class ChildProgram implements Program {
   readonly #options: ProcessOptions;
   readonly #running = new Set<ChildProcess>();
   #lastInput: readonly Message[] = [];
+  /** Started ahead, because a start takes longer than most scenes. */
+  #spare: ChildProcess | null = null;
+  /** A program that fails at its start gets no spare: the failure would race with the first message. */
+  #hasAnswered = false;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
@@ -21,14 +25,16 @@ export class ChildProgram implements Program {
   }
 
   start(): NodeProcess {
-    const child = new ChildProcess(this.#options);
+    const child = this.#spare ?? this.#spawn();
+    this.#spare = this.#hasAnswered ? this.#spawn() : null;
     const input: Message[] = [];
-    this.#running.add(child);
     return {
-      deliver: (messages) => {
+      deliver: async (messages) => {
         for (const message of messages) if (input.length <= maxKeptMessages) input.push(message);
         this.#lastInput = input;
-        return child.deliver(messages);
+        const outputs = await child.deliver(messages);
+        this.#hasAnswered = true;
+        return outputs;
       },
       stop: () => {
         this.#running.delete(child);
@@ -41,6 +47,13 @@ export class ChildProgram implements Program {
   async stop(): Promise<void> {
     const stopped = [...this.#running].map((child) => child.stop());
     this.#running.clear();
+    this.#spare = null;
     await Promise.all(stopped);
+  }
+
+  #spawn(): ChildProcess {
+    const child = new ChildProcess(this.#options);
+    this.#running.add(child);
+    return child;
   }
 }

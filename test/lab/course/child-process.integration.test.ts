@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ChildProcess } from '../../../src/lab/course/child-process.ts';
+import { ChildProgram } from '../../../src/lab/course/child-program.ts';
 import type { Message, Program } from '../../../src/lab/course/program.ts';
 import { realTimeMistake } from '../../../src/lab/course/real-time.ts';
 import { VirtualClock } from '../../../src/lab/testbed/virtual-clock.ts';
@@ -104,4 +105,30 @@ test('a node that reads a real clock is told from one that does nothing', async 
   };
   assert.equal(await judge(true), 'time-is-a-message');
   assert.equal(await judge(false), undefined);
+});
+
+test('a process is started ahead, serves as the next node, and ends with the program', async () => {
+  const pids: number[] = [];
+  let onStart = (): void => {};
+  const program = new ChildProgram({
+    command: {
+      file: '/bin/sh',
+      args: ['-c', `echo $$ >&2; read a; read b; echo '${syncOk(1)}'; read c`],
+    },
+    clock: new VirtualClock(),
+    hangSeconds: 30,
+    onSlow: () => {},
+    onStderr: (_, pid) => {
+      pids.push(Number(pid));
+      onStart();
+    },
+  });
+  for (const _ of [1, 2, 3]) assert.deepEqual(await program.start().deliver([init]), [[]]);
+  while (pids.length < 4)
+    await new Promise<void>((resolve) => {
+      onStart = resolve;
+    });
+  await program.stop();
+  assert.equal(pids.length, 4);
+  for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
 });

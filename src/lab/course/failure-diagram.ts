@@ -1,104 +1,82 @@
 /**
- * A failure as a space-time diagram. Its axis counts the steps of the story, because a second may
- * pass between two messages, and no time at all between the next ten.
+ * A failure as a sequence diagram. Each step has a row, with its arrow beside its words. Each label
+ * has a cell of a grid to itself, so none can cover another.
  */
 
-import { type TraceEvent, traceFormat, traceVersion } from '../../observe/trace/format.ts';
-import { renderDiagram } from '../pages/diagram.ts';
-import { describe } from './failure-text.ts';
-import type { Message } from './program.ts';
-import type { Failure, Happening, Stage } from './stage.ts';
+import { escapeHtml } from '../../observe/pages/html.ts';
+import { renderPage } from '../../observe/pages/page.ts';
+import { type Arrow, lanesOf, type Row, rowsOf, type Standing } from './failure-rows.ts';
+import { failureStyle } from './failure-style.ts';
+import type { Failure, Stage } from './stage.ts';
+
+const legend = `<p class="soft">Time runs down, one row for each step. A lane has a role where a step
+shows it, and between two steps that show the same. Elsewhere the steps do not tell the role. × is a
+lost message. A dashed arrow is under way: it arrives in a later row, or not before the failure.</p>`;
 
 /** The page as HTML. */
-export function failureDiagram(stage: Stage, { story, mistake, situation }: Failure): string {
-  const { rule, expected, came } = mistake;
-  const events = [...story.flatMap(eventsOf), ...rolesOf(story)];
-  const timeMs = story.length + 1;
-  events.push({ timeMs, kind: 'broken', rule: rule.name, node: null, detail: came });
-  return renderDiagram({
-    title: `Stage ${stage.number}: ${stage.title}`,
-    header: {
-      format: traceFormat,
-      version: traceVersion,
-      source: 'bench',
-      level: 'roles',
-      nodes: lanesOf(story),
-      startedAtMs: null,
-      about: {},
-    },
-    events: events.sort((a, b) => a.timeMs - b.timeMs),
-    links: [],
-    story: {
-      facts: [
-        ['Rule', rule.text],
-        ['Situation', situation],
-        ['Expected', expected],
-        ['Came', came],
-        ['Harm', rule.harm],
-      ],
-      steps: story.map(describe),
-    },
-  });
+export function failureDiagram(stage: Stage, failure: Failure): string {
+  const { rule, expected, came } = failure.mistake;
+  const title = `Stage ${stage.number}: ${stage.title}`;
+  const lanes = lanesOf(failure);
+  const names = lanes.map((lane, at) => part('name', at, escapeHtml(lane)));
+  const body = [
+    `<h1>${escapeHtml(title)}</h1>`,
+    fact('Rule', rule.text),
+    fact('Situation', failure.situation),
+    fact('Expected', expected),
+    fact('Came', came),
+    fact('Harm', rule.harm),
+    '<h2>The steps</h2>',
+    legend,
+    `<div class="steps" style="--lanes:${lanes.length}">`,
+    `<div class="row head"><div class="lanes">${names.join('')}</div></div>`,
+    ...rowsOf(failure).map((row) => drawRow(row, lanes)),
+    `<p class="broken">The check fails here: ${escapeHtml(rule.name)}</p>`,
+    '</div>',
+  ];
+  return renderPage({ title, style: failureStyle, body: body.join('\n') });
 }
 
-/** All clients share a lane, which leaves room for the names of arrows. */
-const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
-
-/** Clients, nodes, disk. */
-function lanesOf(story: readonly Happening[]): string[] {
-  const names = story.flatMap((it) => {
-    if (it.kind === 'remark') return [];
-    return it.kind === 'message' ? [it.message.src, it.message.dest] : [it.node];
-  });
-  const lanes = [...new Set(names.map(laneOf))].sort();
-  return lanes.sort((a, b) => Number(a === 'disk') - Number(b === 'disk'));
+function fact(name: string, text: string): string {
+  return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
 }
 
-function eventsOf(happening: Happening, at: number, story: readonly Happening[]): TraceEvent[] {
-  const timeMs = at + 1;
-  switch (happening.kind) {
-    case 'message': {
-      const { message, arrivesMs } = happening;
-      const [from, to] = [laneOf(message.src), laneOf(message.dest)];
-      const next = story.findIndex(({ atMs }, later) => later > at && atMs >= (arrivesMs ?? 0));
-      const endMs = (next < 0 ? story.length : next) + 0.95;
-      return [
-        { timeMs, kind: 'send', id: at, from, to, body: message.body },
-        { timeMs: endMs, kind: arrivesMs === null ? 'lose' : 'receive', id: at },
-      ];
-    }
-    case 'crash':
-      return [{ timeMs, kind: 'crash', node: happening.node }];
-    case 'restart':
-      return [
-        { timeMs, kind: 'fault', fault: 'kill', phase: 'end', nodes: [happening.node], text: '' },
-      ];
-    case 'remark':
-      return [
-        { timeMs, kind: 'fault', fault: '', phase: 'moment', nodes: [], text: happening.text },
-      ];
-  }
+/** A lane has two columns, and its line runs between them. */
+function part(classes: string, lane: number, html = ''): string {
+  return `<div class="${classes}" style="grid-column:${2 * lane + 1}/span 2">${html}</div>`;
 }
 
-/** The grader cannot see into a node, so its role and term are those that its messages show. */
-function rolesOf(story: readonly Happening[]): TraceEvent[] {
-  const terms = new Map<string, number>();
-  return story.flatMap((happening, at) => {
-    if (happening.kind === 'crash') terms.delete(happening.node);
-    if (happening.kind !== 'message') return [];
-    const { src: node, body } = happening.message;
-    const { term } = body;
-    if (typeof term !== 'number' || body.type === 'PreVote') return [];
-    const role = roleOf(body, terms.get(node) !== term);
-    terms.set(node, term);
-    if (role === null) return [];
-    const reason = `as its ${body.type} shows`;
-    return [{ timeMs: at + 1, kind: 'role', node, role, term, leader: null, reason }];
-  });
+function drawRow({ step, words, arrow, label, bars }: Row, lanes: readonly string[]): string {
+  const place = ({ lane }: Standing): number => lanes.indexOf(lane);
+  const picture = [
+    ...lanes.map((_, at) => part('line', at)),
+    ...bars.map((bar) => part(`bar ${bar.role ?? ''}`, place(bar))),
+    label === null ? '' : part(`label ${label.role ?? ''}`, place(label), sayStanding(label)),
+    arrow === null ? '' : drawArrow(arrow, lanes),
+  ];
+  const cells = [`${step ?? ''}`, ...words].map((text) => `<span>${escapeHtml(text)}</span>`);
+  const classes = step === null ? 'row soft' : arrow === null ? 'row event' : 'row';
+  return `<div class="${classes}"><div class="lanes">${picture.join('')}</div>${cells.join('')}</div>`;
 }
 
-function roleOf(body: Message['body'], isNewTerm: boolean): string | null {
-  if (body.type === 'RequestVote') return 'candidate';
-  if (body.type === 'AppendEntries' || body.type === 'InstallSnapshot') return 'leader';
-  return isNewTerm || body['success'] === true ? 'follower' : null;
+function sayStanding({ role, term }: Standing): string {
+  const ofTerm = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
+  return [...(role === null ? [] : [role]), ...ofTerm].join('<br>');
+}
+
+function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): string {
+  const [start, end] = [lanes.indexOf(from), lanes.indexOf(to)];
+  const name = escapeHtml(nameOf(body));
+  if (start === end) return part('arrow', start, `↺ ${name}`);
+  const columns = `${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`;
+  const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
+  return `<div class="${classes}" style="grid-column:${columns}">${name}</div>`;
+}
+
+/** Short enough for the room between two lanes. */
+function nameOf({ type, success, voteGranted }: Arrow['body']): string {
+  if (!type.endsWith('Result')) return type;
+  const yes = type === 'AppendEntriesResult' ? success : voteGranted;
+  if (type === 'InstallSnapshotResult') return 'result';
+  return yes === true ? 'yes' : 'no';
 }

@@ -3,7 +3,7 @@
 import { escapeControls } from '../../common/escape-controls.ts';
 import { pagePath } from './files.ts';
 import type { Message } from './program.ts';
-import type { Failure, Happening, Stage } from './stage.ts';
+import type { Failure, Happening, Mistake, Stage } from './stage.ts';
 import { excerpt } from './wire-line.ts';
 
 /** The terminal shows the end of a longer story. The diagram has all of it. */
@@ -34,7 +34,7 @@ export function failureText(stage: Stage, failure: Failure, showing: Showing): s
   const paragraphs = [
     [row('Rule', `${rule.text} (${source})`)],
     [row('Situation', failure.situation)],
-    storyLines(failure.story, columns),
+    storyLines(failure, columns),
     [row('Expected', expected), row('Came', came), row('Harm', rule.harm)],
     [
       line('Task', pagePath(`course/${stage.page}`)),
@@ -68,9 +68,10 @@ export function wrap(text: string, columns: number, head = ''): string {
   return head + lines.join(`\n${' '.repeat(head.length)}`);
 }
 
-function storyLines(story: readonly Happening[], columns: number): string[] {
+function storyLines({ story, mistake }: Failure, columns: number): string[] {
   const shown = story.slice(-maxHappenings);
-  const lines = shown.map(describe).map(([time, route, what]) => {
+  const lines = shown.map((happening) => {
+    const [time, route, what] = describe(happening, mistake);
     const who = route === '' ? '' : `${route} `.padEnd(10);
     return wrap(what, columns, `${time.padStart(labelWidth - 2)}  ${who}`);
   });
@@ -78,20 +79,26 @@ function storyLines(story: readonly Happening[], columns: number): string[] {
   return earlier === 0 ? lines : [`(${earlier} earlier steps are in the diagram)`, ...lines];
 }
 
-export function describe(happening: Happening): [time: string, route: string, what: string] {
+export function describe(
+  happening: Happening,
+  mistake: Mistake,
+): [time: string, route: string, what: string] {
   const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest}`);
   const who = happening.kind === 'message' ? route(happening.message) : '';
-  return [`${Math.round(happening.atMs)} ms`, who, say(happening)];
+  return [`${Math.round(happening.atMs)} ms`, who, say(happening, indexesIn(mistake))];
 }
 
-function say(happening: Happening): string {
+/** The indexes that a mistake names. Their entries are shown, however long a request is. */
+function indexesIn({ expected, came }: Mistake): number[] {
+  return [...`${expected} ${came}`.matchAll(/\b(?:index|entry) (\d+)/g)].map(([, it]) =>
+    Number(it),
+  );
+}
+
+function say(happening: Happening, named: readonly number[]): string {
   switch (happening.kind) {
-    case 'message': {
-      const { message, atMs, arrivesMs } = happening;
-      const isLate = arrivesMs !== null && arrivesMs - atMs > 20;
-      const fate = arrivesMs === null ? ' (lost)' : isLate ? ` (arrives at ${arrivesMs} ms)` : '';
-      return sayBody(message.body) + fate;
-    }
+    case 'message':
+      return sayBody(happening.message.body, named) + sayFate(happening.atMs, happening.arrivesMs);
     case 'crash':
       return `the grader crashes ${happening.node}`;
     case 'restart':
@@ -101,18 +108,28 @@ function say(happening: Happening): string {
   }
 }
 
+function sayFate(sentMs: number, arrivesMs: number | null): string {
+  if (arrivesMs === null) return ' (lost)';
+  if (!Number.isFinite(arrivesMs)) return ' (under way)';
+  return arrivesMs - sentMs > 20 ? ` (arrives at ${arrivesMs} ms)` : '';
+}
+
 /** `RequestVote #4 term=2 …`, and `RequestVoteResult re #4 term=2 …` for its answer. */
-function sayBody({ type, msg_id, in_reply_to, ...fields }: Message['body']): string {
+function sayBody(body: Message['body'], named: readonly number[]): string {
+  const { type, msg_id, in_reply_to, ...fields } = body;
   const isAnswer = /(Result|_ok|^error)$/.test(type);
   const id = isAnswer ? in_reply_to : msg_id;
   // The envelope has the sender.
   const words = Object.entries(fields)
     .filter(([name]) => name !== 'candidateId' && name !== 'leaderId')
-    .map(([name, value]) => `${name}=${name === 'entries' ? sayEntries(value) : sayValue(value)}`);
+    .map(
+      ([name, value]) =>
+        `${name}=${name === 'entries' ? sayEntries(body, named) : sayValue(value)}`,
+    );
   // The skeletons count from a random million.
   const digits = `${id}`.replace(/^\d{4,}(\d{3})$/, '…$1');
   const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${digits}`] : [];
-  return escapeControls(excerpt([type, ...number, ...words].join(' '), 500));
+  return escapeControls(excerpt([type, ...number, ...words].join(' '), 1500));
 }
 
 const sayValue = (value: unknown): string => excerpt(JSON.stringify(value ?? null), 160);
@@ -122,13 +139,23 @@ interface Entry {
   readonly command: Message['body'] | null;
 }
 
-function sayEntries(value: unknown): string {
-  if (!Array.isArray(value)) return sayValue(value);
-  const entries = value
-    .slice(0, maxEntries)
-    .map(({ term, command }: Entry) => `term ${term}: ${sayCommand(command)}`);
-  if (value.length > maxEntries) entries.push(`and ${value.length - maxEntries} more`);
-  return `[${entries.join(', ')}]`;
+function sayEntries({ entries, prevLogIndex }: Message['body'], named: readonly number[]): string {
+  if (!Array.isArray(entries)) return sayValue(entries);
+  const texts: string[] = [];
+  let leftOut = 0;
+  for (const [offset, { term, command }] of (entries as Entry[]).entries()) {
+    const index = Number(prevLogIndex) + 1 + offset;
+    const isNamed = named.includes(index);
+    if (offset >= maxEntries && !isNamed) {
+      leftOut += 1;
+      continue;
+    }
+    if (leftOut > 0) texts.push(`${leftOut} more`);
+    leftOut = 0;
+    texts.push(`term ${term}${isNamed ? ` at index ${index}` : ''}: ${sayCommand(command)}`);
+  }
+  if (leftOut > 0) texts.push(`and ${leftOut} more`);
+  return `[${texts.join(', ')}]`;
 }
 
 function sayCommand(command: Entry['command']): string {

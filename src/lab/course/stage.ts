@@ -43,7 +43,7 @@ export interface Failure {
   /** The situation, in a sentence or two. */
   readonly situation: string;
   readonly mistake: Mistake;
-  /** The few happenings that led to the mistake. A message that is lost arrives at null. */
+  /** The few happenings that led to the mistake. A lost message arrives at null, and one that is still under way at Infinity. */
   readonly story: readonly Happening[];
 }
 

@@ -17,53 +17,25 @@ export interface Diagram {
   readonly events: Iterable<TraceEvent>;
   /** Other pages of the same run. */
   readonly links: readonly { readonly label: string; readonly href: string }[];
-  /** Makes it the diagram of a short story, whose step n is at n ms. */
-  readonly story?: Story;
 }
 
-export interface Story {
-  /** Shown above the diagram. */
-  readonly facts: readonly (readonly [name: string, text: string])[];
-  /** Shown below it as the rows of a table, numbered from 1. */
-  readonly steps: readonly (readonly string[])[];
-}
-
-export function renderDiagram({ title, header, events, links, story }: Diagram): string {
+export function renderDiagram({ title, header, events, links }: Diagram): string {
   const data = diagramData(header, events);
   return renderPage({
     title,
     style: diagramStyle,
     script: new URL('./browser/diagram.js', import.meta.url),
-    data: story === undefined ? data : { ...data, isInSteps: true },
+    data,
     body: [
       navigation(links),
       `<h1>${escapeHtml(title)}</h1>`,
-      ...(story === undefined
-        ? [summary(data), notice(data.leftOut), controls, drawing, table]
-        : [
-            `<div class="story">${facts(story)}${drawing}${steps(story)}</div>`,
-            `<div hidden>${controls}${table}</div>`,
-          ]),
+      summary(data),
+      notice(data.leftOut),
+      controls,
+      drawing,
+      table,
     ].join('\n'),
   });
-}
-
-function facts(story: Story): string {
-  const rows = story.facts.map(
-    ([name, text]) => `<p class="fact"><span>${escapeHtml(name)}</span>${escapeHtml(text)}</p>`,
-  );
-  return rows.join('');
-}
-
-function steps(story: Story): string {
-  const cell = (text: string): string => `<td>${escapeHtml(text)}</td>`;
-  const rows = story.steps.map(
-    (step, at) => `<tr><th>${at + 1}</th>${step.map(cell).join('')}</tr>`,
-  );
-  return `<p class="soft">Each column is one step. The red line is the moment of the failure, × a lost
-message or a crash, and t4 the sender's term 4. A lane has the role that the node's last message has
-shown. Drag to see earlier steps, and click an arrow for its message.</p>
-<h2>The steps</h2><table class="events">${rows.join('')}</table>`;
 }
 
 function navigation(links: Diagram['links']): string {

@@ -7,17 +7,19 @@ import {
   type EventValue,
   type HistoryEvent,
   minimize,
+  type Operation,
   observationOf,
   Pairing,
+  type Value,
   whyNot,
 } from '../../checker/index.ts';
 import { textOf } from '../../workloads/value-text.ts';
 import type { Message } from '../program.ts';
 import { Mistake } from '../stage.ts';
 import { Breach, type Journal, type Line } from './journal.ts';
+import { isOfType, requestOf, showCommand } from './lines.ts';
 import type { Command } from './plan.ts';
 import { rules } from './rules.ts';
-import { showCommand } from './watch.ts';
 
 export interface Call {
   /** The client is named `c` and this number. */
@@ -86,12 +88,32 @@ export class Clients {
     const { history } = minimize(key.history, key.counterexample, strictly);
     const expected = `answers for key ${history.key} that one copy of the store could have given`;
     const came = `the answer to the ${operation.f} of c${operation.process} fits no order of the requests. ${whyNot(operation, possible)}`;
-    const involved = [...refused, ...history.operations, operation];
-    const evidence = involved.flatMap(({ process }) => {
-      const call = this.#calls.get(`c${process}`);
-      return call === undefined ? [] : this.#wayOf(call);
-    });
+    const callsOf = (operations: readonly Operation[]): Call[] =>
+      operations.flatMap(({ process }) => this.#calls.get(`c${process}`) ?? []);
+    const seen = operation.f === 'read' && operation.outcome === 'ok' ? [operation.value] : [];
+    const held = possible.flatMap((it) => (it.kind === 'absent' ? [] : [it.value]));
+    const named = [...callsOf([operation]), ...this.#writersOf([...seen, ...held], history.key)];
+    const involved = [...named, ...callsOf([...refused, ...history.operations.toReversed()])];
+    const evidence = [
+      ...callsOf([operation]).flatMap(({ answer }) => answer ?? []),
+      ...named.map(({ request }) => request),
+      ...involved.flatMap((call) => this.#wayOf(call)),
+      ...this.#journal
+        .lines((it) => isOfType(it, 'InstallSnapshot') && it.arrivesMs !== null)
+        .slice(-1),
+    ];
     throw new Breach(new Mistake(rules.linearizable, expected, came), evidence);
+  }
+
+  /** For each value the last request that writes it to this key, or else to another. */
+  #writersOf(values: readonly Value[], key: Value | undefined): Call[] {
+    return values.flatMap((value) => {
+      const writers = [...this.#calls.values()].filter(({ command }) => {
+        if (command.type === 'read') return false;
+        return textOf(command.type === 'write' ? command.value : command.to) === value;
+      });
+      return writers.findLast((it) => textOf(it.command.key) === key) ?? writers.slice(-1);
+    });
   }
 
   #record({ client, command }: Call, event: Event): void {
@@ -111,9 +133,9 @@ export class Clients {
   /** The request, the first message with its entry if it writes, and the answer. */
   #wayOf({ command, request, answer }: Call): Line[] {
     const text = showCommand(command);
-    const carries = ({ message: { body } }: Line): boolean =>
-      body.type === 'AppendEntries' &&
-      (body['entries'] as { command: unknown }[]).some((it) => showCommand(it.command) === text);
+    const carries = (line: Line): boolean =>
+      isOfType(line, 'AppendEntries') &&
+      requestOf(line).entries.some((it) => showCommand(it.command) === text);
     const spread = command.type === 'read' ? [] : this.#journal.lines(carries).slice(0, 1);
     return [request, ...spread, ...(answer === null ? [] : [answer])];
   }

@@ -15,7 +15,9 @@ import { describeGrudge } from '../../testbed/nemesis.ts';
 import { VirtualClock } from '../../testbed/virtual-clock.ts';
 import type { Message, Program } from '../program.ts';
 import { type Happening, Mistake } from '../stage.ts';
+import { excerpt } from '../wire-line.ts';
 import { answerSync, flushOutput, noFlood } from '../wire-rules.ts';
+import { CatchUp } from './catch-up.ts';
 import { type Call, Clients } from './clients.ts';
 import { Breach, Journal, type Line } from './journal.ts';
 import { Member, tickMs } from './member.ts';
@@ -57,6 +59,8 @@ export class Cluster {
   readonly names: readonly string[];
   readonly journal: Journal = new Journal();
   readonly clients: Clients = new Clients(this.journal);
+  readonly watch: Watch;
+  readonly catchUp: CatchUp = new CatchUp();
   /** When a node first wrote to another: about the program's election timeout. */
   firstMessageMs: number | null = null;
   /** The number of InstallSnapshot messages so far. */
@@ -67,7 +71,6 @@ export class Cluster {
   readonly #random = createRandom(0);
   readonly #network: MaelstromNetwork<Parcel>;
   readonly #members: readonly Member[];
-  readonly #watch: Watch;
   readonly #inFlight = new Set<Line>();
   #trap: { readonly line: string; readonly downMs: number } | null = null;
   #weather: Weather = 'calm';
@@ -81,7 +84,7 @@ export class Cluster {
     this.#members = this.names.map(
       (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
     );
-    this.#watch = new Watch(nodeCount, this.journal);
+    this.watch = new Watch(nodeCount, this.journal);
     this.#network = new MaelstromNetwork<Parcel>({
       clock: this.#clock,
       random: this.#random,
@@ -96,11 +99,6 @@ export class Cluster {
     for (const member of this.#members) {
       this.#network.add(member.name, 'server', ({ message }) => this.#arrive(message.body.line));
     }
-  }
-
-  /** The leaders so far, in the order of their terms. */
-  get leaders(): readonly string[] {
-    return this.#watch.leaders;
   }
 
   get nowMs(): number {
@@ -152,7 +150,7 @@ export class Cluster {
     if (!member?.isUp) return;
     member.asleepUntilMs = this.nowMs + downMs;
     this.journal.event({ kind: 'crash', atMs: this.nowMs, node });
-    this.#watch.crashed(node);
+    this.watch.crashed(node);
     await member.stop();
   }
 
@@ -174,7 +172,8 @@ export class Cluster {
     const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
     if (!isCalm || !isAwake) this.remark('all faults end');
     this.#weather = 'calm';
-    this.setWeather('calm', 0);
+    // Messages keep their order, because a follower may take the chunks of a snapshot only in order.
+    this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
     this.#network.heal();
     this.#trap = null;
     for (const member of this.#members) member.asleepUntilMs = 0;
@@ -185,10 +184,9 @@ export class Cluster {
   }
 
   story({ evidence }: Breach): Happening[] {
-    // These were on their way when the run ended. They must not look lost.
-    for (const line of this.#inFlight) {
-      if (this.#member(line.message.dest)?.isUp) line.arrivesMs ??= this.nowMs + tickMs;
-    }
+    // These were on their way when the run ended. They must look neither lost nor delivered.
+    const waiting = this.#members.flatMap(({ inbox }) => inbox);
+    for (const line of [...this.#inFlight, ...waiting]) line.arrivesMs ??= Number.POSITIVE_INFINITY;
     return this.journal.story(evidence);
   }
 
@@ -234,7 +232,9 @@ export class Cluster {
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
       this.remark(`${name} fails`);
-      throw new Breach(error, this.journal.arrivals(name).slice(-5));
+      const got = this.journal.arrivals(name);
+      const quoted = got.filter((it) => error.came.includes(excerpt(JSON.stringify(it.message))));
+      throw new Breach(error, [...quoted.slice(-1), ...got.slice(-5)]);
     }
   }
 
@@ -248,7 +248,8 @@ export class Cluster {
     this.firstMessageMs ??= this.nowMs;
     if (body.type === 'InstallSnapshot') this.snapshotsSent += 1;
     this.#network.send({ src: member.name, dest, body: { type: body.type, line } });
-    this.#watch.sent(line);
+    this.catchUp.sent(line);
+    this.watch.sent(line);
   }
 
   #count(message: Message): void {
@@ -266,7 +267,8 @@ export class Cluster {
     const member = this.#member(line.message.dest);
     if (!member?.isUp) return;
     member.inbox.push(line);
-    this.#watch.arrived(line);
+    this.catchUp.arrived(line);
+    this.watch.arrived(line);
   }
 
   #member(name: string): Member | undefined {

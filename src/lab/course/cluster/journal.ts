@@ -15,9 +15,10 @@ export interface Line {
 /** A mistake, and the lines that prove it. It is thrown to end the run. */
 export class Breach extends Error {
   readonly mistake: Mistake;
-  readonly evidence: readonly Line[];
+  /** A story may leave out the end, so all that the mistake names comes first. */
+  readonly evidence: readonly Happening[];
 
-  constructor(mistake: Mistake, evidence: readonly Line[]) {
+  constructor(mistake: Mistake, evidence: readonly Happening[]) {
     super(mistake.message);
     this.mistake = mistake;
     this.evidence = evidence;
@@ -26,11 +27,13 @@ export class Breach extends Error {
 
 const maxEvidence = 16;
 const maxBackground = 20;
+const minFaults = 5;
 
 export class Journal {
   readonly #happenings: Happening[] = [];
   /** Faults and elections, which every story tells. */
   readonly #background: Happening[] = [];
+  readonly #elections = new Set<Happening>();
 
   line(atMs: number, message: Message): Line {
     const line: Line = { kind: 'message', atMs, message, arrivesMs: null };
@@ -60,19 +63,47 @@ export class Journal {
     this.#background.push(happening);
   }
 
+  election(atMs: number, node: string, term: number): void {
+    const remark: Happening = { kind: 'remark', atMs, text: `${node} now leads term ${term}` };
+    this.#elections.add(remark);
+    this.event(remark);
+  }
+
   /** The lines so far that match, in order. */
   lines(matches: (line: Line) => boolean): Line[] {
     return this.#happenings.filter((it): it is Line => it.kind === 'message' && matches(it));
   }
 
-  /** The evidence among the latest faults and elections. */
-  story(evidence: readonly Line[]): Happening[] {
-    const background = this.#background.slice(-maxBackground);
-    const told = new Set([...background, ...evidence.slice(-maxEvidence)]);
+  /** The last crash of a node that runs again, and its restart. */
+  lastCrashOf(node: string): Happening[] {
+    return this.#background.filter((it) => 'node' in it && it.node === node).slice(-2);
+  }
+
+  /** The evidence, with the requests that it answers, among the latest faults and elections. */
+  story(evidence: readonly Happening[]): Happening[] {
+    const requests = evidence.flatMap((it) => (it.kind === 'message' ? this.#requestFor(it) : []));
+    const proof = [...new Set([...evidence, ...requests])].slice(0, maxEvidence);
+    // Endless elections must not push out the faults that are still in force.
+    const faults = this.#background.filter((it) => !this.#elections.has(it)).slice(-minFaults);
+    const latest = new Set([...faults, ...this.#background.slice(-maxBackground).reverse()]);
+    const told = new Set([...proof, ...[...latest].slice(0, maxBackground)]);
     const story = this.#happenings.filter((it) => told.has(it));
-    const [first] = this.#background;
-    if (first === undefined || told.has(first)) return story;
-    const text = `${this.#background.length - maxBackground} earlier faults and elections are left out`;
+    const leftOut = this.#background.filter((it) => !told.has(it));
+    const last = leftOut.at(-1);
+    if (last === undefined) return story;
+    const text = `faults and elections up to ${last.atMs} ms are partly left out`;
     return [{ kind: 'remark', atMs: 0, text }, ...story];
+  }
+
+  #requestFor({
+    atMs,
+    message: { src, dest, body },
+  }: Extract<Happening, { kind: 'message' }>): Line[] {
+    const fits = ({ arrivesMs, message }: Line): boolean =>
+      Number(arrivesMs) <= atMs &&
+      message.src === dest &&
+      `${message.body.type}Result` === body.type &&
+      message.body['msg_id'] === body['in_reply_to'];
+    return this.arrivals(src, fits).slice(-1);
   }
 }

@@ -207,12 +207,18 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
     snapshot,
     draw.wait(100),
   ],
-  // A node crashes while it takes a snapshot.
+  // A leader crashes while it takes a snapshot, and has an entry under way.
   (draw) => [
-    ...draw.requests('leader'),
-    { kind: 'trap', line: 'save', downMs: 0 },
-    compact(draw.oneOf(['leader', draw.follower()])),
+    heal,
+    draw.weather('calm'),
     draw.wait(200),
+    ...draw.requests('leader'),
+    { kind: 'wait', ms: 100 },
+    draw.request('leader'),
+    { kind: 'wait', ms: 20 },
+    { kind: 'trap', line: 'save', downMs: 0 },
+    compact('leader'),
+    election,
   ],
 ];
 
@@ -298,13 +304,13 @@ class Draw {
   /** One to three requests in quick succession; without a target, each to any node. */
   requests(target?: Target): Step[] {
     return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
-      {
-        kind: 'request',
-        target: target ?? this.oneOf(['leader', this.follower()]),
-        command: this.#command(),
-      },
+      this.request(target ?? this.oneOf(['leader', this.follower()])),
       this.wait(40),
     ]);
+  }
+
+  request(target: Target): Step {
+    return { kind: 'request', target, command: this.#command() };
   }
 
   #command(): Command {

@@ -12,6 +12,7 @@ type Name =
   | 'answer'
   | 'linearizable'
   | 'progress'
+  | 'catchUp'
   | 'storm';
 
 export const rules: Readonly<Record<Name, Rule>> = {
@@ -125,6 +126,18 @@ export const rules: Readonly<Record<Name, Rule>> = {
       'Terms that keep rising: draw a new timeout for each election, from a range of at least 100 ms, and do not restart the timer for a vote that you refuse.',
       'The same refusal again and again: nextIndex must fall until the logs agree. Silence: a lost request must be sent again.',
       'A healthy leader but no answer: the node must forward to the leader of the current term, and apply all that is committed.',
+    ],
+  },
+  catchUp: {
+    name: 'followers-catch-up',
+    text: 'When all nodes run and the network is reliable, each follower gets every committed entry.',
+    harm: 'The cluster has fewer copies than it seems to have, and the next crash stops it.',
+    paper: '§5.3',
+    guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
+    hints: [
+      'The last messages show where the leader and this follower are stuck.',
+      'The same refusal again and again: nextIndex must fall until the logs agree. Silence: a lost request must be sent again.',
+      'A leader goes on sending an entry after a majority has it.',
     ],
   },
   storm: {

@@ -63,9 +63,9 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
     case 'wait':
       return cluster.pass(step.ms);
     case 'election': {
-      const before = cluster.leaders.length;
+      const before = cluster.watch.leaders.length;
       const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
-      return cluster.pass(3 * timeoutMs, () => cluster.leaders.length > before);
+      return cluster.pass(3 * timeoutMs, () => cluster.watch.leaders.length > before);
     }
     case 'isolate':
       return isolate(
@@ -104,7 +104,7 @@ function isolate(cluster: Cluster, nodes: readonly string[]): void {
   cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
 }
 
-function nodeOf({ names, leaders }: Cluster, target: Target): string {
+function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string {
   const leader = leaders.at(-1) ?? 'n1';
   if (target === 'leader') return leader;
   if (target === 'former') return leaders.at(-2) ?? leader;
@@ -140,8 +140,8 @@ const read =
 const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
 
 /**
- * Each node must serve a request. Then the leader goes for good, which shows whether the followers
- * have caught up, and what they have applied.
+ * Each node must serve a request, and catch up. Then the leader goes for good, which shows what the
+ * followers have applied.
  */
 async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   cluster.endFaults();
@@ -149,16 +149,21 @@ async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
     const key = keys[position];
     await serve(cluster, node, key === undefined ? write : read(key));
   }
+  await expectCopies(cluster);
   const heir = nodeOf(cluster, 0);
   cluster.remark('as in every run, the last leader is stopped, and the others must go on');
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
   for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
 }
 
-/** Asks a node until it gives a result. */
-async function serve(cluster: Cluster, node: string, ask: Ask): Promise<void> {
-  // Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat.
-  const limitMs = 10 * 2000 + 500 * cluster.clients.count;
+/** Ten slow elections, and a log that is repaired entry by entry, one with each heartbeat. */
+function patienceMs(cluster: Cluster): number {
+  return 10 * 2000 + 500 * cluster.clients.count;
+}
+
+/** Asks a node until it gives a result. Returns the command that has got it. */
+async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command> {
+  const limitMs = patienceMs(cluster);
   const endMs = cluster.nowMs + limitMs;
   const calls: Call[] = [];
   const isServed = (): boolean => calls.some(hasResult);
@@ -168,13 +173,32 @@ async function serve(cluster: Cluster, node: string, ask: Ask): Promise<void> {
     await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
   }
   cluster.clients.judge();
-  if (isServed()) return;
+  const served = calls.find(hasResult);
+  if (served !== undefined) return served.command;
   const refused = calls.filter(({ answer }) => answer !== null).length;
-  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network is reliable`;
-  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer`;
+  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network between them is reliable`;
+  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The steps show the last, of c${cluster.clients.count}`;
   const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
   const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
   throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
+}
+
+/** A follower that stays behind harms no client, as long as the other nodes are a majority. */
+async function expectCopies(cluster: Cluster): Promise<void> {
+  const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
+  if (entry === undefined) return;
+  const behind = (): string | undefined =>
+    cluster.names.find((name) => !cluster.catchUp.has(name, entry));
+  const limitMs = patienceMs(cluster);
+  await cluster.pass(limitMs, () => behind() === undefined);
+  const node = behind();
+  if (node === undefined) return;
+  const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes run and the network is reliable`;
+  const came = 'it has accepted no AppendEntries that reaches this index';
+  const latest = cluster.journal.lines(
+    ({ message: { src, dest, body } }) => 'term' in body && [src, dest].includes(node),
+  );
+  throw new Breach(new Mistake(rules.catchUp, expected, came), [entry.line, ...latest.slice(-8)]);
 }
 
 function hasResult({ answer }: Call): boolean {

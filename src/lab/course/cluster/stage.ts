@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Program } from '../program.ts';
-import type { Failure, Stage } from '../stage.ts';
+import { type Failure, Mistake, type Stage } from '../stage.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import { type FailedRun, type Outcome, runPlan } from './run.ts';
 import { shrink } from './shrink.ts';
@@ -79,7 +79,19 @@ async function explain(
       ? repeats
       : 'This run has happened, but it does not repeat: your program depends on something besides its input, such as chance that ignores `seed`.',
   ];
-  return { situation: situation.join(' '), mistake, story };
+  const compacts = plan.steps.some(({ kind }) => kind === 'compact');
+  return {
+    situation: situation.join(' '),
+    mistake: compacts ? ofSnapshots(mistake) : mistake,
+    story,
+  };
+}
+
+/** The hints of the cluster know no snapshots. */
+function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
+  const hint =
+    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the shortened log, its last index and term, and the map, which must keep each key and value as it came.';
+  return new Mistake({ ...rule, hints: [hint, ...rule.hints] }, expected, came);
 }
 
 function sizeOf({ steps }: Plan): string {

@@ -3,18 +3,12 @@
  * before a client sees the harm. Each check holds for every correct Raft, whatever it keeps inside.
  */
 
-import { Mistake, type Rule } from '../stage.ts';
+import { type Happening, Mistake, type Rule } from '../stage.ts';
+import { takeSnapshot } from '../stages/rules/index.ts';
+import type { Place } from './catch-up.ts';
 import { Breach, type Journal, type Line } from './journal.ts';
+import { type AppendEntries, isOfType, requestOf, showCommand, termOf } from './lines.ts';
 import { rules } from './rules.ts';
-
-/** The fields of a body whose form is checked already. */
-interface AppendEntries {
-  readonly term: number;
-  readonly prevLogIndex: number;
-  readonly prevLogTerm: number;
-  readonly entries: readonly { readonly term: number; readonly command: unknown }[];
-  readonly leaderCommit: number;
-}
 
 /** A place in a leader's log: the term of its entry, and the first line that shows it. */
 interface Slot {
@@ -30,11 +24,11 @@ interface Leadership {
   readonly log: Map<number, Slot>;
 }
 
-interface Entry {
+interface Entry extends Place {
   readonly command: string;
   readonly line: Line;
-  /** The nodes that have sent it or been sent it. No other node can have it. */
-  readonly holders: Set<string>;
+  /** The nodes that have sent it or been sent it, each with the first such line. */
+  readonly holders: Map<string, Line>;
 }
 
 interface Commitment {
@@ -49,8 +43,8 @@ export class Watch {
   readonly #leaderships = new Map<number, Leadership>();
   /** By node and term: its granted vote, or its own request for votes. */
   readonly #votes = new Map<string, Line>();
-  /** By candidate and term: the nodes whose votes have reached it. */
-  readonly #voters = new Map<string, Set<string>>();
+  /** By candidate and term: the votes that have reached it, by voter. */
+  readonly #voters = new Map<string, Map<string, Line>>();
   /** By node: its granted vote or accepted request with the highest term. */
   readonly #promises = new Map<string, Line>();
   /** The same, as it was at the node's last crash. */
@@ -69,30 +63,32 @@ export class Watch {
     return [...this.#leaderships.values()].sort((a, b) => a.term - b.term).map(({ node }) => node);
   }
 
+  /** The first entry with this command that a leader has sent. */
+  entryOf(command: unknown): (Place & { readonly line: Line }) | undefined {
+    const text = showCommand(command);
+    return [...this.#entries.values()].find((it) => it.command === text);
+  }
+
   /** @throws Breach */
   sent(line: Line): void {
     const { src, dest, body } = line.message;
-    if (!/^(RequestVote|AppendEntries)(Result)?$/.test(body.type)) return;
+    if (!/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type)) return;
     this.#checkTerm(line);
     if (body.type === 'RequestVote') this.#checkVote(line, src);
     if (body.type === 'RequestVoteResult' && body['voteGranted']) this.#checkVote(line, dest);
-    if (body.type === 'AppendEntries') this.#checkLeader(line);
+    if (body.type === 'AppendEntries') this.#checkEntries(line);
+    if (body.type === 'InstallSnapshot') this.#checkSnapshot(line);
   }
 
   arrived(line: Line): void {
     const { src, dest, body } = line.message;
     if (body.type === 'RequestVoteResult' && body['voteGranted']) {
-      remember(this.#voters, `${dest} ${termOf(line)}`, new Set<string>()).add(src);
-    }
-    if (body.type === 'InstallSnapshot') {
-      for (const [key, { holders }] of this.#entries) {
-        if (Number.parseInt(key, 10) <= Number(body['lastIncludedIndex'])) holders.add(dest);
-      }
+      remember(this.#voters, `${dest} ${termOf(line)}`, new Map()).set(src, line);
     }
     if (body.type !== 'AppendEntries') return;
     const { prevLogIndex, entries } = requestOf(line);
     for (const [offset, { term }] of entries.entries()) {
-      this.#entries.get(`${prevLogIndex + 1 + offset} ${term}`)?.holders.add(dest);
+      remember(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, line);
     }
   }
 
@@ -111,10 +107,12 @@ export class Watch {
     const before = this.#promisesBeforeCrash.get(src);
     if (before !== undefined && term < termOf(before)) {
       const expected = `term ${termOf(before)} or higher from ${src}, which had agreed to a request of that term`;
-      throw breach(rules.term, expected, `after its restart it sent term ${term}`, [before, line]);
+      const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
+      throw breach(rules.term, expected, `after its restart it sent term ${term}`, evidence);
     }
     const latest = this.#promises.get(src);
-    const isPromise = body['voteGranted'] === true || body['success'] === true;
+    const isVote = body.type === 'RequestVoteResult' && body['voteGranted'] === true;
+    const isPromise = isVote || (body.type === 'AppendEntriesResult' && body['success'] === true);
     if (isPromise && (latest === undefined || term > termOf(latest))) this.#promises.set(src, line);
   }
 
@@ -128,22 +126,52 @@ export class Watch {
     throw breach(rules.vote, expected, came, [first, line]);
   }
 
-  #checkLeader(line: Line): void {
-    const { term, prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(line);
+  /** The time of the leader that has sent a request. */
+  #leadershipOf(line: Line): Leadership {
+    const term = termOf(line);
     const leader = this.#leaderships.get(term) ?? this.#elect(line);
-    if (leader.node !== line.message.src) {
-      const came = `both ${leader.node} and ${line.message.src} sent AppendEntries in it`;
-      const evidence = [...this.#votesIn(term), leader.first, line];
-      throw breach(rules.leader, `at most one leader in term ${term}`, came, evidence);
+    if (leader.node === line.message.src) return leader;
+    const came = `both ${leader.node} and ${line.message.src} sent the requests of a leader in it`;
+    const evidence = [leader.first, line, ...this.#votesIn(term)];
+    throw breach(rules.leader, `at most one leader in term ${term}`, came, evidence);
+  }
+
+  /** The entry reached a majority before any snapshot had it, so a snapshot adds no holder that counts. */
+  #checkSnapshot(line: Line): void {
+    const leader = this.#leadershipOf(line);
+    const index = Number(line.message.body['lastIncludedIndex']);
+    const slot = { term: Number(line.message.body['lastIncludedTerm']), line };
+    if (index === 0) return;
+    const known = this.#committed.get(index)?.slot ?? leader.log.get(index) ?? slot;
+    const holders = this.#holdersOf(index, slot.term);
+    if (known.term !== slot.term || !this.#isMajority(holders.size)) {
+      const expected = `that the snapshot of ${leader.node} ends with the index and term of a committed entry`;
+      const fact =
+        known.term === slot.term
+          ? 'no majority has such an entry'
+          : `the entry there has term ${known.term}`;
+      const came = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
+      throw breach(takeSnapshot, expected, came, [line, known.line, ...holders.values()]);
     }
+    remember(leader.log, index, slot);
+    this.#checkCommitments(leader, index, line);
+  }
+
+  #checkEntries(line: Line): void {
+    const { prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(line);
+    const leader = this.#leadershipOf(line);
     if (prevLogIndex > 0) this.#checkSlot(leader, prevLogIndex, { term: prevLogTerm, line });
     for (const [offset, entry] of entries.entries()) {
       const index = prevLogIndex + 1 + offset;
       this.#checkSlot(leader, index, { term: entry.term, line });
       this.#checkCommand(index, entry, line);
     }
+    this.#checkCommitments(leader, leaderCommit, line);
+  }
+
+  #checkCommitments(leader: Leadership, lastIndex: number, line: Line): void {
     for (const [index, slot] of leader.log) {
-      if (index <= leaderCommit) this.#checkCommitment(index, { slot, by: leader, line });
+      if (index <= lastIndex) this.#checkCommitment(index, { slot, by: leader, line });
     }
   }
 
@@ -151,23 +179,30 @@ export class Watch {
     const [node, term] = [line.message.src, termOf(line)];
     const leader = { node, term, first: line, log: new Map() };
     this.#leaderships.set(term, leader);
-    this.#journal.event({
-      kind: 'remark',
-      atMs: line.atMs,
-      text: `${node} now leads term ${term}`,
-    });
-    const voters = new Set([node, ...(this.#voters.get(`${node} ${term}`) ?? [])]);
-    if (2 * voters.size <= this.#nodeCount) {
-      const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
-      const came = `it sent AppendEntries with only the votes of ${[...voters].join(' and ')}`;
-      const results = this.#journal.arrivals(node, (it) => isOfType(it, 'RequestVoteResult'));
-      throw breach(rules.leader, expected, came, [...results.slice(1 - this.#nodeCount), line]);
-    }
+    this.#journal.election(line.atMs, node, term);
+    const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, Line>();
+    const voters = new Set([node, ...votes.keys()]);
     const candidacy = this.#votes.get(`${node} ${term}`);
+    if (!this.#isMajority(voters.size)) {
+      const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
+      const came = `it sent ${line.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
+      const results = ['RequestVoteResult', 'PreVoteResult'].flatMap((type) =>
+        this.#resultsFor(node, type),
+      );
+      throw breach(rules.leader, expected, came, [
+        line,
+        candidacy ?? line,
+        ...votes.values(),
+        ...results,
+      ]);
+    }
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
     for (const [index, commitment] of this.#committed) {
       if (index <= lastIndex || commitment.by.term > term) continue;
-      throw this.#lost(index, commitment, leader, `its log ended at index ${lastIndex}`, line);
+      throw this.#lost(index, commitment, leader, `its log ended at index ${lastIndex}`, [
+        line,
+        candidacy ?? line,
+      ]);
     }
     return leader;
   }
@@ -183,14 +218,16 @@ export class Watch {
     if (commitment === undefined || commitment.slot.term === slot.term) return;
     // The leader of an earlier term may still send entries that are replaced already.
     if (commitment.by.term > leader.term) return;
-    throw this.#lost(index, commitment, leader, `it has one of term ${slot.term} there`, slot.line);
+    throw this.#lost(index, commitment, leader, `it has one of term ${slot.term} there`, [
+      slot.line,
+    ]);
   }
 
   #checkCommand(index: number, entry: AppendEntries['entries'][number], line: Line): void {
     const command = showCommand(entry.command);
-    const key = `${index} ${entry.term}`;
-    const known = remember(this.#entries, key, { command, line, holders: new Set<string>() });
-    known.holders.add(line.message.src);
+    const fresh = { index, term: entry.term, command, line, holders: new Map() };
+    const known = remember(this.#entries, `${index} ${entry.term}`, fresh);
+    remember(known.holders, line.message.src, line);
     if (known.command === command) return;
     const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
     const came = `one holds ${known.command}, and another ${command}`;
@@ -202,21 +239,45 @@ export class Watch {
     const known = remember(this.#committed, index, commitment);
     if (known.slot.term !== slot.term) {
       const came = `it has committed one of term ${slot.term} there`;
-      throw this.#lost(index, known, by, came, line);
+      throw this.#lost(index, known, by, came, [line, slot.line]);
     }
-    const holders = this.#entries.get(`${index} ${slot.term}`)?.holders ?? new Set([by.node]);
-    if (2 * holders.size > this.#nodeCount) return;
+    const holders = this.#holdersOf(index, slot.term);
+    const nodes = new Set([by.node, ...holders.keys()]);
+    if (this.#isMajority(nodes.size)) return;
     const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
-    const came = `it sent leaderCommit ${requestOf(line).leaderCommit} when the entry had reached only ${[...holders].join(' and ')}`;
-    const results = this.#journal.arrivals(by.node, (it) => isOfType(it, 'AppendEntriesResult'));
+    const deed = isOfType(line, 'AppendEntries')
+      ? `leaderCommit ${requestOf(line).leaderCommit}`
+      : 'a snapshot';
+    const came = `it sent ${deed} when the entry had reached only ${[...nodes].join(' and ')}`;
+    const results = this.#resultsFor(by.node, 'AppendEntriesResult');
     throw breach(rules.majority, expected, came, [
-      slot.line,
-      ...results.slice(1 - this.#nodeCount),
       line,
+      slot.line,
+      ...holders.values(),
+      ...results,
     ]);
   }
 
-  #lost(index: number, known: Commitment, leader: Leadership, came: string, line: Line): Breach {
+  #holdersOf(index: number, term: number): Entry['holders'] {
+    return this.#entries.get(`${index} ${term}`)?.holders ?? new Map();
+  }
+
+  #isMajority(count: number): boolean {
+    return 2 * count > this.#nodeCount;
+  }
+
+  /** The last results that have reached a node, as many as it has peers. */
+  #resultsFor(node: string, type: string): Line[] {
+    return this.#journal.arrivals(node, (it) => isOfType(it, type)).slice(1 - this.#nodeCount);
+  }
+
+  #lost(
+    index: number,
+    known: Commitment,
+    leader: Leadership,
+    came: string,
+    proof: readonly Line[],
+  ): Breach {
     const expected =
       `that ${leader.node}, the leader of term ${leader.term}, has the entry of term ${known.slot.term} ` +
       `at index ${index}, which ${known.by.node} has committed in term ${known.by.term}`;
@@ -225,15 +286,12 @@ export class Watch {
     const logs = votes.flatMap(({ message, atMs }) => {
       const got = this.#journal.arrivals(
         message.src,
-        (it) => isOfType(it, 'AppendEntries') && Number(it.arrivesMs) <= atMs,
+        (it) => 'leaderId' in it.message.body && Number(it.arrivesMs) <= atMs,
       );
-      const first = got.find((it) => {
-        const { prevLogIndex, entries } = requestOf(it);
-        return entries[index - prevLogIndex - 1]?.term === known.slot.term;
-      });
+      const first = this.#holdersOf(index, known.slot.term).get(message.src);
       return first === undefined ? [] : [first, ...got.slice(-1)];
     });
-    const evidence = [...logs, known.slot.line, known.line, ...votes, line];
+    const evidence = [...proof, known.slot.line, known.line, ...votes, ...logs];
     return breach(rules.committed, expected, came, evidence);
   }
 
@@ -242,30 +300,17 @@ export class Watch {
   }
 }
 
-/** The fields of a command that count, as text. A program may add others. */
-export function showCommand(command: unknown): string {
-  if (command === null || command === undefined) return 'no command';
-  return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
-}
-
-function isOfType(line: Line, type: string): boolean {
-  return line.message.body.type === type;
-}
-
-function requestOf(line: Line): AppendEntries {
-  return line.message.body as unknown as AppendEntries;
-}
-
-function termOf(line: Line): number {
-  return Number(line.message.body['term']);
-}
-
 /** Returns the first value that the key was given. */
 function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
   if (!map.has(key)) map.set(key, value);
   return map.get(key) ?? value;
 }
 
-function breach(rule: Rule, expected: string, came: string, evidence: readonly Line[]): Breach {
+function breach(
+  rule: Rule,
+  expected: string,
+  came: string,
+  evidence: readonly Happening[],
+): Breach {
   return new Breach(new Mistake(rule, expected, came), evidence);
 }

@@ -4,10 +4,7 @@ import { readData } from '../../../observe/pages/browser/parts/data.ts';
 import type { DiagramData } from '../diagram/format.ts';
 import { Application } from './diagram/application.ts';
 import { Model } from './diagram/model.ts';
-import { countInSteps } from './diagram/times.ts';
 
-const data = readData<DiagramData>();
-if (data.isInSteps === true) countInSteps();
-const application = new Application(new Model(data));
+const application = new Application(new Model(readData<DiagramData>()));
 // What has been drawn can be asked for, by people and by tests.
 Object.assign(globalThis, { diagram: application });

@@ -9,8 +9,6 @@ export type Column = string;
 
 export interface DiagramData {
   readonly source: string;
-  /** Each millisecond stands for one step of a story. */
-  readonly isInSteps?: true;
   readonly about: readonly (readonly [name: string, value: string])[];
   /** Lanes, from top to bottom. Columns name a node by its position here. */
   readonly nodes: readonly string[];

@@ -52,10 +52,6 @@ canvas { display: block; width: 100%; border-radius: .3rem; }
 .fact button, .events button { background: none; border: 0; padding: 0; text-align: left;
   color: var(--accent); overflow-wrap: anywhere; }
 .fact button:hover, .events button:hover { text-decoration: underline; }
-.story :is(#overview, .legend, #help) { display: none; }
-.story > .fact { max-width: 64rem; white-space: pre-wrap; }
-.story .events th { position: static; }
-.story .events td:last-child { min-width: 0; overflow-wrap: anywhere; }
 .events { width: 100%; font-size: .85rem; }
 .events th, .events td { text-align: left; padding: .1em .9em .1em 0; vertical-align: top; }
 .events th { position: sticky; top: 0; background: var(--paper); }

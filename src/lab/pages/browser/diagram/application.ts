@@ -215,9 +215,6 @@ export class Application {
     const { model, view } = this.#scene;
     const election = firstElection(model);
     const isChosen = Object.values(place).some((part) => part !== null);
-    // A story ends with what matters, and its arrows need room for their names.
-    const steps = Math.max(5, Math.floor(this.#scene.layout.width / 64));
-    if (model.isInSteps && !isChosen) return view.centre(model.endMs, steps);
     if (isChosen || election === null) return this.#follow(place);
     const { fromMs, toMs } = election;
     view.centre((fromMs + toMs) / 2, Math.max(closeMs, 1.4 * (toMs - fromMs)));

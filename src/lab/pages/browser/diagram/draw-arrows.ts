@@ -257,8 +257,7 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
     const isSteep = dx < 0.22 * Math.abs(dy);
     const fits =
       !isSteep && length >= half * 2 + 24 && half * (Math.abs(dy) / length) <= layout.gap * 0.45;
-    // A story has one arrow in each step, so it has room for level texts of several lines.
-    if (!fits && !model.isInSteps) continue;
+    if (!fits) continue;
     // In the gap beside the sender's lane, since what crosses other lanes is behind them.
     const part = Math.min(0.42, (layout.gap * 0.5) / Math.abs(dy || 1));
     const [x, y] = [x1 + dx * part, y1 + dy * part];
@@ -267,16 +266,13 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
     taken.push({ x, y, half });
     context.save();
     context.translate(x, y);
-    if (!model.isInSteps) context.rotate(Math.atan2(dy, dx));
-    context.lineWidth = model.isInSteps ? 5 : 3;
+    context.rotate(Math.atan2(dy, dx));
+    context.lineWidth = 3;
     context.lineJoin = 'round';
     context.strokeStyle = palette.of('--paper');
     context.fillStyle = palette.of(groups[model.messages.group[message] ?? 0]?.colour ?? '--ink');
-    const lines = model.isInSteps ? text.split(', ') : [text];
-    const yOf = (line: number): number =>
-      model.isInSteps ? 10 + 12 * line - 6 * lines.length : -3;
-    for (const [line, words] of lines.entries()) context.strokeText(words, 0, yOf(line));
-    for (const [line, words] of lines.entries()) context.fillText(words, 0, yOf(line));
+    context.strokeText(text, 0, -3);
+    context.fillText(text, 0, -3);
     context.restore();
   }
 }

@@ -27,8 +27,6 @@ export const bandHeight = 19;
 export const faultRowHeight = 15;
 export const operationRowHeight = 5;
 export const maxOperationRows = 3;
-/** Room for three lines on an arrow, and little more, so that the list of steps is near. */
-const storyGap = 56;
 
 export function layOut(
   model: Model,
@@ -45,13 +43,13 @@ export function layOut(
   const wanted = Math.max(360, Math.min(windowHeight * (isNarrow ? 0.6 : 0.66), 760));
   // Whole pixels: what lies between two of them is blurred, and takes longer to draw.
   const room = Math.floor((wanted - lanesTop) / count - block);
-  const gap = model.isInSteps ? storyGap : Math.min(130, Math.max(isNarrow ? 30 : 38, room));
+  const gap = Math.min(130, Math.max(isNarrow ? 30 : 38, room));
   const lanes = Array.from({ length: count }, (_, at) => {
     const top = lanesTop + at * (block + gap);
     return { top, bandBottom: top + bandHeight, bottom: top + block };
   });
   const longest = model.nodes.reduce((most, name) => Math.max(most, name.length), 2);
-  const height = (lanes.at(-1)?.bottom ?? lanesTop) + (model.isInSteps ? 12 : gap);
+  const height = (lanes.at(-1)?.bottom ?? lanesTop) + gap;
   return {
     width,
     height,

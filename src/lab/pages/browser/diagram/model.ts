@@ -94,7 +94,6 @@ export class Model {
   readonly startMs: number;
   readonly endMs: number;
   readonly source: string;
-  readonly isInSteps: boolean;
   readonly about: DiagramData['about'];
   readonly messages: Messages;
   /** In the order of time, for each node. */
@@ -112,7 +111,6 @@ export class Model {
     this.startMs = data.startUs / 1000;
     this.endMs = Math.max(data.endUs / 1000, this.startMs + 1);
     this.source = data.source;
-    this.isInSteps = data.isInSteps === true;
     this.about = data.about;
     this.leftOut = data.leftOut;
     this.#values = data.values;

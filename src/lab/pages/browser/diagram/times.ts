@@ -1,15 +1,7 @@
 /** Formats times. */
 
-let isInSteps = false;
-
-/** From now on, each millisecond is written as one step of a story. */
-export function countInSteps(): void {
-  isInSteps = true;
-}
-
 /** `1.234 s`, `12.3 ms`, `250 µs`: three or four digits that matter. */
 export function duration(ms: number): string {
-  if (isInSteps) return Math.round(ms) === 1 ? '1 step' : `${Math.round(ms)} steps`;
   if (ms >= 10_000) return `${(ms / 1000).toFixed(1)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;
   if (ms >= 10) return `${ms.toFixed(1)} ms`;
@@ -19,13 +11,11 @@ export function duration(ms: number): string {
 
 /** A moment of the run, to the microsecond: `12.345678 s`; `12.345 s` where nothing is lost. */
 export function moment(ms: number): string {
-  if (isInSteps) return `step ${Math.round(ms)}`;
   return signed((ms / 1000).toFixed(6).replace(/000$/, ''));
 }
 
 /** What is seen, in as many digits as one could point at: `2.49 s – 2.89 s (400.0 ms)`. */
 export function stretch(fromMs: number, toMs: number): string {
-  if (isInSteps) return `steps ${Math.max(1, Math.ceil(fromMs))} – ${Math.floor(toMs)}`;
   const spanMs = toMs - fromMs;
   const digits = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(spanMs / 1000))));
   const [from, to] = [fromMs, toMs].map((ms) => signed((ms / 1000).toFixed(digits)));
@@ -43,7 +33,6 @@ export function ticks(
   toMs: number,
   leastMs: number,
 ): { readonly stepMs: number; readonly label: (ms: number) => string } {
-  if (isInSteps) return { stepMs: Math.ceil(leastMs / 2), label: (ms) => (ms < 1 ? '' : `${ms}`) };
   const magnitude = 10 ** Math.floor(Math.log10(leastMs));
   const stepMs = [1, 2, 5, 10].map((times) => times * magnitude).find((step) => step >= leastMs);
   const step = stepMs ?? magnitude * 10;

@@ -1,0 +1,50 @@
+/** How far the log of each follower reaches, as the requests that it has accepted show. */
+
+import type { Line } from './journal.ts';
+import { requestOf } from './lines.ts';
+
+/** An index in the log of the leader of a term. */
+export interface Place {
+  readonly term: number;
+  readonly index: number;
+}
+
+export class CatchUp {
+  /** By link and `msg_id`: the furthest end of the requests that have arrived. */
+  readonly #requests = new Map<string, Place>();
+  /** By node and term: the highest index that it has accepted, or sent as the leader. */
+  readonly #reached = new Map<string, Map<number, number>>();
+
+  sent(line: Line): void {
+    const { src, dest, body } = line.message;
+    if (body.type === 'AppendEntries') this.#reach(src, endOf(line));
+    if (body.type !== 'AppendEntriesResult' || body['success'] !== true) return;
+    const link = `${dest} ${src}`;
+    const end = this.#requests.get(`${link} ${body['in_reply_to']}`) ?? this.#requests.get(link);
+    if (end !== undefined) this.#reach(src, end);
+  }
+
+  arrived(line: Line): void {
+    const { src, dest, body } = line.message;
+    if (body.type !== 'AppendEntries') return;
+    const key = `${src} ${dest} ${body['msg_id'] ?? ''}`.trim();
+    const [end, known] = [endOf(line), this.#requests.get(key)];
+    if (known?.term !== end.term || known.index < end.index) this.#requests.set(key, end);
+  }
+
+  /** Whether the node has a committed entry. The leaders of its term and all later ones have it. */
+  has(node: string, entry: Place): boolean {
+    const reached = [...(this.#reached.get(node) ?? [])];
+    return reached.some(([term, index]) => term >= entry.term && index >= entry.index);
+  }
+
+  #reach(node: string, { term, index }: Place): void {
+    const reached = this.#reached.get(node) ?? new Map<number, number>();
+    this.#reached.set(node, reached.set(term, Math.max(index, reached.get(term) ?? 0)));
+  }
+}
+
+function endOf(line: Line): Place {
+  const { term, prevLogIndex, entries } = requestOf(line);
+  return { term, index: prevLogIndex + entries.length };
+}

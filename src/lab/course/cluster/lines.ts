@@ -1,0 +1,29 @@
+/** Reads the lines of a run. Their form is checked already. */
+
+import type { Line } from './journal.ts';
+
+export interface AppendEntries {
+  readonly term: number;
+  readonly prevLogIndex: number;
+  readonly prevLogTerm: number;
+  readonly entries: readonly { readonly term: number; readonly command: unknown }[];
+  readonly leaderCommit: number;
+}
+
+export function isOfType(line: Line, type: string): boolean {
+  return line.message.body.type === type;
+}
+
+export function requestOf(line: Line): AppendEntries {
+  return line.message.body as unknown as AppendEntries;
+}
+
+export function termOf(line: Line): number {
+  return Number(line.message.body['term']);
+}
+
+/** The fields of a command that count, as text. A program may add others. */
+export function showCommand(command: unknown): string {
+  if (command === null || command === undefined) return 'no command';
+  return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
+}

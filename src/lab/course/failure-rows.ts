@@ -1,0 +1,164 @@
+/**
+ * The rows and lanes of a failure's diagram. A story leaves much out, and the grader cannot see into
+ * a node. So a lane has a role only at a step that shows it, and between two that show the same.
+ */
+
+import { describe } from './failure-text.ts';
+import type { Message } from './program.ts';
+import type { Failure, Happening } from './stage.ts';
+
+export interface Standing {
+  readonly lane: string;
+  /** Null if the step shows only the term. */
+  readonly role: 'leader' | 'candidate' | 'pre-candidate' | 'follower' | 'down' | 'starts' | null;
+  /** That of a pre-candidate is the term for which it asks. */
+  readonly term: number | null;
+}
+
+export interface Arrow {
+  readonly from: string;
+  readonly to: string;
+  readonly body: Message['body'];
+  /** A message that is `sent` arrives in a later row, or after the failure. */
+  readonly fate: 'delivered' | 'lost' | 'sent' | 'arrives';
+}
+
+export interface Row {
+  /** Counted from 1. Null in the row of a late arrival. */
+  readonly step: number | null;
+  readonly words: ReturnType<typeof describe>;
+  readonly arrow: Arrow | null;
+  /** The standing that begins in this row. */
+  label: Standing | null;
+  /** The standings that hold in this row. */
+  readonly bars: Standing[];
+}
+
+type Sending = Extract<Happening, { readonly kind: 'message' }>;
+
+/** All clients share a lane. */
+const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
+
+/** The clients, each node that a step or a text names, and the disk. */
+export function lanesOf({ story, situation, mistake }: Failure): string[] {
+  const texts = [situation, mistake.expected, mistake.came];
+  const nodesIn = (text: string): string[] => text.match(/\bn\d\b/g) ?? [];
+  const names = story.flatMap((it) => {
+    if (it.kind === 'remark') return nodesIn(it.text);
+    return it.kind === 'message' ? [it.message.src, it.message.dest] : [it.node];
+  });
+  const lanes = [...new Set([...names, ...texts.flatMap(nodesIn)].map(laneOf))].sort();
+  return lanes.sort((a, b) => Number(a === 'disk') - Number(b === 'disk'));
+}
+
+export function rowsOf({ story, mistake }: Failure): Row[] {
+  const late = lateArrivals(story);
+  const rows: Row[] = [];
+  const proofs: Proof[] = [];
+  const addArrivals = (untilMs: number, steps: number): void => {
+    for (const sending of [...late]) {
+      const step = story.indexOf(sending) + 1;
+      if (step > steps || arrivalOf(sending) > untilMs) continue;
+      late.delete(sending);
+      const [, route] = describe(sending, mistake);
+      const words: Row['words'] = [`${sending.arrivesMs} ms`, route, `step ${step} arrives`];
+      rows.push({ step: null, words, arrow: arrowOf(sending, 'arrives'), label: null, bars: [] });
+    }
+  };
+  for (const [at, happening] of story.entries()) {
+    addArrivals(happening.atMs, at);
+    const standing = standingIn(happening);
+    if (standing !== null) proofs.push({ standing, row: rows.length });
+    const arrow = happening.kind === 'message' ? arrowOf(happening, fateOf(happening, late)) : null;
+    rows.push({ step: at + 1, words: describe(happening, mistake), arrow, label: null, bars: [] });
+  }
+  addArrivals(Number.MAX_VALUE, story.length);
+  drawStandings(rows, proofs);
+  return rows;
+}
+
+const arrivalOf = ({ arrivesMs }: Sending): number => arrivesMs ?? Number.POSITIVE_INFINITY;
+
+/** The messages that a level arrow would deliver too early, in the order of their arrival. */
+function lateArrivals(story: readonly Happening[]): Set<Sending> {
+  const late: Sending[] = [];
+  for (const [at, sending] of story.entries()) {
+    if (sending.kind !== 'message' || !Number.isFinite(arrivalOf(sending))) continue;
+    const { dest } = sending.message;
+    const arrivesFirst = (other: Sending): boolean =>
+      other.message.dest === dest && arrivalOf(other) < arrivalOf(sending);
+    const isOvertaken = story.slice(at + 1).some((it) => {
+      if (it.atMs >= arrivalOf(sending)) return false;
+      return it.kind !== 'message' || it.message.src === dest || arrivesFirst(it);
+    });
+    const waitsForEarlier = late.some((it) => arrivesFirst(it) && arrivalOf(it) > sending.atMs);
+    if (isOvertaken || waitsForEarlier) late.push(sending);
+  }
+  return new Set(late.sort((a, b) => arrivalOf(a) - arrivalOf(b)));
+}
+
+function fateOf(sending: Sending, late: ReadonlySet<Sending>): Arrow['fate'] {
+  if (sending.arrivesMs === null) return 'lost';
+  return late.has(sending) || !Number.isFinite(sending.arrivesMs) ? 'sent' : 'delivered';
+}
+
+function arrowOf({ message: { src, dest, body } }: Sending, fate: Arrow['fate']): Arrow {
+  return { from: laneOf(src), to: laneOf(dest), body, fate };
+}
+
+function standingIn(happening: Happening): Standing | null {
+  switch (happening.kind) {
+    case 'crash':
+      return { lane: happening.node, role: 'down', term: null };
+    case 'restart':
+      return { lane: happening.node, role: 'starts', term: null };
+    case 'remark': {
+      const [, lane, term] = /\b(n\d)(?: now|, which)? leads term (\d+)/.exec(happening.text) ?? [];
+      return lane === undefined ? null : { lane, role: 'leader', term: Number(term) };
+    }
+    case 'message': {
+      const { src, body } = happening.message;
+      // A granted pre-vote has the term of the request.
+      const isGrant = body.type === 'PreVoteResult' && body['voteGranted'] === true;
+      if (isGrant || !/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type))
+        return null;
+      return { lane: src, role: roleOf(body), term: Number(body['term']) };
+    }
+  }
+}
+
+function roleOf(body: Message['body']): Standing['role'] {
+  if (body.type === 'PreVote') return 'pre-candidate';
+  if (body.type === 'RequestVote') return 'candidate';
+  if (body.type === 'AppendEntries' || body.type === 'InstallSnapshot') return 'leader';
+  // A node refuses in any role.
+  return body['success'] === true || body['voteGranted'] === true ? 'follower' : null;
+}
+
+/** A row that shows a standing. */
+interface Proof {
+  readonly standing: Standing;
+  readonly row: number;
+}
+
+function drawStandings(rows: readonly Row[], proofs: readonly Proof[]): void {
+  const latest = new Map<string, Proof>();
+  const extend = ({ standing, row }: Proof, end: number): void => {
+    for (const { bars } of rows.slice(row + 1, end)) bars.push(standing);
+  };
+  for (const proof of proofs) {
+    const { lane, role, term } = proof.standing;
+    const before = latest.get(lane);
+    // A pre-candidate may follow a leader again without a new term.
+    const isSameTerm = before?.standing.term === term && before.standing.role !== 'pre-candidate';
+    if (isSameTerm && role === null) continue;
+    const goesOn = isSameTerm && before.standing.role === role;
+    if (goesOn || before?.standing.role === 'down') extend(before, proof.row);
+    const row = rows[proof.row];
+    row?.bars.push(proof.standing);
+    if (row !== undefined && !goesOn) row.label = proof.standing;
+    latest.set(lane, proof);
+  }
+  for (const proof of latest.values())
+    if (proof.standing.role === 'down') extend(proof, rows.length);
+}

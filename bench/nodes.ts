@@ -28,7 +28,7 @@ interface Measured {
 }
 
 async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
-  const linKv = { nodeCount, bin: repositoryFile('bin/lin-kv'), args: [] };
+  const linKv = { nodeCount, bin: repositoryFile('bin/lin-kv'), args: ['--in-memory'] };
   const bareLoop = fileURLToPath(new URL('loop-child.js', import.meta.url));
   const nothing = { nodeCount, bin: process.execPath, args: [bareLoop, 'bare'] };
   const concurrency = clientsPerNode * nodeCount;

@@ -14,7 +14,6 @@ import {
   textField,
   type Workload,
 } from 'raftwright/maelstrom';
-import { MemoryStore } from 'raftwright/storage';
 
 interface Bid {
   readonly bidder: string;
@@ -79,5 +78,5 @@ const auction: Workload<Bid, null, Bid, Bid, Auction> = {
 };
 
 const node = new MaelstromNode();
-serveWorkload(node, auction, { createStore: () => new MemoryStore(), seed: randomInt(2 ** 32) });
+serveWorkload(node, auction, { seed: randomInt(2 ** 32) });
 await node.run();

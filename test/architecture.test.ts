@@ -97,7 +97,7 @@ const product: { readonly [folder: string]: Rule } = {
   },
   maelstrom: {
     values: [
-      ...['replica', 'raft', 'machine', 'common'],
+      ...['replica', 'raft', 'machine', 'storage', 'common'],
       ...['observe/metrics', 'observe/instruments', 'node:'],
     ],
   },

@@ -1,16 +1,14 @@
-/** The directory and the store of a node. */
+/** The directory and the store of a node with `--data-dir`. */
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
-import { workloadLogFormat } from '../maelstrom/serve-workload.ts';
+import { type StoredWorkload, workloadStore } from '../maelstrom/workload-store.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
-import { type Clock, realClock } from '../replica/index.ts';
-import type { Disk } from '../storage/disk.ts';
-import { FileStore } from '../storage/file-store.ts';
+import type { FileStore } from '../storage/file-store.ts';
 import { nodeDisk } from '../storage/node-disk.ts';
-import { StoreRefusal } from '../storage/refusal.ts';
 
 /** What a node knows about the test run that it belongs to. */
 export interface Surroundings {
@@ -40,11 +38,6 @@ export function isUnderMaelstrom({ parentPid }: Pick<Surroundings, 'parentPid'>)
 export function dataDirectory(base: string, node: string, surroundings: Surroundings): string {
   const run = runOf(surroundings);
   return run === '' ? join(base, fileName(node)) : join(base, fileName(run), fileName(node));
-}
-
-/** Encodes a name as a file name, different for each name, that never leaves its directory. */
-export function fileName(name: string): string {
-  return encodeURIComponent(name).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }
 
 /** The parent's id, start time and current test, if it is a Java virtual machine. */
@@ -91,63 +84,18 @@ function openFiles(pid: number): string[] {
   );
 }
 
-/** The parts of a workload that determine its files. */
-interface StoredWorkload<Command> {
-  readonly name: string;
-  readonly machine: { parseCommand(value: unknown): Command };
-}
-
-/**
- * Identifies a cluster by its nodes and its machine, because a node must not load the log of
- * another machine. For lin-kv, the first machine, the name is left out.
- */
-function clusterName(nodeIds: readonly string[], machine: string): string {
-  const nodes = [...nodeIds].sort().join(' ');
-  return machine === 'lin-kv' ? nodes : `${nodes}, machine ${machine}`;
-}
-
-/** The store in a node's directory. Its messages go to `log`. */
-export function nodeFileStore<Command>(
-  node: MaelstromNode,
-  { name, machine }: StoredWorkload<Command>,
+/** The store in a node's directory. It syncs every write. */
+export function fileStoreIn<Command>(
   path: string,
+  node: MaelstromNode,
+  workload: StoredWorkload<Command>,
   observer: WalObserver,
-  log: (line: string) => void,
 ): FileStore<SessionCommand<Command>> {
-  log(`data in ${path}`);
-  const store = new FileStore({
-    disk: patiently(nodeDisk(path, observer), realClock),
-    node: node.id,
-    cluster: clusterName(node.nodeIds, name),
-    format: workloadLogFormat(machine),
-    onRepair: (repair) => {
-      observer.onRepair?.(repair);
-      const { file, offset, bytes } = repair;
-      log(`${file}: a write that a crash had cut off was removed: ${bytes} bytes at ${offset}`);
-    },
+  node.log(`data in ${path}`);
+  const store = workloadStore(node, workload, {
+    disk: nodeDisk(path, observer),
+    onRepair: (repair) => observer.onRepair?.(repair),
   });
   observer.onOpen?.(() => store.logUsage);
   return store;
-}
-
-const patienceMs = 3000;
-const retryMs = 50;
-
-/** Waits for the directory, because a process that was just killed may still hold it. */
-function patiently(disk: Disk, clock: Clock): Disk {
-  const acquire = async (): Promise<void> => {
-    const deadlineMs = clock.now() + patienceMs;
-    for (;;) {
-      try {
-        return await disk.acquire();
-      } catch (error) {
-        const mayEnd = error instanceof StoreRefusal && error.problem === 'inUse';
-        if (!mayEnd || clock.now() > deadlineMs) throw error;
-      }
-      await new Promise<void>((resolve) => {
-        clock.after(retryMs, resolve);
-      });
-    }
-  };
-  return { ...disk, acquire };
 }

@@ -32,10 +32,14 @@ replicates with Raft. Maelstrom or \`raftwright test\` starts it, not a person. 
 
 `;
 
-const flagsHelp = `      --data-dir DIR        keep term, vote, log and snapshots in DIR/NODE, so that the node can be
-                            killed and restarted; default: in memory. Under Maelstrom and
-                            \`raftwright test\` it is DIR/RUN/NODE, so that runs do not mix.
+const flagsHelp = `By default, a node keeps term, vote, log and snapshots in the temporary directory, without syncs. It
+finds them when it is killed and restarted within a run. A later run removes them.
+
+      --data-dir DIR        keep them in DIR/NODE instead, sync every write, and remove nothing.
+                            Under \`raftwright test\`, and under Maelstrom on Linux, it is
+                            DIR/RUN/NODE, so that runs do not mix.
                             Also: the environment variable RAFTWRIGHT_DATA_DIR
+      --in-memory           keep them in memory only. Then a kill can lose acknowledged writes
       --lease-reads         let the leader answer reads under its lease, without asking the others.
                             Reads are linearizable only while the clock speeds of all nodes differ
                             by less than an eighth. Set it on all nodes or on none
@@ -57,8 +61,8 @@ const flagsHelp = `      --data-dir DIR        keep term, vote, log and snapshot
                             docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
       --trace-level LEVEL   full, the default; or roles: only role changes. Also: the environment
                             variable RAFTWRIGHT_TRACE_LEVEL
-      --seed N              seed of the random election timeouts; default: a new one. With a data
-                            directory, timeouts still differ from one start to the next
+      --seed N              seed of the random election timeouts; default: a new one. After a
+                            restart, and with --data-dir, timeouts still differ each time
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
                             100000, which short runs do not reach; for tests with many snapshots, use 50
@@ -67,15 +71,16 @@ const flagsHelp = `      --data-dir DIR        keep term, vote, log and snapshot
                             processor time, and ends at the latest MS after the start of the
                             process. Default: 4000 for up to seven nodes on Linux, if the parent
                             process is named java, as Maelstrom's is; otherwise 0, which is none.
-                            A node that finds its data from before a restart skips the warm-up.
+                            A restarted node skips the warm-up.
                             Also: the environment variable RAFTWRIGHT_WARM_UP
       --version
 `;
 
 export interface NodeFlags {
   readonly workload: AnyWorkload;
-  /** The directory for data; null to keep it in memory. */
+  /** The directory for data; null if none is named. */
   readonly dataDir: string | null;
+  readonly isInMemory: boolean;
   readonly leaseReads: boolean;
   readonly metricsPort: number | null;
   /** The directory for the file_sd target of Prometheus; null: none is written. */
@@ -106,6 +111,7 @@ export function parseNodeFlags(
       help: { type: 'boolean', short: 'h', default: false },
       version: { type: 'boolean', default: false },
       'data-dir': { type: 'string' },
+      'in-memory': { type: 'boolean', default: false },
       'lease-reads': { type: 'boolean', default: false },
       'metrics-port': { type: 'string' },
       'metrics-targets': { type: 'string' },
@@ -131,9 +137,14 @@ export function parseNodeFlags(
   const dataDir = values['data-dir'] ?? env['RAFTWRIGHT_DATA_DIR'] ?? '';
   const warmUp = values['warm-up'] ?? env['RAFTWRIGHT_WARM_UP'] ?? '';
   if (values['data-dir'] === '') throw new UsageError('--data-dir must name a directory');
+  const isInMemory = values['in-memory'];
+  if (isInMemory && values['data-dir'] !== undefined) {
+    throw new UsageError('--in-memory and --data-dir exclude each other');
+  }
   return {
     workload,
-    dataDir: dataDir === '' ? null : dataDir,
+    dataDir: dataDir === '' || isInMemory ? null : dataDir,
+    isInMemory,
     leaseReads: values['lease-reads'],
     metricsPort: port === '' ? null : integerFlag('metrics-port', port, 0, 65_535),
     metricsTargets: targets === '' ? null : targets,

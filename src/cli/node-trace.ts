@@ -1,12 +1,13 @@
 /** Writes the trace of a node. */
 
 import { dirname, extname, join } from 'node:path';
+import { fileName } from '../common/file-name.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
 import type { WorkloadObserver } from '../maelstrom/serve-workload.ts';
 import { NodeTrace, type TraceLevel } from '../observe/trace/index.ts';
 import { joinObservers, type Observer, realClock } from '../replica/index.ts';
 import { makeDirectories } from '../storage/make-directories.ts';
-import { fileName, runOf } from './data-directory.ts';
+import { runOf } from './data-directory.ts';
 
 /** What a node's trace contains, and where it is written. */
 export interface TraceWish {

@@ -3,7 +3,6 @@
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { version } from '../common/version.ts';
-import { logToStderr } from '../maelstrom/log-line.ts';
 import { MaelstromNode } from '../maelstrom/node.ts';
 import { registerNodeMetrics } from '../maelstrom/node-metrics.ts';
 import { rehearse } from '../maelstrom/rehearsal.ts';
@@ -13,13 +12,13 @@ import {
   type WorkloadObserver,
 } from '../maelstrom/serve-workload.ts';
 import { linKv } from '../maelstrom/workloads/lin-kv.ts';
-import { registerWalMetrics } from '../observe/instruments/wal.ts';
+import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';
 import { Registry } from '../observe/metrics/registry.ts';
 import { serveMetrics } from '../observe/metrics/server.ts';
 import { renderLivePage } from '../observe/pages/live.ts';
 import { joinObservers, type Observer, realClock } from '../replica/index.ts';
 import { MemoryStore } from '../storage/memory.ts';
-import { dataDirectory, isUnderMaelstrom, nodeFileStore } from './data-directory.ts';
+import { dataDirectory, fileStoreIn, isUnderMaelstrom } from './data-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { tuneGarbageCollector } from './garbage-collector.ts';
 import { writeTarget } from './metrics-targets.ts';
@@ -43,27 +42,25 @@ export async function main(program: NodeProgram, args: readonly string[]): Promi
 }
 
 async function serve(flags: NodeFlags): Promise<void> {
-  const { workload, dataDir, metricsPort, requestTimeoutMs, trace } = flags;
+  const { workload, metricsPort, requestTimeoutMs, trace } = flags;
   const watch = new NodeWatch();
   const registry = new Registry();
   const metrics =
     metricsPort === null
       ? null
       : registerNodeMetrics(registry, workload, version, () => node.bufferedBytes);
-  const wal = dataDir === null || metrics === null ? {} : registerWalMetrics(registry);
+  const wal = flags.dataDir === null || metrics === null ? {} : registerWalMetrics(registry);
   const node = new MaelstromNode({
     observer: metrics?.node ?? {},
     // Requests that are open when the input ends still get an answer.
     maxDrainMs: requestTimeoutMs + 50,
   });
-  node.onInit(() => warmUp(node, flags));
-  const logging = withLog(watch.watching(metrics?.workload ?? {}), logOf(node));
+  const log = (line: string): void => node.log(line);
+  const logging = withLog(watch.watching(metrics?.workload ?? {}), log);
   serveReplica(node, flags, {
-    createStore: () =>
-      dataDir === null
-        ? new MemoryStore()
-        : nodeFileStore(node, workload, directoryOf(node, dataDir), wal, logOf(node)),
-    observer: trace === null ? logging : withTrace(node, trace, logging, logOf(node)),
+    ...storeOf(node, flags, wal),
+    observer: trace === null ? logging : withTrace(node, trace, logging, log),
+    warmUp: () => warmUp(node, flags),
   });
   if (metricsPort !== null) {
     node.onInit(() => listen(node, registry, watch, metricsPort, flags.metricsTargets));
@@ -71,21 +68,31 @@ async function serve(flags: NodeFlags): Promise<void> {
   await node.run();
 }
 
+/** Without a flag, `serveWorkload` keeps the data for the time of the run. */
+function storeOf(
+  node: MaelstromNode,
+  { workload, dataDir, isInMemory }: NodeFlags,
+  wal: WalObserver,
+): Pick<AnyServeOptions, 'createStore'> {
+  if (isInMemory) return { createStore: () => new MemoryStore() };
+  if (dataDir === null) return {};
+  return { createStore: () => fileStoreIn(directoryOf(node, dataDir), node, workload, wal) };
+}
+
 /** Also for the rehearsal: V8 compiles code for the kinds of objects that it has seen. */
 function serveReplica(
   node: MaelstromNode,
   { workload, dataDir, seed, requestTimeoutMs, leaseReads, snapshotEntries }: NodeFlags,
-  { createStore, observer }: Required<Pick<AnyServeOptions, 'createStore' | 'observer'>>,
+  options: Pick<AnyServeOptions, 'createStore' | 'observer' | 'warmUp'>,
 ): void {
   serveWorkload(node, workload, {
-    createStore,
+    ...options,
     // After a restart, a node must not use the same random numbers: see ReplicaOptions.
     seed: dataDir === null ? seed : (seed + randomInt(2 ** 32)) % 2 ** 32,
     requestTimeoutMs,
     isUnderMaelstrom: isUnderMaelstrom(surroundings),
     leaseReads,
     snapshotEntries,
-    observer,
   });
 }
 
@@ -95,7 +102,7 @@ const maelstromWarmUpMs = 4000;
 /** The nodes share the processors. More than this many need those seconds just to start. */
 const maxWarmingNodes = 7;
 
-/** Runs a rehearsal, unless the node is restarted: its clients wait for it. */
+/** Runs a rehearsal, unless the node has data from an earlier start: its clients wait for it. */
 async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
   const { dataDir, warmUpMs } = flags;
   const isRestarted = dataDir !== null && existsSync(directoryOf(node, dataDir));
@@ -114,17 +121,13 @@ async function warmUp(node: MaelstromNode, flags: NodeFlags): Promise<void> {
       },
     ),
   );
-  logOf(node)(`warmed up in ${Math.round(realClock.now() - startMs)} ms`);
+  node.log(`warmed up in ${Math.round(realClock.now() - startMs)} ms`);
 }
 
 const surroundings = { env: process.env, parentPid: process.ppid };
 
 function directoryOf(node: MaelstromNode, dataDir: string): string {
   return dataDirectory(dataDir, node.id, surroundings);
-}
-
-function logOf(node: MaelstromNode): (line: string) => void {
-  return (line) => logToStderr(`${node.id}: ${line}`);
 }
 
 /** Logs the most important events on stderr, for finding faults. */
@@ -157,7 +160,7 @@ function listen(
   basePort: number,
   targets: string | null,
 ): void {
-  const log = logOf(node);
+  const log = (line: string): void => node.log(line);
   const { id, nodeIds } = node;
   let ownPort = 0;
   let page: string | null = null; // rendered at the first request

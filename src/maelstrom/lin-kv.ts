@@ -10,12 +10,8 @@ import type {
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { WireFormat } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
-import {
-  type ServeOptions,
-  serveWorkload,
-  workloadLogFormat,
-  workloadWireFormat,
-} from './serve-workload.ts';
+import { type ServeOptions, serveWorkload, workloadWireFormat } from './serve-workload.ts';
+import { workloadLogFormat } from './workload-store.ts';
 import { linKv } from './workloads/lin-kv.ts';
 
 export type LinKvOptions = ServeOptions<

@@ -99,6 +99,13 @@ interface PendingRpc {
   readonly reject: (error: unknown) => void;
 }
 
+/** What `init` has told a node. */
+interface Identity {
+  readonly id: string;
+  readonly nodeIds: readonly string[];
+  readonly isRestarted: boolean;
+}
+
 const defaultMaxLineBytes = 12 * 1024 * 1024;
 
 /** The most messages that may wait while the node is being initialized. */
@@ -126,7 +133,7 @@ export class MaelstromNode {
   readonly #rpcs = new Map<number, PendingRpc>();
   readonly #initializers: (() => void | Promise<void>)[] = [];
   readonly #endings: (() => void)[] = [];
-  #identity: { readonly id: string; readonly nodeIds: readonly string[] } | null = null;
+  #identity: Identity | null = null;
   #isReady = false;
   /** Messages that arrived after `init`, but before the initializers are done. */
   readonly #early: MaelstromMessage[] = [];
@@ -159,6 +166,17 @@ export class MaelstromNode {
     return this.#requireIdentity().nodeIds;
   }
 
+  /**
+   * Whether the node was killed earlier in this test. Throws before `init` has arrived.
+   *
+   * Each `init` comes from a new client, and each test numbers its clients from c0. So the first
+   * `init` of n nodes comes from one of the first n clients, and that of a restart from a client
+   * after those of the workload. (Maelstrom's db.clj, and client.clj, open!)
+   */
+  get isRestarted(): boolean {
+    return this.#requireIdentity().isRestarted;
+  }
+
   /** The size of the output that was not read yet, in bytes. */
   get bufferedBytes(): number {
     return this.#writer.bufferedBytes;
@@ -179,6 +197,11 @@ export class MaelstromNode {
     if (type === 'init') throw new Error('init is answered by the node itself; use onInit');
     if (this.#handlers.has(type)) throw new Error(`there is a handler for ${type} already`);
     this.#handlers.set(type, handler as unknown as Handler);
+  }
+
+  /** Writes a line to the log, after the node's name. Throws before `init` has arrived. */
+  log(line: string): void {
+    this.#log(`${this.id}: ${line}`);
   }
 
   /** Sends a message without waiting for an answer. */
@@ -357,7 +380,7 @@ export class MaelstromNode {
     this.#reply(replyTo, { type: 'error', code: error.code, text: error.message });
   }
 
-  readonly #initialize: Handler = async ({ node_id, node_ids }) => {
+  readonly #initialize: Handler = async ({ node_id, node_ids }, { src }) => {
     if (this.#identity !== null) {
       const text = `already initialized as ${this.#identity.id}`;
       throw new RpcError(errorCodes.preconditionFailed, text);
@@ -365,7 +388,8 @@ export class MaelstromNode {
     if (typeof node_id !== 'string' || node_id === '') throw malformed('node_id is not a name');
     const nodeIds = checkNodeIds(node_ids);
     if (!nodeIds.includes(node_id)) throw malformed(`node_ids does not contain ${node_id}`);
-    this.#identity = { id: node_id, nodeIds };
+    const isRestarted = Number(/^c(\d+)$/.exec(src)?.[1]) > nodeIds.length;
+    this.#identity = { id: node_id, nodeIds, isRestarted };
     try {
       for (const initializer of this.#initializers) await initializer();
       // Continue only after the answer to `init` was sent. Messages that arrived with it wait too.
@@ -386,7 +410,7 @@ export class MaelstromNode {
     this.#noteIdle();
   }
 
-  #requireIdentity(): { readonly id: string; readonly nodeIds: readonly string[] } {
+  #requireIdentity(): Identity {
     if (this.#identity === null) throw new Error('the node has not been initialized yet');
     return this.#identity;
   }

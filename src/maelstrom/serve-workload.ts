@@ -3,15 +3,10 @@
  * outcomes become replies. Every node can answer every client.
  */
 
+import { randomInt } from 'node:crypto';
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
-import { EncodedSnapshots, type SnapshotFormat } from '../machine/encoded-snapshots.ts';
-import {
-  isDeeperThan,
-  type Json,
-  maxJsonDepth,
-  parseJson,
-  stringifyJson,
-} from '../machine/json.ts';
+import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
+import { isDeeperThan, type Json, maxJsonDepth, stringifyJson } from '../machine/json.ts';
 import { jsonFormat } from '../machine/json-format.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { MachineKit } from '../machine/machine-kit.ts';
@@ -36,6 +31,7 @@ import {
   realClock,
   type WireFormat,
 } from '../replica/index.ts';
+import { MemoryStore } from '../storage/memory.ts';
 import { defaultRequestTimeoutMs, lastAnswerMs } from './client-timeout.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import type { Body } from './message.ts';
@@ -43,11 +39,13 @@ import type { MaelstromNode, Reply } from './node.ts';
 import { outcomeReply } from './outcome-reply.ts';
 import { createPeerTransport, type PeerTransport, receivePeers } from './peer-transport.ts';
 import { measureProcessorLoad } from './processor-load.ts';
+import { storeForRun } from './run-store.ts';
 import type { RequestType, Workload } from './workload.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
-  readonly createStore: () => ReplicaOptions<Command, Query, Result>['store'];
+  /** Default: a store that survives a kill of the node, and is removed after the run. */
+  readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
   /** The seed of the cluster. Each node derives its own seed from it. */
   readonly seed: number;
   /**
@@ -71,6 +69,8 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly snapshotEntries?: number | null;
   /** The length of a tick, in milliseconds. */
   readonly tickMs?: number;
+  /** Runs before `init` is answered, unless the node is restarted: then its clients wait for it. */
+  readonly warmUp?: () => Promise<void>;
   /** Wraps the state machine, for example to record its inputs. */
   readonly wrapMachine?: (
     machine: StateMachine<Command, Query, Result, Uint8Array>,
@@ -90,6 +90,7 @@ const optionKinds: OptionKinds<ServeOptions<never, never, never, never>> = {
   sessionLimits: 'object',
   snapshotEntries: 'number',
   tickMs: 'number',
+  warmUp: 'function',
   wrapMachine: 'function',
 };
 
@@ -117,6 +118,9 @@ export interface WorkloadObserver<Machine = unknown> extends Observer {
   onReply?(type: string, code: number | null, durationMs: number): void;
 }
 
+const amnesia =
+  'WARNING: restarted with a store in memory, so term, vote and log are lost, and answers may be wrong';
+
 /** The largest command as JSON, in bytes. It must fit into one line between nodes. */
 const maxCommandBytes = 8 * 1024 * 1024;
 
@@ -130,20 +134,6 @@ export function workloadWireFormat<Command, Query, Result, Snapshot>(
   return {
     parseCommand: (value) => parseSessionCommand(value, (inner) => machine.parseCommand(inner)),
     parseResult: (value) => parseSessionResult(value, (inner) => machine.parseResult(inner)),
-  };
-}
-
-/** The format of commands in a store. */
-export function workloadLogFormat<Command>(machine: {
-  parseCommand(value: unknown): Command;
-}): SnapshotFormat<SessionCommand<Command>> {
-  return {
-    encode: (command) => Buffer.from(stringifyJson(command)),
-    decode: ({ buffer, byteOffset, byteLength }) =>
-      parseSessionCommand(
-        parseJson(Buffer.from(buffer, byteOffset, byteLength).toString()),
-        (inner) => machine.parseCommand(inner),
-      ),
   };
 }
 
@@ -183,8 +173,14 @@ export function serveWorkload<
     observer.onMalformedPeerMessage?.(from, fault);
 
   node.onInit(async () => {
+    const kept = options.createStore ? null : await storeForRun(node, workload);
+    const isRestarted = node.isRestarted || kept?.isFound === true;
+    if (!isRestarted && options.warmUp) await options.warmUp();
+    const store = kept?.store ?? options.createStore?.() ?? new MemoryStore();
+    if (isRestarted && store instanceof MemoryStore) node.log(amnesia);
     const machine = workload.machine.create();
-    const seed = options.seed + node.nodeIds.indexOf(node.id);
+    // After a restart, a node must not use the same random numbers: see ReplicaOptions.
+    const seed = kept?.isFound ? randomInt(2 ** 32) : options.seed + node.nodeIds.indexOf(node.id);
     const transport = createPeerTransport({
       processorLoad,
       roundTripMs: () => medianRoundTrip(running?.replica) * (options.tickMs ?? defaultTickMs),
@@ -198,7 +194,7 @@ export function serveWorkload<
       onMalformed,
     });
     const sessions = withSessions(workload.machine, machine, options);
-    const replica = await startReplica(node, seed, sessions, transport, options);
+    const replica = await startReplica(node, seed, sessions, store, transport, options);
     running = { replica, transport, machine };
     observer.onStart?.(replica, machine, sessions);
   });
@@ -261,6 +257,7 @@ async function startReplica<C, Q, R, M>(
   node: MaelstromNode,
   seed: number,
   machine: SessionMachine<C, Q, R>,
+  store: ReplicaOptions<C, Q, R>['store'],
   transport: PeerTransport<SessionCommand<C>, SessionResult<R>>,
   options: ServeOptions<C, Q, R, M>,
 ): Promise<Replica<C, Q, R>> {
@@ -272,7 +269,7 @@ async function startReplica<C, Q, R, M>(
     seed,
     machine,
     sizeOf,
-    store: options.createStore(),
+    store,
     transport,
     clock,
     observer,

@@ -213,7 +213,8 @@ function isRunning({ pid, started }: Claim): boolean {
   return now === null ? isProcess(pid) && started === '' : now === started;
 }
 
-function isProcess(pid: number): boolean {
+/** Whether a process with this id exists, of any user. */
+export function isProcess(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

@@ -312,7 +312,7 @@ async function closeAll(fds: readonly number[]): Promise<void> {
 }
 
 /** Writes all data. A single write may be cut short, and is then continued. */
-function writeAllNow(fd: number, data: Uint8Array, position: number): void {
+export function writeAllNow(fd: number, data: Uint8Array, position: number): void {
   for (let written = 0; written < data.length; ) {
     const most = Math.min(data.length - written, maxOperationBytes);
     const count = fs.writeSync(fd, data, written, most, position + written);

@@ -8,6 +8,7 @@
 import { resolve } from 'node:path';
 import { type Json, stringifyJson } from '../../machine/json.ts';
 import type { Body } from '../../maelstrom/message.ts';
+import { removeRun } from '../../maelstrom/run-data.ts';
 import {
   benchTraceName,
   mergeTraces,
@@ -125,6 +126,7 @@ class Bench {
       this.#clock.end();
       await this.#messageCost?.end();
       await this.#cluster.stop();
+      removeRun({ launcherPid: process.pid, name: this.#directory.runName });
       await this.#trace.close();
       this.#writeTrace();
     }

@@ -49,7 +49,7 @@ export interface ClusterOptions {
 
 interface Member {
   readonly name: string;
-  /** Sends `init`. Each life of the node has a new client with the same name. */
+  /** Sends `init`. Each life of the node has a new client. */
   client: Client;
   process: NodeProcess;
   state: 'starting' | 'up' | 'paused' | 'down';
@@ -59,11 +59,15 @@ interface Member {
 
 const initTimeoutMs = 10_000;
 
+/** As under Maelstrom, a node can tell a restart by the high number of the client of `init`. */
+const firstRestartClient = 2_000_000;
+
 export class Cluster implements Processes {
   readonly #options: ClusterOptions;
   readonly #members: Member[] = [];
   /** Restarts in progress. */
   readonly #restarts = new Set<Promise<void>>();
+  #nextRestartClient = firstRestartClient;
   #isStopped = false;
   /** Rejects when a node exits by itself or fails to restart in time; never resolves. */
   readonly failed: Promise<never>;
@@ -184,7 +188,7 @@ export class Cluster implements Processes {
     // The node may have been killed, and even restarted, again while this waited for its exit.
     if (this.#isStopped || member.kills !== kills) return;
     member.process = this.#spawn(name);
-    member.client = new Client(network, clock, member.client.name);
+    member.client = new Client(network, clock, `c${this.#nextRestartClient++}`);
     const kept = network.bringUp(name);
     await this.#initialize(member);
     if (this.#isStopped) return;

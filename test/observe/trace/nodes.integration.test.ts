@@ -130,10 +130,9 @@ deepTest(
     const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
     const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
     const whole = join(store, 'forgetful.jsonl');
-    // Without a directory they keep everything in memory.
     const breachIn = () => checkTrace(readPlacedTrace(whole)).breach;
     const all = [...flags, ...kills, '--trace', whole];
-    const ended = await bench(linKv, all, [], () => breachIn() !== null);
+    const ended = await bench(linKv, all, ['--in-memory'], () => breachIn() !== null);
     const breach = breachIn();
     assert.match(breach?.rule ?? '', /^a node remembers its/, ended.stdout);
     const checked = await run(raftwright, ['trace', 'check', whole]);

@@ -1,13 +1,11 @@
 /** The command that runs a preset, under Maelstrom or under the bench. */
 
 import { existsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../../cli/exit-status.ts';
 import type { Environment } from './installation.ts';
 import type { Preset } from './preset.ts';
-import { needsDisk } from './presets.ts';
 import type { Selection } from './selection.ts';
 
 const repository = fileURLToPath(new URL('../../../../../', import.meta.url));
@@ -49,12 +47,6 @@ export function commandOf(
   return {
     file: maelstrom ?? process.execPath,
     args: maelstrom === null ? [raftwright, ...test] : test,
-    env: needsDisk(flags) ? withDataDirectory(env) : env,
+    env,
   };
-}
-
-/** Nodes that are killed keep their promises on disk; each run in a directory of its own below it. */
-function withDataDirectory(env: Environment): Environment {
-  const given = env['RAFTWRIGHT_DATA_DIR'] ?? '';
-  return { ...env, RAFTWRIGHT_DATA_DIR: given === '' ? join(tmpdir(), 'raftwright-data') : given };
 }

@@ -3,9 +3,6 @@
 import { exercises } from './exercises.ts';
 import type { Preset } from './preset.ts';
 
-/** The faults for which a node needs a directory, and Maelstrom a version that knows them. */
-const faultsOnDisk = ['kill'];
-
 function preset(name: string, workload: string, flags: string, about: string): Preset {
   return { name, about, workload, flags: flags.split(' ') };
 }
@@ -215,12 +212,6 @@ export function flagValue(flags: readonly string[], name: string): string | null
     if (flag.startsWith(`${name}=`)) return flag.slice(name.length + 1);
   }
   return null;
-}
-
-/** Whether nodes are killed and started again, and must find what they have promised. */
-export function needsDisk(flags: readonly string[]): boolean {
-  const faults = (flagValue(flags, '--nemesis') ?? '').split(',').map((fault) => fault.trim());
-  return faults.some((fault) => faultsOnDisk.includes(fault));
 }
 
 /** An estimate of what starting, the ten quiet seconds before last reads, and judging add to a run. */

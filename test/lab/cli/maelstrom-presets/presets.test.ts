@@ -6,7 +6,6 @@ import { UsageError } from '../../../../src/cli/exit-status.ts';
 import {
   flagValue,
   groups,
-  needsDisk,
   presets,
   secondsOf,
 } from '../../../../src/lab/cli/maelstrom-presets/presets.ts';
@@ -62,13 +61,6 @@ test('the default group fits in ten minutes', () => {
     .filter(({ name }) => group?.presets.includes(name))
     .reduce((sum, preset) => sum + secondsOf(preset), 0);
   assert.ok(seconds <= 600, `${seconds} s`);
-});
-
-test('nodes have a directory where they are killed', () => {
-  assert.deepEqual(
-    presets.filter(({ flags }) => needsDisk(flags)).map(({ name }) => name),
-    ['kill5', 'chaos5', 'kafka-kill', 'txn-kill'],
-  );
 });
 
 test('a flag counts where it stands last', () => {

@@ -1,0 +1,124 @@
+/**
+ * The directories in which nodes keep their data for the time of a run:
+ *
+ *     TMPDIR/raftwright-UID/LAUNCHER[-RUN]/NODE/TEST-PID
+ *
+ * LAUNCHER is the launcher's process id, and RUN the name that it gave to the run, if any. TEST
+ * counts the node's first starts below that directory, and PID is the process of that start.
+ */
+
+import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileName } from '../common/file-name.ts';
+import { isProcess } from '../storage/directory-lock.ts';
+
+export interface Run {
+  readonly launcherPid: number;
+  /** Empty if the launcher gave it none. */
+  readonly name: string;
+}
+
+/**
+ * The directory that the node's last first start has created; null if there is none.
+ *
+ * @throws Error when the temporary directory cannot be used
+ */
+export function findNodeData(run: Run, node: string): string | null {
+  const directory = join(runDirectory(run), fileName(node));
+  const newest = testsIn(directory).at(-1);
+  return newest === undefined ? null : join(directory, newest.name);
+}
+
+/**
+ * Creates an empty directory for a node's first start. Removes those of earlier tests, unless their
+ * node is still running.
+ *
+ * @throws Error when the temporary directory cannot be used
+ */
+export function createNodeData(run: Run, node: string): string {
+  const directory = join(runDirectory(run), fileName(node));
+  const earlier = testsIn(directory);
+  for (const { name, pid } of earlier) if (!isProcess(pid)) removeData(join(directory, name));
+  const path = join(directory, `${(earlier.at(-1)?.number ?? 0) + 1}-${process.pid}`);
+  mkdirSync(path, { recursive: true });
+  return path;
+}
+
+/** Removes the data of all runs whose launcher has ended. A paused one has not. */
+export function removeEndedRuns(): void {
+  const root = privateRoot();
+  const ownNamespace = pidNamespace();
+  for (const name of namesIn(root)) {
+    const [, pid, namespace = ''] = /^(\d+)(@\d+)?(-|$)/.exec(name) ?? [];
+    const hasEnded = pid !== undefined && namespace === ownNamespace && !isProcess(Number(pid));
+    if (hasEnded) removeData(join(root, name));
+  }
+}
+
+/** For a launcher that knows that its run has ended. */
+export function removeRun(run: Run): void {
+  try {
+    removeData(runDirectory(run));
+  } catch {
+    // The nodes could not use the temporary directory either.
+  }
+}
+
+/** What cannot be removed only uses space. Other nodes may be removing it at the same time. */
+export function removeData(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true });
+  } catch {}
+}
+
+function runDirectory({ launcherPid, name }: Run): string {
+  const launcher = `${launcherPid}${pidNamespace()}`;
+  return join(privateRoot(), name === '' ? launcher : `${launcher}-${fileName(name)}`);
+}
+
+/** Any user can create this name in a shared /tmp, and could then read or replace the data. */
+function privateRoot(): string {
+  const uid = process.geteuid?.();
+  const root = resolve(tmpdir(), `raftwright-${uid}`);
+  try {
+    mkdirSync(root, { mode: 0o700 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  }
+  const found = lstatSync(root);
+  if (found.isDirectory() && found.uid === uid && (found.mode & 0o022) === 0) return root;
+  throw new Error(`${root} is not a directory that only this user can change`);
+}
+
+/** The same on every Linux. (PROC_PID_INIT_INO in its proc_ns.h) */
+const hostNamespace = '4026531836';
+
+/** Containers that share a temporary directory have the same process ids. Empty outside of one. */
+function pidNamespace(): string {
+  try {
+    const namespace = readlinkSync('/proc/self/ns/pid').replace(/\D/g, '');
+    return namespace === hostNamespace ? '' : `@${namespace}`;
+  } catch {
+    return '';
+  }
+}
+
+/** The oldest comes first. */
+function testsIn(directory: string): { name: string; number: number; pid: number }[] {
+  return namesIn(directory)
+    .flatMap((name) => {
+      const [, number, pid] = /^(\d+)-(\d+)$/.exec(name) ?? [];
+      return pid === undefined ? [] : { name, number: Number(number), pid: Number(pid) };
+    })
+    .sort((a, b) => a.number - b.number);
+}
+
+function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}

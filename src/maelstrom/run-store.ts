@@ -1,0 +1,100 @@
+/**
+ * The default store of a node. It survives a kill of the node, and ends with the run.
+ *
+ * Maelstrom gives a node neither a directory nor a name of the run. So the run is identified by its
+ * launcher. One launcher may run several tests, and process ids are reused, so a first start always
+ * gets an empty directory, and only a restart looks for data. `init` tells which of the two it is.
+ */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { SessionCommand } from '../machine/session-command.ts';
+import type { FileStore } from '../storage/file-store.ts';
+import { identityFile } from '../storage/identity.ts';
+import { unsyncedDisk } from '../storage/unsynced-disk.ts';
+import { errorCodes, RpcError } from './errors.ts';
+import { findLauncher } from './launcher.ts';
+import type { MaelstromNode } from './node.ts';
+import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
+import { type StoredWorkload, workloadStore } from './workload-store.ts';
+
+interface RunStore<Command> {
+  readonly store: FileStore<SessionCommand<Command>>;
+  /** Whether an earlier start of the node has created it. */
+  readonly isFound: boolean;
+}
+
+/** Segments are filled before use, and most runs write little. */
+const segmentBytes = 1024 * 1024;
+
+/**
+ * Null if the data cannot be kept. Memory is enough until the node is killed.
+ *
+ * @throws RpcError when a restarted node has lost its data, because it could break its promises
+ */
+export async function storeForRun<Command>(
+  node: MaelstromNode,
+  workload: StoredWorkload<Command>,
+): Promise<RunStore<Command> | null> {
+  const launcher = await findLauncher();
+  // Maelstrom may have inherited the variable, which is then the same in all its tests.
+  const name = launcher.kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
+  try {
+    return await storeInFiles(node, workload, { launcherPid: launcher.pid, name });
+  } catch (error) {
+    const { message } = error as Error;
+    // People and other programs may choose any client for a first `init`.
+    const isTest = launcher.kind !== 'other' || name !== '';
+    if (node.isRestarted && isTest) throw refusal(node, message);
+    node.log(`WARNING: data in memory only, so the node cannot survive a kill: ${message}`);
+    return null;
+  }
+}
+
+async function storeInFiles<Command>(
+  node: MaelstromNode,
+  workload: StoredWorkload<Command>,
+  run: Run,
+): Promise<RunStore<Command>> {
+  const storeAt = (path: string): FileStore<SessionCommand<Command>> =>
+    workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
+  const found = earlierData(node, run);
+  const path = found ?? (await newData(node, run, storeAt));
+  node.log(`data in ${path}`);
+  const store = storeAt(path);
+  node.onEnd(() => void store.close().catch(() => {}));
+  return { store, isFound: found !== null };
+}
+
+/** Null at a first start. A run with a name has no data of other tests, whoever sends `init`. */
+function earlierData(node: MaelstromNode, run: Run): string | null {
+  const path = node.isRestarted || run.name !== '' ? findNodeData(run, node.id) : null;
+  if (path !== null && existsSync(join(path, identityFile))) return path;
+  if (!node.isRestarted) return null;
+  throw new Error(`there is no data of a run of process ${run.launcherPid}`);
+}
+
+/** Creates the store at once, so that a kill during the warm-up leaves one. */
+async function newData<Command>(
+  node: MaelstromNode,
+  run: Run,
+  storeAt: (path: string) => FileStore<Command>,
+): Promise<string> {
+  removeEndedRuns();
+  const path = createNodeData(run, node.id);
+  try {
+    const store = storeAt(path);
+    await store.loadLog();
+    await store.close();
+    return path;
+  } catch (error) {
+    removeData(path);
+    throw error;
+  }
+}
+
+function refusal(node: MaelstromNode, why: string): RpcError {
+  const text = `this node was restarted, and stays out of the cluster without its term, vote and log: ${why}. Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec`;
+  node.log(text);
+  return new RpcError(errorCodes.crash, text);
+}

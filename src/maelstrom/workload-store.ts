@@ -1,0 +1,85 @@
+/** A node's store in files. */
+
+import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
+import { parseJson, stringifyJson } from '../machine/json.ts';
+import type { SessionCommand } from '../machine/session-command.ts';
+import { parseSessionCommand } from '../machine/session-wire.ts';
+import { type Clock, realClock } from '../replica/index.ts';
+import type { Disk } from '../storage/disk.ts';
+import { FileStore } from '../storage/file-store.ts';
+import type { FileStoreOptions } from '../storage/opening.ts';
+import { StoreRefusal } from '../storage/refusal.ts';
+import type { MaelstromNode } from './node.ts';
+
+/** The parts of a workload that determine its files. */
+export interface StoredWorkload<Command> {
+  readonly name: string;
+  readonly machine: { parseCommand(value: unknown): Command };
+}
+
+/** The format of commands in a store. */
+export function workloadLogFormat<Command>(
+  machine: StoredWorkload<Command>['machine'],
+): SnapshotFormat<SessionCommand<Command>> {
+  return {
+    encode: (command) => Buffer.from(stringifyJson(command)),
+    decode: ({ buffer, byteOffset, byteLength }) =>
+      parseSessionCommand(
+        parseJson(Buffer.from(buffer, byteOffset, byteLength).toString()),
+        (inner) => machine.parseCommand(inner),
+      ),
+  };
+}
+
+/** The store of an initialized node. */
+export function workloadStore<Command>(
+  node: MaelstromNode,
+  { name, machine }: StoredWorkload<Command>,
+  options: Pick<FileStoreOptions<never>, 'disk' | 'segmentBytes' | 'onRepair'>,
+): FileStore<SessionCommand<Command>> {
+  return new FileStore({
+    ...options,
+    disk: patiently(options.disk, realClock),
+    node: node.id,
+    cluster: clusterName(node.nodeIds, name),
+    format: workloadLogFormat(machine),
+    onRepair: (repair) => {
+      options.onRepair?.(repair);
+      const { file, offset, bytes } = repair;
+      node.log(
+        `${file}: a write that a crash had cut off was removed: ${bytes} bytes at ${offset}`,
+      );
+    },
+  });
+}
+
+/**
+ * Identifies a cluster by its nodes and its machine, because a node must not load the log of
+ * another machine. For lin-kv, the first machine, the name is left out.
+ */
+function clusterName(nodeIds: readonly string[], machine: string): string {
+  const nodes = [...nodeIds].sort().join(' ');
+  return machine === 'lin-kv' ? nodes : `${nodes}, machine ${machine}`;
+}
+
+const patienceMs = 3000;
+const retryMs = 50;
+
+/** Waits for the directory, because a process that was just killed may still hold it. */
+function patiently(disk: Disk, clock: Clock): Disk {
+  const acquire = async (): Promise<void> => {
+    const deadlineMs = clock.now() + patienceMs;
+    for (;;) {
+      try {
+        return await disk.acquire();
+      } catch (error) {
+        const mayEnd = error instanceof StoreRefusal && error.problem === 'inUse';
+        if (!mayEnd || clock.now() > deadlineMs) throw error;
+      }
+      await new Promise<void>((resolve) => {
+        clock.after(retryMs, resolve);
+      });
+    }
+  };
+  return { ...disk, acquire };
+}

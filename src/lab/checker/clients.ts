@@ -1,5 +1,6 @@
 /** Identifies the processes in a history: clients are numbered, others are counted and left out. */
 
+import { plainWord } from './event-fields.ts';
 import { MalformedHistory } from './history.ts';
 
 const nemesis = 'nemesis';
@@ -14,6 +15,17 @@ export class Clients {
   readonly #names = new Map<string, number>();
   readonly #others = new Map<string, number>();
   #hasNumbers = false;
+  #hasKills = false;
+
+  /** Whether nodes were killed. Only a strict check finds a key that they have all forgotten. */
+  get hasKills(): boolean {
+    return this.#hasKills;
+  }
+
+  /** Notes the function of an event that is not of a client. */
+  noteFault(f: string): void {
+    if (plainWord(f) === 'kill') this.#hasKills = true;
+  }
 
   /** The number of events that are not of clients, by process name. */
   get others(): ReadonlyMap<string, number> {

@@ -66,7 +66,10 @@ function opOf(event: EdnEvent, clients: Clients): Op | undefined {
   const fields = fieldsOf(event);
   const type = fieldWord(fields, 'type', types, line);
   const process = clients.numberOf(processIn(fields, line), type === 'info', line);
-  if (process === undefined) return undefined;
+  if (process === undefined) {
+    clients.noteFault(wordIn(fields.get('f')) ?? '');
+    return undefined;
+  }
   return {
     line,
     index: fieldNumber(fields, 'index'),

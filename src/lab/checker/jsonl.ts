@@ -67,7 +67,11 @@ export function membersOf(text: string, line: number): Members {
 function eventOf(members: Members, clients: Clients, line: number): HistoryEvent | undefined {
   const type = wordOf(members, 'type', types, line);
   const process = clients.numberOf(processOf(members, line), type === 'info', line);
-  if (process === undefined) return undefined;
+  if (process === undefined) {
+    const fault = members.get('f');
+    if (fault?.kind === 'string') clients.noteFault(fault.value);
+    return undefined;
+  }
   const f = wordOf(members, 'f', functions, line);
   const key = members.get('key');
   if (type === 'invoke' && key === undefined) throw new MalformedHistory(line, 'no key');

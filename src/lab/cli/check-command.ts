@@ -38,7 +38,8 @@ Only for lin-kv:
                                   such a read found no value
       --strict                    also use what failed operations observed: that a key did not exist
                                   (error 20) or had another value (error 22). Maelstrom ignores
-                                  these; default: as in results.json.
+                                  these. Always on if the history has kills, or the run in
+                                  results.json was strict.
 
 Exit status: 0 valid, 1 invalid, 2 unknown (also when no operation ended ok), 254 the file cannot be
 read as a history.

@@ -36,13 +36,14 @@ export function checkRegisters(
   text: string,
   flags: FlagValues<typeof registerFlagDefinitions>,
 ): number {
-  const rules: RegisterRules = {
-    strict: flags.strict,
-    ignoreNullReads: flags['ignore-nil-reads'],
-    ...initialValueIn(flags['initial-value']),
-  };
+  const initial = initialValueIn(flags['initial-value']);
   const clients = new Clients();
   const history = readHistory(text, clients);
+  const rules: RegisterRules = {
+    strict: flags.strict || clients.hasKills,
+    ignoreNullReads: flags['ignore-nil-reads'],
+    ...initial,
+  };
   const result = checkHistory(history, rules);
   const { ok, fail, info, open } = result.operations;
   const nothing = nothingEndedOk(ok + fail + info + open, ok);
@@ -78,6 +79,9 @@ function formsIn(text: string): ReturnType<typeof readEdn> {
 /** A hint is worth less work than a verdict. */
 const maxConfigurationsOfHint = 200_000;
 
+const onlyStrict = `
+Only failed operations show this, by errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
+
 /** Flags under which a history is linearizable that is not without them; mostly none. */
 function hintOf(history: History, result: CheckResult, rules: RegisterRules): readonly string[] {
   if (result.verdict !== 'invalid') return [];
@@ -97,7 +101,9 @@ function hintOf(history: History, result: CheckResult, rules: RegisterRules): re
   const ignored = judge(ignoring);
   if (ignored.verdict === 'valid') return [told(ignoring)];
   const both = withInitial(ignored, ignoring);
-  return both !== null && judge(both).verdict === 'valid' ? [told(both)] : [];
+  if (both !== null && judge(both).verdict === 'valid') return [told(both)];
+  const isOnlyStrict = rules.strict === true && judge({ strict: false }).verdict === 'valid';
+  return isOnlyStrict ? [onlyStrict] : [];
 }
 
 /** What an impossible operation found where no value can have been. */

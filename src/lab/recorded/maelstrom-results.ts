@@ -61,7 +61,9 @@ export function opinionOf(
   }
   const isDecided = ours !== 'unknown' && ofHistory !== null && ofHistory !== 'unknown';
   if (isDecided && ours !== ofHistory) {
-    warnings.push(differing(ofHistory, ours, workload));
+    warnings.push(
+      differing(ofHistory, ours, workload, judgement?.linearizability?.strict === true),
+    );
   }
   for (const name of invalidParts(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
   if (judgement !== null && ours !== 'valid') reasons.push(...judgement.reasons);
@@ -82,13 +84,16 @@ function differing(
   theirs: 'valid' | 'invalid',
   ours: 'valid' | 'invalid',
   { validWord }: BenchWorkload,
+  isStrict: boolean,
 ): string {
   const wordOf = (verdict: string): string =>
     validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
   const why =
     validWord === undefined
       ? 'Some rules differ on purpose: see docs/testing/bench.md.'
-      : 'One of them is wrong.';
+      : isStrict && ours === 'invalid'
+        ? 'Nodes were killed, so raftwright also checks errors 20 and 22, which Maelstrom ignores.'
+        : 'One of them is wrong.';
   return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
 }
 

@@ -111,8 +111,8 @@ function judgeAgain(
   const context = {
     nodes,
     concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
-    // Maelstrom does not believe what failed operations saw, and neither does this.
-    strict: false,
+    // As in the bench. Otherwise a key that all nodes have forgotten would pass.
+    strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };
   return orSayWhere(files, workload.name, () => judgeRecorded(workload, events, context, lines));

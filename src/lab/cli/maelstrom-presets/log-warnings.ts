@@ -49,11 +49,15 @@ const nodeLoggers = ['maelstrom.process', 'maelstrom.net', 'maelstrom.db', 'mael
 const nodeFaults =
   /not well-formed JSON|Malformed (?:network message|RPC response)|Invalid (?:dest|source) for message|No (?:source|destination) for message|No such node in network|Node \S+ crashed with exit status|:node-crashed|:init-failed|Expected (?:an init_ok|node \S+ to respond)/;
 
+const receiverGone = /Invalid dest for message|No such node in network/;
+
 /** Reads a log line by line, console or file. */
 export class LogReader {
   #entry: Entry | null = null;
-  /** Nodes go one after the other, and one that is still there may write to one that is gone. */
+  /** Clients leave first, and then one node after the other. A node may still write to them. */
   #isOver = false;
+  /** Messages to receivers that are gone, since the last operation. The run may have ended. */
+  readonly #undecided: Entry[] = [];
   /** Nodes that are down by a fault: what they said last may have been cut in the middle. */
   readonly #killed = new Set<string>();
   readonly #ofNodes = new Map<string, number>();
@@ -69,6 +73,12 @@ export class LogReader {
     this.#close();
     this.#entry = { level, thread, logger, lines: [(text ?? '').slice(0, maxLineLength)] };
     if (logger === 'maelstrom.db') this.#noteLife(text ?? '');
+    if (thread.startsWith('jepsen worker')) this.#decide(this.#ofNodes);
+    if (logger === 'jepsen.core' && text?.startsWith('Run complete')) {
+      // Jepsen closes its clients before it logs this.
+      this.#decide(this.#others);
+      this.#isOver = true;
+    }
   }
 
   #noteLife(text: string): void {
@@ -84,6 +94,7 @@ export class LogReader {
   /** To be called once, at the end. */
   findings(): LogFindings {
     this.#close();
+    this.#decide(this.#ofNodes);
     return { ofNodes: warningsIn(this.#ofNodes), others: warningsIn(this.#others) };
   }
 
@@ -91,19 +102,25 @@ export class LogReader {
     const entry = this.#entry;
     this.#entry = null;
     if (entry === null || !['WARN', 'ERROR', 'FATAL'].includes(entry.level)) return;
-    const counts = isOfNode(entry) && !this.#isExcused(entry) ? this.#ofNodes : this.#others;
-    const text = summary(entry);
-    const isKept = counts.has(text) || counts.size < maxDistinct;
-    const key = isKept ? text : 'more of other texts';
-    counts.set(key, (counts.get(key) ?? 0) + 1);
+    const text = entry.lines.join('\n');
+    const node = /^(\S+) stdout$/.exec(entry.thread)?.[1] ?? '';
+    const isToGone = receiverGone.test(text);
+    const isCutOff = /not well-formed JSON/.test(text) && this.#killed.has(node);
+    if (!isOfNode(entry) || isCutOff || (isToGone && this.#isOver)) count(entry, this.#others);
+    else if (isToGone) this.#undecided.push(entry);
+    else count(entry, this.#ofNodes);
   }
 
-  #isExcused({ thread, lines }: Entry): boolean {
-    const text = lines.join('\n');
-    if (/Invalid dest for message/.test(text)) return this.#isOver;
-    const node = /^(\S+) stdout$/.exec(thread)?.[1] ?? '';
-    return /not well-formed JSON/.test(text) && this.#killed.has(node);
+  #decide(counts: Map<string, number>): void {
+    for (const entry of this.#undecided.splice(0)) count(entry, counts);
   }
+}
+
+function count(entry: Entry, counts: Map<string, number>): void {
+  const text = summary(entry);
+  const isKept = counts.has(text) || counts.size < maxDistinct;
+  const key = isKept ? text : 'more of other texts';
+  counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
 function isOfNode({ thread, logger, lines }: Entry): boolean {

@@ -1,9 +1,12 @@
 /** Reads the results of a run of Maelstrom: `results.edn`, `history.edn` and `jepsen.log`. */
 
 import { canonicalEdn, type Edn, EdnError, readEdn } from '../../checker/edn.ts';
+import { checkHistory, MalformedHistory, readJepsenHistory } from '../../checker/index.ts';
 import { at, isKeyword, numberIn, textIn } from '../../recorded/edn-values.ts';
 import type { RunFiles } from '../../recorded/files.ts';
 import { RunFault } from '../../recorded/run-fault.ts';
+import { workloadIn } from '../../recorded/workload-in.ts';
+import { linKv } from '../../workloads/lin-kv.ts';
 import { brief } from './brief.ts';
 import { faultOfNode, findingsIn, type LogFindings } from './log-warnings.ts';
 import { countByName, noResults, type Results, type Verdict } from './outcome.ts';
@@ -24,13 +27,25 @@ export function readMaelstromOutcome(files: RunFiles): {
     const [form] = readEdn(text);
     if (form === undefined) return { results: brokeOff('results.edn is empty'), findings };
     return {
-      results: { ...readParts(form), ...readHistory(files) },
+      results: withStrictCheck({ ...readParts(form), ...readHistory(files) }, files),
       findings: withExceptions(findings, form),
     };
   } catch (error) {
+    if (error instanceof MalformedHistory) {
+      return { results: brokeOff(`history.edn cannot be read: ${error.message}`), findings };
+    }
     if (!(error instanceof EdnError) && !(error instanceof RunFault)) throw error;
     return { results: brokeOff(`results.edn cannot be read: ${error.message}`), findings };
   }
+}
+
+/** Maelstrom accepts a run of lin-kv in which all nodes have forgotten a key. */
+function withStrictCheck(results: Results, files: RunFiles): Results {
+  const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
+  if (!text.includes(':f :kill') || workloadIn(text) !== linKv) return results;
+  if (checkHistory(readJepsenHistory(text), { strict: true }).verdict !== 'invalid') return results;
+  const reason = 'Maelstrom says valid, but it ignores errors 20 and 22, which show lost writes';
+  return { ...results, verdict: 'invalid', reasons: [reason] };
 }
 
 function brokeOff(reason: string): Results {

@@ -90,7 +90,7 @@ function serveReplica(
     // After a restart, a node must not use the same random numbers: see ReplicaOptions.
     seed: dataDir === null ? seed : (seed + randomInt(2 ** 32)) % 2 ** 32,
     requestTimeoutMs,
-    isUnderMaelstrom: isUnderMaelstrom(surroundings),
+    ...(isUnderMaelstrom(surroundings) ? { isUnderMaelstrom: true } : {}),
     leaseReads,
     snapshotEntries,
   });

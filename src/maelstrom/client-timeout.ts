@@ -3,14 +3,19 @@
  * `client.clj`, and `workload/lin_kv.clj`, which has its own time)
  */
 
-/** The workloads whose clients wait for 5 s, whatever the latency is. */
-const patient: ReadonlySet<string> = new Set([
+/** The workloads whose clients leave the network after a timeout. */
+const leaving: ReadonlySet<string> = new Set([
   'broadcast',
   'echo',
   'g-counter',
   'g-set',
   'kafka',
   'pn-counter',
+]);
+
+/** The workloads whose clients wait for 5 s, whatever the latency is. */
+const patient: ReadonlySet<string> = new Set([
+  ...leaving,
   'txn-list-append',
   'txn-rw-register',
   'unique-ids',
@@ -18,6 +23,11 @@ const patient: ReadonlySet<string> = new Set([
 
 /** Above this load, the processors are never idle. */
 const starvedLoad = 0.98;
+
+/** Whether an answer after a timeout goes to a client that no longer exists. */
+export function hasLeavingClients(workload: string): boolean {
+  return leaving.has(workload);
+}
 
 /** How long clients wait, in milliseconds. An unknown workload is treated like lin-kv. */
 export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {

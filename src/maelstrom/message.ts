@@ -17,6 +17,8 @@ export interface Body {
 
 /** A message with its sender and receiver. */
 export interface MaelstromMessage {
+  /** Maelstrom numbers the messages of a test in the order in which they are sent. */
+  readonly id?: number;
   /** The sender: a node, a client, or a service. */
   readonly src: string;
   /** The receiver. */
@@ -47,7 +49,7 @@ export type CheckedMessage =
 /** Checks the envelope, and the fields that every body has. */
 export function checkMessage(value: Json): CheckedMessage {
   if (!isJsonObject(value)) return wrong('not a JSON object');
-  const { src, dest, body } = value;
+  const { id, src, dest, body } = value;
   if (typeof src !== 'string' || src === '') return wrong('src is not a name');
   if (typeof dest !== 'string' || dest === '') return wrong('dest is not a name');
   if (!isJsonObject(body)) return wrong('body is not an object');
@@ -56,7 +58,9 @@ export function checkMessage(value: Json): CheckedMessage {
   if (!isAbsentOrId(msg_id)) return wrong('msg_id is not an integer');
   if (!isAbsentOrId(in_reply_to)) return wrong('in_reply_to is not an integer');
   // Every field that `Body` names has been checked.
-  return { ok: true, message: { src, dest, body: body as unknown as Body } };
+  const checked = body as unknown as Body;
+  if (typeof id !== 'number') return { ok: true, message: { src, dest, body: checked } };
+  return { ok: true, message: { id, src, dest, body: checked } };
 }
 
 function wrong(fault: string): CheckedMessage {

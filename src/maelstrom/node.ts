@@ -20,6 +20,8 @@ export interface RequestContext {
   readonly src: string;
   /** Whether the sender wants an answer. */
   readonly wantsReply: boolean;
+  /** Whether it was sent before `init`. Maelstrom keeps some messages for a node that is down. */
+  readonly isOlderThanInit?: boolean;
 }
 
 /** The body of a reply. The node adds `in_reply_to`. */
@@ -135,6 +137,8 @@ export class MaelstromNode {
   readonly #endings: (() => void)[] = [];
   #identity: Identity | null = null;
   #isReady = false;
+  /** The `id` of the message `init`. */
+  #initId = 0;
   /** Messages that arrived after `init`, but before the initializers are done. */
   readonly #early: MaelstromMessage[] = [];
   #nextMsgId: number;
@@ -308,12 +312,15 @@ export class MaelstromNode {
       const text = 'not initialized yet';
       return this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
     }
+    if (this.#identity === null) this.#initId = message.id ?? 0;
     this.#call(handler, message, replyTo);
   }
 
-  #call(handler: Handler, { src, body }: MaelstromMessage, replyTo: ReturnAddress | null): void {
+  #call(handler: Handler, message: MaelstromMessage, replyTo: ReturnAddress | null): void {
+    const { id, src, body } = message;
+    const isOlderThanInit = id !== undefined && id < this.#initId;
     try {
-      const result = handler(body, { src, wantsReply: replyTo !== null });
+      const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
       // Most messages between servers are answered at once, or not at all.
       if (!(result instanceof Promise)) return this.#reply(replyTo, result);
       void this.#replyLater(replyTo, result);

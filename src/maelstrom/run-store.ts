@@ -13,7 +13,7 @@ import type { FileStore } from '../storage/file-store.ts';
 import { identityFile } from '../storage/identity.ts';
 import { unsyncedDisk } from '../storage/unsynced-disk.ts';
 import { errorCodes, RpcError } from './errors.ts';
-import { findLauncher } from './launcher.ts';
+import type { Launcher } from './launcher.ts';
 import type { MaelstromNode } from './node.ts';
 import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
 import { type StoredWorkload, workloadStore } from './workload-store.ts';
@@ -35,8 +35,8 @@ const segmentBytes = 1024 * 1024;
 export async function storeForRun<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
+  launcher: Launcher,
 ): Promise<RunStore<Command> | null> {
-  const launcher = await findLauncher();
   // Maelstrom may have inherited the variable, which is then the same in all its tests.
   const name = launcher.kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   try {

@@ -32,11 +32,13 @@ import {
   type WireFormat,
 } from '../replica/index.ts';
 import { MemoryStore } from '../storage/memory.ts';
-import { defaultRequestTimeoutMs, lastAnswerMs } from './client-timeout.ts';
+import { defaultRequestTimeoutMs, hasLeavingClients, lastAnswerMs } from './client-timeout.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
+import { findLauncher } from './launcher.ts';
 import type { Body } from './message.ts';
 import type { MaelstromNode, Reply } from './node.ts';
 import { outcomeReply } from './outcome-reply.ts';
+import { PauseWatch } from './pause-watch.ts';
 import { createPeerTransport, type PeerTransport, receivePeers } from './peer-transport.ts';
 import { measureProcessorLoad } from './processor-load.ts';
 import { storeForRun } from './run-store.ts';
@@ -53,7 +55,10 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    * Maelstrom's clients wait, which is 950 ms for lin-kv and 4500 ms for the other workloads.
    */
   readonly requestTimeoutMs?: number;
-  /** Whether Maelstrom runs on this machine. If that is starved, slow answers are not sent. */
+  /**
+   * Whether Maelstrom runs on this machine. Then no answer is sent that its delays, a pause or a
+   * restart may have made too late. Default: detected without `createStore`, and false with it.
+   */
   readonly isUnderMaelstrom?: boolean;
   readonly clock?: Clock;
   readonly observer?: WorkloadObserver<Machine>;
@@ -160,9 +165,11 @@ export function serveWorkload<
   const processorLoad = options.clock === undefined ? measureProcessorLoad(clock) : () => 0;
   // If the time limit is longer than Maelstrom's, the clients are not Maelstrom's.
   const doClientsLeave = requestTimeoutMs < lastAnswerMs(workload.name);
+  let isUnderMaelstrom = false;
+  /** Null unless a late answer would silence the node. */
+  let pauses: PauseWatch | null = null;
   const isTooLate = (tookMs: number): boolean =>
-    doClientsLeave &&
-    tookMs > lastAnswerMs(workload.name, options.isUnderMaelstrom ? processorLoad() : 0);
+    doClientsLeave && tookMs > lastAnswerMs(workload.name, isUnderMaelstrom ? processorLoad() : 0);
   let running: {
     readonly replica: Replica<Command, Query, Result>;
     readonly transport: PeerTransport<SessionCommand<Command>, SessionResult<Result>>;
@@ -173,7 +180,9 @@ export function serveWorkload<
     observer.onMalformedPeerMessage?.(from, fault);
 
   node.onInit(async () => {
-    const kept = options.createStore ? null : await storeForRun(node, workload);
+    const launcher = options.createStore ? null : await findLauncher();
+    isUnderMaelstrom = options.isUnderMaelstrom ?? launcher?.kind === 'maelstrom';
+    const kept = launcher === null ? null : await storeForRun(node, workload, launcher);
     const isRestarted = node.isRestarted || kept?.isFound === true;
     if (!isRestarted && options.warmUp) await options.warmUp();
     const store = kept?.store ?? options.createStore?.() ?? new MemoryStore();
@@ -196,6 +205,10 @@ export function serveWorkload<
     const sessions = withSessions(workload.machine, machine, options);
     const replica = await startReplica(node, seed, sessions, store, transport, options);
     running = { replica, transport, machine };
+    if (isUnderMaelstrom && doClientsLeave && hasLeavingClients(workload.name)) {
+      pauses = new PauseWatch(clock);
+      node.onEnd(pauses.stop);
+    }
     observer.onStart?.(replica, machine, sessions);
   });
   node.onEnd(() => running?.replica.stop());
@@ -217,15 +230,18 @@ export function serveWorkload<
       .then((outcome) => outcomeReply(outcome, toReply));
   };
   for (const [type, request] of Object.entries(workload.requests)) {
-    node.handle(type, async (body) => {
+    node.handle(type, async (body, { isOlderThanInit }) => {
+      // The node cannot tell for how long it was down.
+      if (isOlderThanInit && pauses !== null) return undefined;
       const startMs = clock.now();
+      const sentMs = pauses?.earliestSentMs() ?? startMs;
       const ended = (code: number | null): void =>
         observer.onReply?.(type, code, clock.now() - startMs);
       observer.onRequest?.(type);
       try {
         const reply = await answer(request, body);
         ended(reply.type === 'error' ? Number(reply['code']) : null);
-        return isTooLate(clock.now() - startMs) ? undefined : reply;
+        return isTooLate(clock.now() - sentMs) ? undefined : reply;
       } catch (error) {
         ended(error instanceof RpcError ? error.code : errorCodes.crash);
         throw error;

@@ -249,6 +249,7 @@ test('flags: help, version, and clear errors', async () => {
   assert.match((await run(bin, ['--version'])).stdout, /^lin-kv of raftwright \d/);
   for (const [args, error] of [
     [['--nonsense'], /Unknown option '--nonsense'/],
+    [['--in-memory', '--data-dir', 'data'], /--in-memory and --data-dir exclude each other/],
     [['--request-timeout', 'soon'], /--request-timeout must be a number/],
     [['--metrics-targets', 'targets'], /--metrics-targets needs --metrics-port/],
     [['--metrics-port', '1', '--metrics-targets', ''], /--metrics-targets must name a directory/],

@@ -1,22 +1,29 @@
-/** A node that was paused does not answer clients that have left meanwhile. */
+/** A node that was paused or down does not answer clients that have left meanwhile. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
 import { lastAnswerMs } from '../../src/maelstrom/client-timeout.ts';
-import type { MaelstromMessage } from '../../src/maelstrom/message.ts';
+import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import type { Clock } from '../../src/replica/index.ts';
 import { MemoryStore } from '../../src/storage/memory.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
-/** What a node without a quorum answers to a read, when it stands still for so long after it. */
-async function answerAfter(
+interface Stalling {
+  ask(msgId: number, body: object, id?: number): void;
+  wait(ms: number): Promise<void>;
+  standStill(ms: number): void;
+  answerTo(msgId: number): Body | undefined;
+}
+
+/** A node whose `init` was message 100. */
+async function start(
   workload: string,
-  standstillMs: number,
-  requestTimeoutMs?: number,
-): Promise<unknown> {
+  nodeIds: readonly string[],
+  options: { readonly requestTimeoutMs?: number; readonly isUnderMaelstrom?: boolean },
+): Promise<Stalling> {
   const virtual = new VirtualClock();
   let lostMs = 0;
   const clock: Clock = {
@@ -28,21 +35,35 @@ async function answerAfter(
   const sent: MaelstromMessage[] = [];
   const sink = { bufferedBytes: 0, push: (it: MaelstromMessage) => sent.push(it), flush() {} };
   const node = new MaelstromNode({ sink, clock, log: () => {} });
-  serveWorkload(node, workloadNamed(workload), {
-    createStore: () => new MemoryStore(),
-    seed: 1,
-    clock,
-    ...(requestTimeoutMs === undefined ? {} : { requestTimeoutMs }),
-  });
-  const ask = (msgId: number, body: object): void =>
-    node.receive({ src: 'c1', dest: 'n0', body: { type: 'read', ...body, msg_id: msgId } });
-  ask(1, { type: 'init', node_id: 'n0', node_ids: ['n0', 'n1', 'n2'] });
+  const createStore = () => new MemoryStore<never>();
+  serveWorkload(node, workloadNamed(workload), { createStore, seed: 1, clock, ...options });
+  const ask = (msgId: number, body: object, id = 101): void =>
+    node.receive({ id, src: 'c1', dest: 'n0', body: { type: 'read', ...body, msg_id: msgId } });
+  ask(1, { type: 'init', node_id: 'n0', node_ids: nodeIds }, 100);
   await virtual.advance(100);
-  ask(2, { key: 1 });
-  await virtual.advance(100);
-  lostMs = standstillMs;
-  await virtual.advance(100);
-  return sent.find(({ body }) => body.in_reply_to === 2)?.body['code'];
+  return {
+    ask,
+    wait: (ms) => virtual.advance(ms),
+    standStill: (ms) => {
+      lostMs += ms;
+    },
+    answerTo: (msgId) => sent.find(({ body }) => body.in_reply_to === msgId)?.body,
+  };
+}
+
+/** What a node without a quorum answers to a read, when it stands still for a time after it. */
+async function answerAfter(
+  workload: string,
+  standstillMs: number,
+  requestTimeoutMs?: number,
+): Promise<unknown> {
+  const options = requestTimeoutMs === undefined ? {} : { requestTimeoutMs };
+  const node = await start(workload, ['n0', 'n1', 'n2'], options);
+  node.ask(2, { key: 1 });
+  await node.wait(100);
+  node.standStill(standstillMs);
+  await node.wait(100);
+  return node.answerTo(2)?.['code'];
 }
 
 test('an answer that would come too late is not sent', async () => {
@@ -57,4 +78,34 @@ test('on a starved machine, half of the time is left for delays in Maelstrom', (
   assert.equal(lastAnswerMs('g-set', 0.9), 4900);
   assert.equal(lastAnswerMs('g-set', 1), 2500);
   assert.equal(lastAnswerMs('lin-kv', 1), Number.POSITIVE_INFINITY);
+});
+
+test('a request that waited during a long pause is not answered, but later ones are', async () => {
+  for (const [workload, isUnderMaelstrom, pauseMs, isAnswered] of [
+    ['g-set', true, 6000, false],
+    ['g-set', true, 3000, true],
+    ['g-set', false, 6000, true],
+    ['unique-ids', true, 6000, true],
+  ] as const) {
+    const node = await start(workload, ['n0'], { isUnderMaelstrom });
+    const request = { type: workload === 'g-set' ? 'read' : 'generate' };
+    node.standStill(pauseMs);
+    node.ask(2, request);
+    await node.wait(600);
+    node.ask(3, request);
+    await node.wait(600);
+    assert.equal(node.answerTo(2) !== undefined, isAnswered, `${workload}, ${pauseMs} ms`);
+    assert.equal(node.answerTo(3)?.type, `${request.type}_ok`);
+  }
+});
+
+test('a request that Maelstrom kept while the node was down is not answered', async () => {
+  for (const isUnderMaelstrom of [true, false]) {
+    const node = await start('g-set', ['n0'], { isUnderMaelstrom });
+    node.ask(2, {}, 99);
+    node.ask(3, {}, 101);
+    await node.wait(600);
+    assert.equal(node.answerTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
+    assert.equal(node.answerTo(3)?.type, 'read_ok');
+  }
 });

@@ -21,12 +21,16 @@ export function observationOf(codeOrName: number | string): Observation | undefi
 }
 
 /**
- * Whether an error is an answer of the register itself: there is another value, or no such key. The
- * bench writes the code of an error, and Maelstrom its name, such as `:precondition-failed`: alone, or
- * before a text.
+ * What the error of an event tells. The bench writes the code of an error, and Maelstrom its name,
+ * such as `:precondition-failed`: alone, or before a text.
  */
-export function isAnswerOfRegister(error: unknown): boolean {
+export function observationIn(error: unknown): Observation | undefined {
   const first: unknown = Array.isArray(error) ? error[0] : error;
-  if (typeof first === 'number') return observationOf(first) !== undefined;
-  return typeof first === 'string' && observationOf(first.replace(/^:/, '')) !== undefined;
+  if (typeof first === 'number') return observationOf(first);
+  return typeof first === 'string' ? observationOf(first.replace(/^:/, '')) : undefined;
+}
+
+/** Whether an error is an answer of the register itself: there is another value, or no such key. */
+export function isAnswerOfRegister(error: unknown): boolean {
+  return observationIn(error) !== undefined;
 }

@@ -1,12 +1,8 @@
 /** Converts a history to the checker's form directly, without a file. */
 
 import type { Json } from '../../machine/json.ts';
-import {
-  type History as CheckerHistory,
-  MalformedHistory,
-  observationOf,
-  Pairing,
-} from '../checker/index.ts';
+import { type History as CheckerHistory, MalformedHistory, Pairing } from '../checker/index.ts';
+import { observationIn } from '../checker/observation.ts';
 import { textOf } from '../workloads/value-text.ts';
 import type { ClientEvent, HistoryEvent } from './history.ts';
 
@@ -34,7 +30,7 @@ export function asCheckerHistory(
       f: functionOf(event.f, position),
       key: textOf(event.key),
       value: { value: toValue(event.value), pair: toPair(event.value) },
-      observation: observationIn(event),
+      observation: observationIn(event.error),
     });
   });
   return pairing.finish();
@@ -53,9 +49,4 @@ function toValue(json: Json): Value {
 function toPair(json: Json): readonly [Value, Value] | undefined {
   if (!Array.isArray(json) || json.length !== 2) return undefined;
   return [toValue(json[0]), toValue(json[1])];
-}
-
-function observationIn({ error }: ClientEvent): ReturnType<typeof observationOf> {
-  const code = Array.isArray(error) ? error[0] : error;
-  return typeof code === 'number' || typeof code === 'string' ? observationOf(code) : undefined;
 }

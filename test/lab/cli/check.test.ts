@@ -71,6 +71,27 @@ test('the content decides what a history is, not its name', () => {
   }
 });
 
+test('after a kill, a key that is gone is found without --strict, in every format', () => {
+  const forgotten = {
+    'history.edn': edn('nil, :error [:key-does-not-exist "no"]').replace(
+      /:ok(?=, :f :read)/,
+      ':fail',
+    ),
+    'history.txt': columns('nil\t[:key-does-not-exist no]').replace(':ok\t:read', ':fail\t:read'),
+    'history.json': jsonEvents('null,"error":[20,"no"]')
+      .join('\n')
+      .replace('"ok","f":"read"', '"fail","f":"read"'),
+  };
+  for (const [name, text] of Object.entries(forgotten)) {
+    const killed = check(name, text);
+    assert.equal(killed.status, 1, `${name}: ${killed.said}`);
+    assert.match(killed.said, /Maelstrom ignores them, and accepts the history/);
+    const paused = text.replace('kill', 'pause');
+    assert.equal(check(name, paused).status, 0, name);
+    assert.equal(check(name, paused, '--strict').status, 1, name);
+  }
+});
+
 test('in columns, a line separator in a value hides no event', () => {
   const events = [
     '0\t:invoke\t:write\t"a"',

@@ -14,7 +14,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-results.ts';
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
+import { RunFiles } from '../../../src/lab/recorded/files.ts';
 import { ranHere } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../process.ts';
 
@@ -138,6 +140,22 @@ test('where Maelstrom and this checker differ, the page says so first', () => {
   cpSync(join(maelstrom, 'history.edn'), join(lies, 'history.edn'));
   assert.equal(report(lies).status, 0);
   assert.ok(!existsSync(join(lies, 'counterexample.html')));
+});
+
+test('a key that is gone after a kill makes a run invalid, although Maelstrom accepts it', () => {
+  const forgotten = copyOfMaelstrom((directory) =>
+    edit(
+      join(directory, 'history.edn'),
+      /(.*):type :ok, :f :read, :value \[0 \d\]/s,
+      '$1:type :fail, :f :read, :value [0 nil], :error [:key-does-not-exist "no"]',
+    ),
+  );
+  const { status, stdout } = report(forgotten);
+  assert.equal(status, 1, stdout);
+  assert.match(stdout, /Maelstrom says that the history is linearizable.*Nodes were killed/);
+  const { results } = readMaelstromOutcome(new RunFiles(forgotten));
+  assert.equal(results.verdict, 'invalid', 'also for maelstrom/run');
+  assert.equal(readMaelstromOutcome(new RunFiles(maelstrom)).results.verdict, 'valid');
 });
 
 test('both agree that it is wrong: no warning', () => {

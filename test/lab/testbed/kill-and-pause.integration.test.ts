@@ -3,7 +3,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readTrace } from '../../../src/observe/trace/index.ts';
@@ -86,15 +86,17 @@ deepTest('a lease that is measured in ticks outlives a pause, and is caught', as
   assert.equal(wrong.status, 1, wrong.stdout);
 });
 
-test('three nodes of ours, with a disk, that are killed, paused and cut off', async () => {
+test('three nodes of ours, without flags, that are killed, paused and cut off', async () => {
   const flags = [
     ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
   ];
-  const data = mkdtempSync(join(store, 'data-'));
   const isHit = /paused: [1-9].*nodes started again: [1-9]/s;
-  const ended = await bench(linKv, flags, ['--data-dir', data], sound(isHit));
+  const ended = await bench(linKv, flags, [], sound(isHit));
   assert.equal(ended.status, 0, ended.stdout);
+  const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
+  const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];
+  assert.ok(data !== undefined && !existsSync(data), `the bench removes the data: ${log}`);
   const results = JSON.parse(readFileSync(join(resultsOf(ended), 'results.json'), 'utf8'));
   assert.deepEqual(results.options.faults, ['partition', 'kill', 'pause']);
   const { faults } = results.statistics;

@@ -110,6 +110,22 @@ test('nodes that speak to those that are gone already, at the end, do no wrong',
   assert.deepEqual(counts(`${start}\n${end}\n${broken}`), [1, 0]);
 });
 
+test('a node that restarts at the very end may answer clients that have left', () => {
+  const late = file(
+    'WARN',
+    'n1 stdout',
+    'maelstrom.process',
+    'Error!\njava.lang.AssertionError: Assert failed: Invalid dest for message #maelstrom.net.message.Message{:dest "c7"}',
+  );
+  const start = file('INFO', 'jepsen node n1', 'maelstrom.db', 'Setting up n1');
+  const operation = file('INFO', 'jepsen worker 0', 'jepsen.util', '0\t:invoke\t:read\tnil');
+  const complete = file('INFO', 'jepsen test runner', 'jepsen.core', 'Run complete, writing');
+  assert.deepEqual(counts([start, operation, complete, late].join('\n')), [0, 1]);
+  assert.deepEqual(counts([start, operation, late, complete].join('\n')), [0, 1]);
+  assert.deepEqual(counts([start, late, operation, complete].join('\n')), [1, 0]);
+  assert.deepEqual(counts([complete, start, late, operation].join('\n')), [1, 0], 'the next test');
+});
+
 test('half a line of a node that was killed as it wrote is no fault; a bad one before or after is', () => {
   const db = (text: string): string => file('INFO', 'jepsen node n1', 'maelstrom.db', text);
   const half = (node: string): string =>

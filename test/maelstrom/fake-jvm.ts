@@ -1,0 +1,21 @@
+/**
+ * Starts nodes as Maelstrom does, and looks like it to `ps`. It runs one node at a time. A line of
+ * stdin is a command as a JSON array, `kill`, or a message for the node.
+ */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+
+process.title = 'java maelstrom';
+let node: ChildProcess | undefined;
+
+for await (const line of createInterface({ input: process.stdin })) {
+  if (line.startsWith('[')) {
+    const [file = '', ...args] = JSON.parse(line) as string[];
+    node = spawn(file, args, { stdio: ['pipe', 'inherit', 'inherit'] });
+    node.stdin?.on('error', () => {});
+    node.on('exit', () => process.stdout.write('\nended\n'));
+  } else if (line === 'kill') node?.kill('SIGKILL');
+  else node?.stdin?.write(`${line}\n`);
+}
+node?.kill('SIGKILL');

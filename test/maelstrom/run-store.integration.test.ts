@@ -1,0 +1,287 @@
+/** A node without flags finds its data after a kill, and never that of another run. */
+
+import assert from 'node:assert/strict';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import type { Body } from '../../src/maelstrom/message.ts';
+import { Child, patience, repositoryFile } from '../process.ts';
+
+const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...patience];
+const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
+const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
+const write = (value: number) => ({ type: 'write', key: 1, value });
+const read = { type: 'read', key: 1 };
+
+function temporary(t: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), 'raftwright-run-'));
+  t.after(() => rmSync(path, { recursive: true, force: true, maxRetries: 20 }));
+  return path;
+}
+
+const rootIn = (tmp: string): string => join(tmp, `raftwright-${process.geteuid?.()}`);
+
+/** A process of Maelstrom with a cluster of one node. */
+class Jvm {
+  readonly child: Child;
+  readonly #command: readonly string[];
+  #msgId = 0;
+
+  constructor(t: TestContext, env: Record<string, string>, command: readonly string[] = linKv) {
+    this.child = new Child(process.execPath, [fakeJvm], env);
+    this.#command = command;
+    t.after(() => this.end());
+  }
+
+  /** Begins a test. */
+  start(): Promise<Body> {
+    return this.#launch('c0');
+  }
+
+  restart(): Promise<Body> {
+    return this.#launch('c4');
+  }
+
+  #launch(client: string): Promise<Body> {
+    this.child.write(`${JSON.stringify(this.#command)}\n`);
+    return this.ask(init, client);
+  }
+
+  send(body: object, src = 'c2'): number {
+    const message = { src, dest: 'n0', body: { ...body, msg_id: ++this.#msgId } };
+    this.child.write(`${JSON.stringify(message)}\n`);
+    return this.#msgId;
+  }
+
+  async ask(body: object, src = 'c2'): Promise<Body> {
+    const mark = `"in_reply_to":${this.send(body, src)},`;
+    const find = () => this.child.lines.find((line) => line.includes(mark));
+    await this.child.until(() => find() !== undefined);
+    return JSON.parse(find() ?? '').body;
+  }
+
+  async kill(): Promise<void> {
+    const ends = () => this.child.lines.filter((line) => line === 'ended').length;
+    const before = ends();
+    this.child.write('kill\n');
+    await this.child.until(() => ends() > before);
+  }
+
+  /** The value of the key after a kill and a restart, or the code of the error. */
+  async valueAfterKill(): Promise<unknown> {
+    await this.kill();
+    await this.restart();
+    const { value, code } = await this.ask(read);
+    return value ?? `error ${code}`;
+  }
+
+  async logs(line: RegExp): Promise<string> {
+    await this.child.until(({ stderr }) => line.test(stderr));
+    return line.exec(this.child.stderr)?.[1] ?? '';
+  }
+
+  /** The directory of the first test. */
+  data(): Promise<string> {
+    return this.logs(/data in (\/.*)\n/);
+  }
+
+  async end(): Promise<string> {
+    this.child.process.stdin.end();
+    return (await this.child.ended).stderr;
+  }
+}
+
+const cold = { RAFTWRIGHT_WARM_UP: '0' };
+
+async function withValue(
+  t: TestContext,
+  value: number,
+  env: Record<string, string>,
+  command?: readonly string[],
+): Promise<Jvm> {
+  const jvm = new Jvm(t, { ...cold, ...env }, command);
+  await jvm.start();
+  assert.equal((await jvm.ask(write(value))).type, 'write_ok');
+  return jvm;
+}
+
+test('a restarted node finds its data, and the next test of that Maelstrom does not', async (t) => {
+  // A name that Maelstrom has inherited is the same in all its tests.
+  const jvm = await withValue(t, 7, { TMPDIR: temporary(t), RAFTWRIGHT_RUN: 'inherited' });
+  assert.equal(await jvm.valueAfterKill(), 7);
+  assert.equal(await jvm.valueAfterKill(), 7);
+  await jvm.kill(); // It is down when the test ends.
+  await jvm.start();
+  assert.equal(await jvm.valueAfterKill(), 'error 20');
+  assert.equal(existsSync(await jvm.data()), false, 'the data of the first test is removed');
+});
+
+test('two runs at the same time have their own data, and only that of an ended one is removed', async (t) => {
+  const env = { TMPDIR: temporary(t) };
+  const [ended, paused] = await Promise.all([withValue(t, 1, env), withValue(t, 2, env)]);
+  assert.equal(await ended.valueAfterKill(), 1);
+  await ended.kill();
+  await ended.end();
+  await paused.kill();
+  paused.child.process.kill('SIGSTOP');
+  await withValue(t, 3, env).finally(() => paused.child.process.kill('SIGCONT'));
+  assert.equal(existsSync(await ended.data()), false);
+  await paused.restart();
+  assert.equal((await paused.ask(read))['value'], 2);
+  assert.equal(statSync(rootIn(env.TMPDIR)).mode & 0o777, 0o700);
+});
+
+test('a Maelstrom with the process id of an earlier one starts empty', async (t) => {
+  const env = { ...cold, TMPDIR: temporary(t) };
+  const earlier = await withValue(t, 1, env);
+  await earlier.kill();
+  await earlier.end();
+  const later = new Jvm(t, env);
+  const run = dirname(dirname(await earlier.data()));
+  renameSync(run, run.replace(/\d+(?=(@\d+)?$)/, `${later.child.process.pid}`));
+  await later.start();
+  assert.equal(await later.valueAfterKill(), 'error 20');
+});
+
+test('the data of a run in another container is not removed', async (t) => {
+  const tmp = temporary(t);
+  const foreign = join(rootIn(tmp), '4194999@1');
+  mkdirSync(foreign, { recursive: true, mode: 0o700 });
+  await withValue(t, 1, { TMPDIR: tmp });
+  assert.ok(existsSync(foreign));
+});
+
+test('it needs neither ps nor /proc', async (t) => {
+  const tmp = temporary(t);
+  const noProc = join(tmp, 'no-proc.cjs');
+  writeFileSync(
+    noProc,
+    `const fs = require('node:fs');
+    for (const name of ['existsSync', 'readFileSync', 'readdirSync', 'readlinkSync']) {
+      const real = fs[name];
+      fs[name] = (path, ...rest) => real(/^\\/proc/.test(path) ? '/no/proc' : path, ...rest);
+    }
+    require('node:module').syncBuiltinESMExports();`,
+  );
+  const jvm = await withValue(t, 7, { TMPDIR: tmp, PATH: tmp, NODE_OPTIONS: `-r "${noProc}"` });
+  assert.equal(await jvm.valueAfterKill(), 7);
+  await jvm.kill();
+  await jvm.start();
+  assert.equal(await jvm.valueAfterKill(), 'error 20');
+});
+
+test('a wrapper script need not use exec', {
+  skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
+}, async (t) => {
+  const wrapped = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
+  const jvm = await withValue(t, 7, { TMPDIR: temporary(t) }, wrapped);
+  assert.equal(await jvm.valueAfterKill(), 7);
+});
+
+test('a machine of your own keeps its data too', async (t) => {
+  const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
+  const jvm = new Jvm(t, { TMPDIR: temporary(t) }, auction);
+  // Its time limit is short, and a bid may be repeated.
+  const answerTo = async (body: object): Promise<Body> => {
+    const answer = await jvm.ask(body);
+    return answer.type === 'error' ? await answerTo(body) : answer;
+  };
+  await jvm.start();
+  await answerTo({ type: 'bid', bidder: 'Ada', amount: 5 });
+  await jvm.kill();
+  await jvm.restart();
+  assert.equal((await answerTo({ type: 'highest' }))['bidder'], 'Ada');
+});
+
+test('kills in the middle of writes and snapshots repeat no id', async (t) => {
+  const flags = ['--machine', 'unique-ids', '--snapshot-entries', '5', '--seed', '1', ...patience];
+  const command = [repositoryFile('bin/raft-node'), ...flags];
+  const jvm = new Jvm(t, { ...cold, TMPDIR: temporary(t) }, command);
+  await jvm.start();
+  for (let life = 0; life < 8; life++) {
+    for (let request = 0; request < 30 * life; request++) jvm.send({ type: 'generate' });
+    assert.equal((await jvm.ask({ type: 'generate' })).type, 'generate_ok');
+    for (let request = 0; request < 500; request++) jvm.send({ type: 'generate' });
+    await jvm.kill();
+    assert.equal((await jvm.restart()).type, 'init_ok');
+  }
+  const ids = jvm.child.stdout.match(/"id":\d+\}/g) ?? [];
+  assert.ok(ids.length > 800);
+  assert.equal(new Set(ids).size, ids.length);
+});
+
+test('a node that is killed during its warm-up has data, and does not warm up again', async (t) => {
+  const jvm = new Jvm(t, { TMPDIR: temporary(t), RAFTWRIGHT_WARM_UP: '9000' });
+  jvm.child.write(`${JSON.stringify(linKv)}\n`);
+  jvm.send(init, 'c0');
+  await jvm.data();
+  assert.equal(await jvm.valueAfterKill(), 'error 20');
+  assert.doesNotMatch((await jvm.end()).split('data in')[2] ?? 'warmed up', /warmed up/);
+});
+
+test('a restarted node whose data is gone stays out of the cluster, and says so', async (t) => {
+  const jvm = await withValue(t, 7, { TMPDIR: temporary(t) });
+  await jvm.kill();
+  const data = await jvm.data();
+  for (const name of readdirSync(data)) rmSync(join(data, name));
+  assert.equal((await jvm.restart())['code'], 13);
+  assert.equal((await jvm.ask(write(8)))['code'], 11);
+  await jvm.logs(/restarted, and stays out of the cluster/);
+});
+
+const unusable: { readonly [what: string]: (tmp: string, t: TestContext) => void } = {
+  'is missing': (tmp) => rmSync(tmp, { recursive: true }),
+  'has a link in place of the directory': (tmp, t) => symlinkSync(temporary(t), rootIn(tmp)),
+  'has a directory that others can change': (tmp) => {
+    mkdirSync(rootIn(tmp));
+    if (process.geteuid?.() === 0) chownSync(rootIn(tmp), 1, 1);
+    else chmodSync(rootIn(tmp), 0o777);
+  },
+};
+
+for (const [what, spoil] of Object.entries(unusable)) {
+  test(`if the temporary directory ${what}, a node says so, and serves until a kill`, async (t) => {
+    const tmp = temporary(t);
+    spoil(tmp, t);
+    const jvm = await withValue(t, 7, { TMPDIR: tmp });
+    await jvm.logs(/WARNING: data in memory only.*raftwright-run-/);
+    assert.equal(await jvm.valueAfterKill(), 'error 11');
+    assert.deepEqual(existsSync(tmp) ? readdirSync(rootIn(tmp)) : [], []);
+  });
+}
+
+test('with --in-memory, a node writes nothing, and warns after a restart', async (t) => {
+  const tmp = temporary(t);
+  const jvm = await withValue(t, 7, { TMPDIR: tmp }, [...linKv, '--in-memory']);
+  assert.equal(await jvm.valueAfterKill(), 'error 20');
+  await jvm.logs(/WARNING: restarted with a store in memory/);
+  assert.deepEqual(readdirSync(tmp), []);
+});
+
+test('lines that a person pipes into a node twice meet an empty node twice', async (t) => {
+  const tmp = temporary(t);
+  for (const src of ['c0', 'c0', 'c1', 'c1', 'c9', 'c9', 'me', 'me']) {
+    if (src === 'c9') rmSync(rootIn(tmp), { recursive: true, force: true });
+    const node = new Child(process.execPath, linKv.slice(1), { TMPDIR: tmp });
+    for (const [msg_id, body] of [init, read, write(1)].entries()) {
+      node.write(`${JSON.stringify({ src, dest: 'n0', body: { ...body, msg_id } })}\n`);
+      await node.until(({ lines }) => lines.length > msg_id);
+    }
+    node.process.stdin.end();
+    assert.match((await node.ended).stdout, /init_ok.*"code":20.*write_ok/s, src);
+  }
+});

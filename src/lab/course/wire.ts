@@ -168,7 +168,7 @@ export class WireCheck {
 
   #checkAddresses({ src, dest, body: { type } }: Message, { to }: Form): void {
     // A node may pass a request on as it came.
-    if (src !== this.#id && !(commands.has(type) && isClient(src))) {
+    if (src !== this.#id && !(commands.has(type) && (isClient(src) || this.#nodes.includes(src)))) {
       this.#fail(addresses, `"src": "${this.#id}", the node_id of init`, `"src": ${show(src)}`);
     }
     const kind = this.#nodes.includes(dest) ? 'node' : isClient(dest) ? 'client' : null;

@@ -62,6 +62,7 @@ class Learner implements Node {
       if (this.page >= 5) this.onResult(src, body);
     } else {
       const request = this.forwarded.get(message.body['in_reply_to']);
+      this.forwarded.delete(message.body['in_reply_to']);
       if (request !== undefined) this.wire.reply(request, body);
     }
   }

@@ -10,7 +10,7 @@ const noOp: readonly Replacement[] = [
 ];
 
 const shortestTimeouts: readonly Replacement[] = [
-  ['electionTimeoutMs * (1 + this.wire.random())', '150 + 20 * this.wire.random()'],
+  ['electionTimeoutMs * (1 + this.wire.random())', '150 + 100 * this.wire.random()'],
 ];
 
 const longestTimeouts: readonly Replacement[] = [

@@ -20,6 +20,18 @@ const commands = [
   [write(3, [1, 2]), cas(3, [1, 3], 4), cas(3, [1, 2], false), read(3)],
   [cas(4, null, 1), write(4, null), read(4)],
   [write(5, true), cas(5, 1, 2), write([5], 6), read([5]), read(5)],
+  [write(true, 0), read('true'), read('[5]'), cas(true, false, 1), cas(true, 0, null), read(true)],
+  [write(-1, 2.5), cas(-1, 2, 3), cas(-1, 2.5, 'é "\n'), read(-1), read('constructor')],
+  [
+    write({ a: 1 }, { b: [] }),
+    read({ a: 2 }),
+    cas({ a: 1 }, { c: [] }, 1),
+    cas({ a: 1 }, { b: [] }, 2),
+  ],
+  [write(6, [[1], 2]), cas(6, [[1]], 0), cas(6, [[1], 2, 3], 0), cas(6, [[3], 2], 0)],
+  [cas(6, [[1], 2], []), read(6), cas(6, {}, 0), cas(6, [], {}), read(6), cas(6, 1, {})],
+  [write(2 ** 40, 2 ** 40 + 1), read(2 ** 40), write(null, 1), read('null'), read(null)],
+  [write('a', 1), write('a', 1), cas('a', 1, 2), cas('a', 1, 2), read('A'), read('a'), read('a')],
 ];
 
 async function servesClients(scene: Scene): Promise<void> {

@@ -2,7 +2,7 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { askForVote, expectVote, noAnswer, rivalCampaigns } from './scene/elections.ts';
+import { askForVote, candidacy, expectVote, noAnswer, rivalCampaigns } from './scene/elections.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
@@ -36,6 +36,17 @@ async function refusesEarlierTerms(scene: Scene): Promise<void> {
   await expectVote(scene, n2, term, rules.repeatVote);
 }
 
+async function countsBeyondNine(scene: Scene): Promise<void> {
+  scene.situation('The terms go up one by one. The requests have a field that n1 does not know.');
+  for (let term = scene.term + 1; term <= 11; term++) {
+    const peer = scene.peer(2 + (term % 2));
+    const answer = await scene.ask(peer, { ...candidacy('RequestVote', peer, term), note: [] });
+    if (answer === null) noAnswer(scene, peer, 'RequestVote');
+    await expectVote(scene, peer, term, rules.newTermNewVote);
+    await expectRefusal(scene, peer, term - 1);
+  }
+}
+
 /** The watchers object to a vote, so only the answer is left to ask for. */
 async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
   if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
@@ -43,5 +54,5 @@ async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<vo
 
 export const termsAndVotes: Stage = stageOf(
   { number: 2, title: 'Terms and votes', page: '02-terms-and-votes.md', isExtra: false },
-  [{ nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms] }],
+  [{ nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms, countsBeyondNine] }],
 );

@@ -1,11 +1,13 @@
 /** Stage 3: the node as a candidate. Nobody answers its AppendEntries yet. */
 
-import type { Stage } from '../stage.ts';
+import type { Rule, Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import {
   askForVote,
   campaignsDespite,
+  candidacy,
   elect,
+  expectVictory,
   expectVote,
   nodeCampaigns,
   repeat,
@@ -15,16 +17,22 @@ import {
 import { is } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { dueMs } from './scene/timing.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
+import { dueMs, tickMs } from './scene/timing.ts';
 
-/** Enough elections to see two different timeouts, even if the node has only two values. */
-const maxElections = 30;
+/** Of this many timeouts from a range of 100 ms, two differ by `minSpreadMs`, all but certainly. */
+const maxElections = 80;
+const minSpreadMs = 60;
 
 /** The time from one election of the node to its next. */
 async function nextTimeoutMs(scene: Scene): Promise<number> {
   const lastMs = scene.terms.campaigns.at(-1)?.atMs ?? 0;
-  const timeoutMs = (await nodeCampaigns(scene)).atMs - lastMs;
+  const next = scene.term + 1;
+  const { atMs, term } = await nodeCampaigns(scene);
+  if (term !== next) {
+    scene.judge.fail(rules.campaignInNewTerm, `an election in term ${next}`, `it has term ${term}`);
+  }
+  const timeoutMs = atMs - lastMs;
   // Two requests that each wait for a timer of 100 ms can be that close.
   if (timeoutMs >= 100) return timeoutMs;
   return scene.judge.fail(
@@ -38,11 +46,12 @@ async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   scene.situation('n1 hears no leader, and nobody answers its requests.');
   const timeouts: number[] = [];
   // The first timeout may differ only because of the start.
-  const varies = (): boolean => new Set(timeouts.slice(1)).size > 1;
-  while (timeouts.length < 6 || !varies()) {
+  const spreadMs = (): number => Math.max(...timeouts.slice(1)) - Math.min(...timeouts.slice(1));
+  while (timeouts.length < 6 || spreadMs() < minSpreadMs) {
     if (timeouts.length === maxElections) {
-      const came = `${maxElections - 1} elections in a row each began ${timeouts.at(-1)} ms after the one before`;
-      scene.judge.fail(rules.randomTimeouts, 'timeouts that differ', came, 'n2');
+      const expected = 'timeouts from a range of 100 ms or more';
+      const came = `those of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
+      scene.judge.fail(rules.randomTimeouts, expected, came, 'n2');
     }
     timeouts.push(await nextTimeoutMs(scene));
   }
@@ -76,6 +85,10 @@ async function waitsAfterVoting(scene: Scene): Promise<void> {
   scene.situation('n2 begins one election after the other, faster than any timeout.');
   await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), scene.term + 2));
+
+  scene.situation('n2 never gets the vote of n1, and keeps asking for it in the same term.');
+  const term = await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
+  await repeat(scene, () => askForVote(scene, scene.peer(2), term));
 }
 
 async function campaignsWhileRefusing(scene: Scene): Promise<void> {
@@ -143,9 +156,29 @@ async function forgetsOldVotes(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
 }
 
+/** The first request of this type must describe an empty log. */
+function expectZeros(scene: Scene, type: string, rule: Rule, fields: readonly string[]): void {
+  const watch = scene.onSent;
+  let isFirst = true;
+  scene.onSent = (message) => {
+    watch(message);
+    if (message.body.type !== type || !isFirst) return;
+    isFirst = false;
+    const field = fields.find((name) => message.body[name] !== 0);
+    if (field === undefined) return;
+    scene.judge.fail(rule, `${field} 0, because the log is empty`, `it is ${message.body[field]}`);
+  };
+}
+
 async function wins(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(`n1 gets just enough votes in a cluster of ${size}. The others do not answer.`);
+  expectZeros(scene, 'RequestVote', rules.askEveryone, ['lastLogIndex', 'lastLogTerm']);
+  expectZeros(scene, 'AppendEntries', rules.announceVictory, [
+    'prevLogIndex',
+    'prevLogTerm',
+    'leaderCommit',
+  ]);
   const { wonMs } = await elect(scene, scene.peers.slice(1 - majority));
   const untold = (): Peer | undefined => scene.peers.find(({ last }) => !last.has('AppendEntries'));
   if (await scene.until(() => untold() === undefined, (wonMs ?? 0) + dueMs - scene.nowMs)) return;
@@ -154,6 +187,23 @@ async function wins(scene: Scene): Promise<void> {
     'AppendEntries for every peer',
     `${untold()?.name} got none`,
   );
+}
+
+async function collectsVotes(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 campaigns in a cluster of 5. Refusals and a request of an earlier term come between its votes.',
+  );
+  const campaign = await nodeCampaigns(scene);
+  const votes = [true, false, false, true].map((isGranted, at) =>
+    voteOf(scene.peer(at + 2), isGranted),
+  );
+  await scene.deliver(...votes.slice(0, 3));
+  for (const term of [campaign.term, campaign.term - 1]) {
+    await scene.send(scene.peer(3), candidacy('RequestVote', scene.peer(3), term));
+  }
+  await scene.pass(tickMs);
+  await scene.deliver(...votes.slice(3));
+  await expectVictory(scene, campaign);
 }
 
 async function keepsVoteAsLeader(scene: Scene): Promise<void> {
@@ -167,25 +217,31 @@ async function ignoringLeaders(scene: Scene): Promise<void> {
   }
 }
 
+export const electionChecks: readonly Check[] = [
+  {
+    nodes: 3,
+    cases: [
+      ignoringLeaders,
+      votesForItself,
+      waitsAfterVoting,
+      campaignsWhileRefusing,
+      needsMajority,
+      yieldsToLaterTerms,
+      wins,
+      keepsVoteAsLeader,
+    ],
+  },
+  {
+    nodes: 5,
+    cases: [ignoringLeaders, needsMajority, countsVotersOnce, forgetsOldVotes, collectsVotes],
+  },
+];
+
 export const elections: Stage = stageOf(
   { number: 3, title: 'Elections', page: '03-elections.md', isExtra: false },
   [
-    {
-      nodes: 3,
-      cases: [
-        ignoringLeaders,
-        campaignsAtRandomTimes,
-        differsFromItsTwin,
-        votesForItself,
-        waitsAfterVoting,
-        campaignsWhileRefusing,
-        needsMajority,
-        yieldsToLaterTerms,
-        wins,
-        keepsVoteAsLeader,
-      ],
-    },
-    { nodes: 5, cases: [ignoringLeaders, needsMajority, countsVotersOnce, forgetsOldVotes, wins] },
-    { nodes: 4, cases: [ignoringLeaders, needsMajority, wins] },
+    { nodes: 3, cases: [campaignsAtRandomTimes, differsFromItsTwin] },
+    ...electionChecks,
+    ...[5, 4, 2, 7].map((nodes) => ({ nodes, cases: [ignoringLeaders, needsMajority, wins] })),
   ],
 );

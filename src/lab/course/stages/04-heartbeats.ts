@@ -4,18 +4,23 @@ import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import {
   askForVote,
+  campaignsBeyond,
   campaignsDespite,
   elect,
+  expectNoOldVote,
+  expectVictory,
+  leadForLong,
   nodeCampaigns,
   rivalCampaigns,
   voteOf,
+  waitsWhenDeposed,
 } from './scene/elections.ts';
 import { cut, heal } from './scene/followers.ts';
-import { crown, keepLeading, probe } from './scene/leaders.ts';
+import { appendEntries, crown, keepLeading, probe } from './scene/leaders.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
+import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './scene/timing.ts';
 
 /** A leader may wait this long for a result, before it sends to that follower again. */
 const retryMs = 1000;
@@ -27,10 +32,37 @@ async function followsLeader(scene: Scene): Promise<void> {
   await keepLeading(scene, n2, longestTimeoutMs);
 }
 
+async function keepsVoteAsFollower(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 has voted for n2, which has won. The request of n3 in that term arrives late.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
+  await probe(scene, n2);
+  await askForVote(scene, n3, n2.term);
+
+  scene.situation(
+    'n1 has voted for n2. It hears the leader n3 of a later term, and then both candidates.',
+  );
+  await probe(scene, crown(scene, n3, []));
+  await expectNoOldVote(scene, n3.term, rules.newTermNewVote);
+}
+
+async function bearsRareHeartbeats(scene: Scene): Promise<void> {
+  scene.situation(`n2 leads, and only one heartbeat in ${shortestTimeoutMs} ms reaches n1.`);
+  scene.judge.suspect(rules.electionTimeout, rules.heartbeatRestartsTimer);
+  const n2 = crown(scene, scene.peer(2), []);
+  for (let count = 0; count < 30; count++) {
+    const nextMs = scene.nowMs + shortestTimeoutMs;
+    await probe(scene, n2);
+    await scene.pass(nextMs - scene.nowMs);
+  }
+}
+
 async function refusesDeposedLeader(scene: Scene): Promise<void> {
   scene.situation('n3 has replaced n2 as the leader, and has crashed. n2 still sends heartbeats.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await probe(scene, crown(scene, n3, []));
+  await probe(scene, crown(scene, n3, scene.log.known));
   await campaignsDespite(scene, () => probe(scene, n2));
 }
 
@@ -48,6 +80,32 @@ async function yieldsToWinner(scene: Scene): Promise<void> {
   await keepLeading(scene, n2, 2 * dueMs);
 }
 
+async function learnsFromLateRefusal(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 campaigns, but n2 wins that term. Then n3 refuses n1, with a later term.');
+  n2.term = (await nodeCampaigns(scene)).term;
+  const refusal = voteOf(n3, false, n2.term + 3);
+  await probe(scene, n2);
+  await scene.deliver(refusal);
+  await campaignsBeyond(scene, n2.term + 3, rules.adoptHigherTerm);
+
+  scene.situation('n1 has won with the vote of n2. Then n3 refuses its vote, with a later term.');
+  const { term } = await elect(scene, [n2]);
+  await scene.deliver(voteOf(n3, false, term + 3));
+  await campaignsBeyond(scene, term + 3, rules.leaderStepsDown);
+}
+
+async function winsDespiteDeposedLeader(scene: Scene): Promise<void> {
+  scene.situation('n1 campaigns. A heartbeat of an earlier term arrives, and then a vote.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const campaign = await nodeCampaigns(scene);
+  const vote = voteOf(n3);
+  scene.judge.suspect(rules.refuseStaleLeader, rules.announceVictory);
+  await scene.send(n2, { ...appendEntries(n2, 0, 0), term: campaign.term - 1 });
+  await scene.deliver(vote);
+  await expectVictory(scene, campaign);
+}
+
 async function sendsHeartbeats(scene: Scene): Promise<void> {
   scene.situation('n1 leads. n2 answers it, and n3 does not. No client sends anything.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
@@ -55,11 +113,21 @@ async function sendsHeartbeats(scene: Scene): Promise<void> {
   const startMs = scene.nowMs;
   await scene.deliver(voteOf(n3));
   await askForVote(scene, n3, term - 1);
+  await askForVote(scene, n3, term);
   cut(scene, [n3]);
+  await expectHeartbeats(scene, term, startMs);
+
+  scene.situation('n1 leads, and a heartbeat of the deposed leader n2 arrives.');
+  scene.judge.suspect(rules.refuseStaleLeader, rules.leaderKeepsLeading, rules.sendHeartbeats);
+  await scene.send(n2, { ...appendEntries(n2, 0, 0), term: term - 1 });
+  await expectHeartbeats(scene, term, startMs);
+}
+
+async function expectHeartbeats(scene: Scene, term: number, startMs: number): Promise<void> {
   const silenceMs = ({ last }: Peer): number =>
     scene.nowMs - Math.max(startMs, last.get('AppendEntries')?.atMs ?? 0);
   const neglected = (): Peer | undefined =>
-    scene.peers.find((peer) => silenceMs(peer) > (peer === n3 ? retryMs : dueMs));
+    scene.peers.find((peer) => silenceMs(peer) >= (peer.link === 'down' ? retryMs : dueMs));
   await scene.until(
     () => scene.terms.leading !== term || neglected() !== undefined,
     longestTimeoutMs,
@@ -83,7 +151,7 @@ async function stepsDown(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('n1 leads, and gets a heartbeat of a later term. Then that leader crashes.');
   cut(scene, [n2, n3]);
-  await probe(scene, crown(scene, n3, []));
+  await probe(scene, crown(scene, n3, scene.log.known));
   await nodeCampaigns(scene);
 
   scene.situation('n1 leads. Only the results of n2 tell it of a later term.');
@@ -91,7 +159,14 @@ async function stepsDown(scene: Scene): Promise<void> {
   await elect(scene);
   n2.term = scene.term + 3;
   scene.say(`n2 has entered term ${n2.term}.`);
-  await nodeCampaigns(scene);
+  await campaignsBeyond(scene, n2.term, rules.leaderStepsDown);
+
+  scene.situation('n1 has led for a long time. Then a result of n2 has a later term.');
+  await leadForLong(scene);
+  const laterTerm = scene.term + 1;
+  n2.term = laterTerm;
+  await scene.until(() => scene.terms.offered === laterTerm, 2 * dueMs);
+  await waitsWhenDeposed(scene, scene.nowMs);
 
   scene.situation('n1 leads, and n3 asks for its vote in a later term.');
   await elect(scene);
@@ -100,12 +175,30 @@ async function stepsDown(scene: Scene): Promise<void> {
   await scene.pass(2 * dueMs);
 }
 
+async function leadsTwice(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, is deposed by n3, and wins again.');
+  await elect(scene);
+  await probe(scene, crown(scene, scene.peer(3), scene.log.known));
+  const { term } = await elect(scene);
+  await expectHeartbeats(scene, term, scene.nowMs);
+
+  scene.situation('n1 leads for a minute, and its followers answer.');
+  await scene.passLongWait(() => scene.terms.leading === term);
+  await expectHeartbeats(scene, term, scene.nowMs);
+}
+
+export const heartbeatChecks: readonly Check[] = [
+  {
+    nodes: 3,
+    cases: [followsLeader, refusesDeposedLeader, yieldsToWinner, sendsHeartbeats, stepsDown],
+  },
+  {
+    nodes: 3,
+    cases: [keepsVoteAsFollower, learnsFromLateRefusal, winsDespiteDeposedLeader],
+  },
+];
+
 export const heartbeats: Stage = stageOf(
   { number: 4, title: 'Heartbeats', page: '04-heartbeats.md', isExtra: false },
-  [
-    {
-      nodes: 3,
-      cases: [followsLeader, refusesDeposedLeader, yieldsToWinner, sendsHeartbeats, stepsDown],
-    },
-  ],
+  [...heartbeatChecks, { nodes: 3, cases: [bearsRareHeartbeats, leadsTwice] }],
 );

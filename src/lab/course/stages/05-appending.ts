@@ -2,12 +2,13 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { elect, repeat } from './scene/elections.ts';
+import { atEdge, longLog } from './scene/edges.ts';
+import { elect, nodeCampaigns, repeat } from './scene/elections.ts';
 import { expectCopies, heal, holdResults, propose, releaseResults } from './scene/followers.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
-import { logOf, showLog } from './scene/messages.ts';
+import { hasEntries, showLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, write } from './scene/store.ts';
 import { dueMs, longestTimeoutMs } from './scene/timing.ts';
 
@@ -16,64 +17,86 @@ const maxIdleRequests = 100;
 
 async function storesEntries(scene: Scene): Promise<void> {
   scene.situation('n2 leads, and sends n1 its log in pieces. Heartbeats ask what n1 has.');
-  const n2 = crown(scene, scene.peer(2), logOf([1, 1, 2, 2, 2]));
+  const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, 2, 2, 2]));
   n2.add(null);
-  await append(scene, n2, 0, 1);
-  await probe(scene, n2, 1);
-  await append(scene, n2, 1, 4);
-  await probe(scene, n2, 4);
+  await probe(scene, n2, scene.at(1));
+  await append(scene, n2, scene.at(1), scene.at(2));
+  await append(scene, n2, scene.at(0), scene.at(1));
+  await probe(scene, n2, scene.at(1));
+  await probe(scene, n2, scene.at(2));
+  await append(scene, n2, scene.at(1), scene.at(4));
+  await probe(scene, n2, scene.at(4));
 }
 
 async function refusesGaps(scene: Scene): Promise<void> {
   scene.situation('A request of the leader n2 is lost, and later ones arrive.');
   const n2 = scene.peer(2);
-  await append(scene, n2, 5, 6);
-  await probe(scene, n2, 5);
-  await probe(scene, n2, 6);
+  await append(scene, n2, scene.at(5), scene.at(6));
+  await probe(scene, n2, scene.at(5));
+  await probe(scene, n2, scene.at(6));
   scene.say('n2 needs a long time to find the place where the logs agree.');
-  await repeat(scene, () => probe(scene, n2, 6));
-  await probe(scene, n2, 2);
+  await repeat(scene, () => probe(scene, n2, scene.at(6)));
+  for (const index of [2, 1, 0]) await probe(scene, n2, scene.at(index));
 }
 
 async function storesOnce(scene: Scene): Promise<void> {
   scene.situation('A request of the leader n2 overlaps an earlier one. The next arrives twice.');
   const n2 = scene.peer(2);
-  for (const value of [1, 2, 3]) n2.add(write(1, value));
+  for (const value of [1, 2, 3]) n2.add({ ...write(1, value), msg_id: 1, client: 'c9' });
   scene.say(`The log of n1 is ${showLog(scene.log.entries)}.`);
-  await append(scene, n2, 2, 6);
+  await append(scene, n2, scene.at(2), scene.at(6));
   scene.judge.suspect(rules.storeOnce, rules.consistencyCheck);
-  await probe(scene, n2, 7);
-  await append(scene, n2, 6, 8);
-  await append(scene, n2, 6, 8);
-  await probe(scene, n2, 9);
-  await probe(scene, n2, 8);
+  await probe(scene, n2, scene.at(7));
+  await append(scene, n2, scene.at(6), scene.at(8));
+  await append(scene, n2, scene.at(6), scene.at(8));
+  await probe(scene, n2, scene.at(9));
+  await probe(scene, n2, scene.at(8));
+  scene.say('n2 sends all of that again.');
+  await append(scene, n2, scene.at(0), scene.at(8));
+  await nodeCampaigns(scene);
+  crown(scene, n2, n2.log);
 }
 
 async function hearsBusyLeader(scene: Scene): Promise<void> {
   scene.situation('The results of n1 get lost, so every request of the leader n2 has entries.');
-  await repeat(scene, () => append(scene, scene.peer(2), 6, 8));
+  await repeat(scene, () => append(scene, scene.peer(2), scene.at(6), scene.at(8)));
+}
+
+async function storesManyEntries(scene: Scene): Promise<void> {
+  scene.situation('The leader n2 sends 300 entries in one request.');
+  const n2 = scene.peer(2);
+  for (let count = 0; count < 300; count++) n2.add(null);
+  await append(scene, n2, scene.at(8));
+  await probe(scene, n2);
 }
 
 async function comparesTerms(scene: Scene): Promise<void> {
   scene.situation('The new leader n3 has entries of other terms at the indexes that n1 has.');
   const term = scene.term + 1;
-  const n3 = crown(scene, scene.peer(3), logOf([1, 1, 1, term, term, term]));
-  await append(scene, n3, 5, 6);
-  await probe(scene, n3, 4);
-  scene.say('The term at index 3 differs, too, and this time that of n1 is the later one.');
-  await probe(scene, n3, 3);
+  const n3 = crown(scene, scene.peer(3), scene.logOf([1, 1, 1, term, term, term]));
+  await append(scene, n3, scene.at(5), scene.at(6));
+  await probe(scene, n3, scene.at(4));
+  scene.say(
+    `The term at index ${scene.at(3)} differs, too, and this time that of n1 is the later one.`,
+  );
+  await probe(scene, n3, scene.at(3));
+
+  scene.situation(`The log of the new leader n2 differs from that of n1 from index ${scene.at(1)} on.`);
+  const n2 = crown(scene, scene.peer(2), scene.logOf([term + 1, term + 1, term + 1]));
+  await probe(scene, n2, scene.at(2));
+  await append(scene, n2, scene.at(1));
 }
 
 async function replicates(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and clients send commands. All followers have its log so far.');
-  const log = logOf([1, 1, 2]);
+  const log = scene.logOf([1, 1, 2]);
   scene.peer(2).term = 3;
   await giveLog(scene, scene.peer(2), log);
   scene.peer(3).log = [...log];
   await elect(scene);
   await propose(scene, write(1, 1));
   await expectCopies(scene, write(1, 1), rules.replicateCommands);
-  const commands = [cas(1, 1, 2), write(2, 3), write(1, 4)];
+  const commands = [cas(1, 1, 0), write('', false), cas(0, null, [])];
   for (const [at, command] of commands.entries()) await scene.call(command, `c${at + 2}`);
   for (const command of commands) await expectCopies(scene, command, rules.replicateCommands);
 }
@@ -101,8 +124,12 @@ async function restsWhenIdle(scene: Scene): Promise<void> {
   await scene.pass(longestTimeoutMs);
   scene.story.rewind(0);
   let count = 0;
-  scene.onSent = ({ dest }) => {
-    if (dest === 'n2') count += 1;
+  scene.onSent = (message) => {
+    if (message.dest !== 'n2') return;
+    count += 1;
+    if (!hasEntries(message)) return;
+    const came = 'n1 sent entries that n2 has acknowledged 2 s ago';
+    scene.judge.fail(rules.restWhenIdle, 'only heartbeats for n2', came, 'n2');
   };
   await scene.pass(100);
   if (count <= maxIdleRequests) return;
@@ -110,11 +137,19 @@ async function restsWhenIdle(scene: Scene): Promise<void> {
   scene.judge.fail(rules.restWhenIdle, 'a few heartbeats for n2', came, 'n2');
 }
 
+/** The node only follows. */
+export const storingCheck: Check = {
+  nodes: 3,
+  cases: [storesEntries, refusesGaps, storesOnce, hearsBusyLeader, storesManyEntries, comparesTerms],
+};
+
+export const appendingChecks: readonly Check[] = [
+  storingCheck,
+  { nodes: 3, cases: [replicatesFirstEntry, restsWhenIdle] },
+  { nodes: 3, cases: [replicates, sendsAgain] },
+];
+
 export const appending: Stage = stageOf(
   { number: 5, title: 'Appending', page: '05-appending.md', isExtra: false },
-  [
-    { nodes: 3, cases: [storesEntries, refusesGaps, storesOnce, hearsBusyLeader, comparesTerms] },
-    { nodes: 3, cases: [replicatesFirstEntry, restsWhenIdle] },
-    { nodes: 3, cases: [replicates, sendsAgain] },
-  ],
+  [...appendingChecks, ...atEdge([longLog], appendingChecks)],
 );

@@ -3,12 +3,12 @@
 import type { Stage } from '../stage.ts';
 import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
-import { askForVote, elect } from './scene/elections.ts';
+import { atEdge, longLog } from './scene/edges.ts';
+import { askForVote, elect, nodeCampaigns } from './scene/elections.ts';
 import { cut, expectCopies, heal, propose, releaseResults, settle } from './scene/followers.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
-import { logOf } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
 import { dueMs } from './scene/timing.ts';
 
@@ -23,36 +23,51 @@ const followersOfFigure7 = Object.entries({
 });
 
 async function deletesSuffix(scene: Scene): Promise<void> {
-  scene.situation('n1 has entries of a deposed leader. The new leader n3 has another entry 2.');
-  const old = logOf([1, 1, 1, 1]);
-  await giveLog(scene, scene.peer(2), old);
-  const n3 = crown(scene, scene.peer(3), logOf([1, 2]));
-  scene.judge.suspect(rules.deleteConflicts, rules.storeEntries, rules.consistencyCheck);
-  await append(scene, n3, 1);
-  await probe(scene, n3, 2);
-  scene.say('To see whether the old entries are gone, the grader elects a node that has them.');
-  const n2 = crown(scene, scene.peer(2), old);
-  await probe(scene, n2, 4);
-  await probe(scene, n2, 3);
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const [agreeing, after] of [
+    [1, 1],
+    [0, 0],
+    [2, 0],
+  ] as const) {
+    const conflict = scene.at(agreeing + 1);
+    scene.situation(
+      `n1 has entries of a deposed leader. The new leader n3 has another entry ${conflict}.`,
+    );
+    const term = scene.term + 1;
+    const old = [term, term, term, term];
+    await giveLog(scene, n2, scene.logOf(old));
+    crown(scene, n3, scene.logOf([...old.slice(0, agreeing), n2.term + 1]));
+    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries, rules.consistencyCheck);
+    await append(scene, n3, scene.at(after));
+    await probe(scene, n3, conflict);
+    scene.say('To see whether the old entries are gone, the grader elects a node that has them.');
+    crown(scene, n2, scene.logOf(old));
+    for (let index = scene.at(4); index > conflict; index--) await probe(scene, n2, index);
+  }
 }
 
 async function comparesOnlyTerms(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const term = scene.term + 1;
-  const log = logOf([term, term]);
+  const log = scene.logOf([term, term]);
   await giveLog(scene, n2, log);
   const conflicts = [
-    ['a later', n3, log.map((entry, at) => ({ ...entry, term: term + at }))],
+    [
+      'a later',
+      n3,
+      log.map((entry, at) => (at < scene.at(1) ? entry : { ...entry, term: term + 1 })),
+    ],
     ['an earlier', n2, log],
   ] as const;
   for (const [which, leader, entries] of conflicts) {
     scene.situation(
-      `Entry 2 of a new leader has the same command as that of n1, but ${which} term.`,
+      `Entry ${scene.at(2)} of a new leader has the same command as that of n1, but ${which} term.`,
     );
     scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
-    await append(scene, crown(scene, leader, entries), 1);
+    await append(scene, crown(scene, leader, entries), scene.at(1));
     await probe(scene, leader);
   }
+  await nodeCampaigns(scene);
 }
 
 async function keepsWhatAgrees(scene: Scene): Promise<void> {
@@ -61,29 +76,41 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
     ['An earlier, shorter request of the leader arrives late.', 1, 2],
     ['An earlier heartbeat of the leader arrives late.', 2, 2],
     ['The very first request of the leader arrives late.', 0, 1],
+    ['The very first heartbeat of the leader arrives late.', 0, 0],
     ['A request arrives too early, and n1 has to refuse it.', 5, 6],
   ] as const;
   for (const [situation, after, upTo] of requests) {
     scene.situation(situation);
     scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
     const term = scene.term + 1;
-    await giveLog(scene, n2, logOf([term, term, term, term]));
-    await probe(scene, n2, 4);
-    n2.log = logOf([term, term, term, term, term, term]);
+    await giveLog(scene, n2, scene.logOf([term, term, term, term]));
+    await probe(scene, n2, scene.at(4));
+    n2.log = scene.logOf([term, term, term, term, term, term]);
     scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
-    await append(scene, n2, after, upTo);
-    scene.say('A heartbeat shows whether n1 still has entry 4.');
-    await probe(scene, n2, 4);
+    await append(scene, n2, scene.at(after), scene.at(upTo));
+    scene.say(`A heartbeat shows whether n1 still has entry ${scene.at(4)}.`);
+    await probe(scene, n2, scene.at(4));
   }
 }
 
 async function ignoresDeposedLeader(scene: Scene): Promise<void> {
   scene.situation('The deposed leader n2 sends entries that conflict with those of the leader n3.');
   const term = scene.term + 1;
-  const n3 = await giveLog(scene, scene.peer(3), logOf([term, term]));
+  const n3 = await giveLog(scene, scene.peer(3), scene.logOf([term, term]));
   scene.judge.suspect(rules.refuseStaleLeader, rules.storeEntries);
-  await append(scene, scene.peer(2), 0, 2);
+  await append(scene, scene.peer(2), scene.at(0), scene.at(2));
   await probe(scene, n3);
+}
+
+async function keepsLogInNewTerm(scene: Scene): Promise<void> {
+  const log = scene.log.known;
+  for (const after of [scene.at(1), scene.at(0)]) {
+    scene.situation('A new leader has all entries of n1. Its first request ends before the last.');
+    const n2 = crown(scene, scene.peer(2), log);
+    scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+    await append(scene, n2, after, scene.at(1));
+    await probe(scene, n2);
+  }
 }
 
 async function isRepaired(scene: Scene): Promise<void> {
@@ -93,9 +120,9 @@ async function isRepaired(scene: Scene): Promise<void> {
     const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
     scene.situation(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);
     scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
-    await giveLog(scene, scene.peer(2), logOf(raised(terms)));
-    const leader = crown(scene, scene.peer(3), logOf(raised([...leaderOfFigure7, 8])));
-    let after = leaderOfFigure7.length;
+    await giveLog(scene, scene.peer(2), scene.logOf(raised(terms)));
+    const leader = crown(scene, scene.peer(3), scene.logOf(raised([...leaderOfFigure7, 8])));
+    let after = scene.at(leaderOfFigure7.length);
     while (after > 0 && !(await probe(scene, leader, after))) after--;
     // The request begins with an entry that agrees, as after a leader's long step back.
     await append(scene, leader, Math.max(after - 1, 0));
@@ -108,8 +135,9 @@ async function isRepaired(scene: Scene): Promise<void> {
 async function repairs(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader of Figure 7, and n2 to n7 are its followers (a) to (f).');
   scene.judge.suspect(rules.backUp, indexFromOne);
-  await giveLog(scene, scene.peer(2), logOf(leaderOfFigure7));
-  for (const [at, [, terms]] of followersOfFigure7.entries()) scene.peer(at + 2).log = logOf(terms);
+  await giveLog(scene, scene.peer(2), scene.logOf(leaderOfFigure7));
+  for (const [at, [, terms]] of followersOfFigure7.entries())
+    scene.peer(at + 2).log = scene.logOf(terms);
   await askForVote(scene, scene.peer(5), 7);
   await elect(
     scene,
@@ -121,12 +149,13 @@ async function repairs(scene: Scene): Promise<void> {
 
 async function repairsFromTheStart(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads. n3 has an empty log, and the log of n4 differs from the first entry on.',
+    `n1 leads. n3 has an empty log, and the log of n4 differs from index ${scene.at(1)} on.`,
   );
   scene.judge.suspect(rules.backUp, indexFromOne);
-  const log = logOf([2, 2, 3, 3, 3]);
+  const log = scene.logOf([2, 2, 3, 3, 3]);
   await giveLog(scene, scene.peer(2), log);
-  scene.peer(4).log = logOf([1, 1, 1, 1, 1, 1, 1]);
+  scene.peer(3).log = [];
+  scene.peer(4).log = scene.logOf([1, 1, 1, 1, 1, 1, 1]);
   scene.peer(5).log = [...log];
   await elect(scene);
   await propose(scene, write(1, 1));
@@ -155,7 +184,7 @@ async function leadsAgain(scene: Scene): Promise<void> {
 async function survivesLateResults(scene: Scene): Promise<void> {
   scene.situation('n1 repairs the log of n3, whose results arrive twice, and again much later.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await giveLog(scene, n2, logOf([1, 1, 2]));
+  await giveLog(scene, n2, scene.logOf([1, 1, 2]));
   scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog, indexFromOne);
   n3.copies = 2;
   n3.isSlow = true;
@@ -182,15 +211,37 @@ async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
   await probe(scene, crown(scene, scene.peer(3), scene.log.known));
 }
 
+async function stopsRepairing(scene: Scene): Promise<void> {
+  scene.situation('n1 has just won. Its followers refuse its first requests, with a later term.');
+  await giveLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
+  for (const peer of scene.peers) peer.link = 'only votes';
+  const { term } = await elect(scene);
+  for (const peer of scene.peers) peer.term = term + 1;
+  heal(scene);
+  await scene.pass(3 * dueMs);
+}
+
+/** The node only follows. */
+export const deletingCheck: Check = { nodes: 3, cases: [deletesSuffix, comparesOnlyTerms] };
+
+export const repairingChecks: readonly Check[] = [
+  {
+    nodes: 3,
+    cases: [
+      ...deletingCheck.cases,
+      keepsWhatAgrees,
+      ignoresDeposedLeader,
+      keepsLogInNewTerm,
+      isRepaired,
+    ],
+  },
+  { nodes: 7, cases: [repairs] },
+  { nodes: 5, cases: [repairsFromTheStart, leadsAgain] },
+  { nodes: 3, cases: [survivesLateResults, keepsLogWhenDeposed] },
+  { nodes: 3, cases: [stopsRepairing] },
+];
+
 export const repairingLogs: Stage = stageOf(
   { number: 6, title: 'Repairing logs', page: '06-repairing-logs.md', isExtra: false },
-  [
-    {
-      nodes: 3,
-      cases: [deletesSuffix, comparesOnlyTerms, keepsWhatAgrees, ignoresDeposedLeader, isRepaired],
-    },
-    { nodes: 7, cases: [repairs] },
-    { nodes: 5, cases: [repairsFromTheStart, leadsAgain] },
-    { nodes: 3, cases: [survivesLateResults, keepsLogWhenDeposed] },
-  ],
+  [...repairingChecks, ...atEdge([longLog], repairingChecks)],
 );

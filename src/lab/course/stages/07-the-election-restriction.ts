@@ -2,52 +2,47 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
+import { comparisonsOf } from './scene/candidates.ts';
+import { atEdge, longLog } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
   elect,
   expectVote,
+  leadForLong,
   nodeCampaigns,
   rivalCampaigns,
+  waitsWhenDeposed,
 } from './scene/elections.ts';
-import { cut, propose } from './scene/followers.ts';
+import { cut, heal, propose } from './scene/followers.ts';
 import { giveLog } from './scene/leaders.ts';
-import { logOf, showLog } from './scene/messages.ts';
+import { showLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
-
-const own = [1, 1, 3, 3];
-/** The last two would be worse if numbers were compared as texts. */
-const better = [
-  own,
-  [1, 1, 3, 3, 3],
-  [1, 1, 4, 4],
-  [1, 1, 4, 4, 4],
-  [1, 4],
-  [1, 10],
-  [...own, 3, 3, 3, 3, 3, 3],
-];
-const worse = [[1, 1, 3], [1, 1, 2, 2], [1, 1, 2, 2, 2, 2], [1, 1], []];
 
 async function comparesLogs(scene: Scene): Promise<void> {
   const n3 = scene.peer(3);
-  scene.situation('n1 follows n2, which then crashes.');
-  scene.peer(2).term = 4;
-  await giveLog(scene, scene.peer(2), logOf(own));
-  // Now it no longer believes in a leader, so only the log can make it refuse.
-  await nodeCampaigns(scene);
-  for (const terms of [...worse, ...better]) {
-    n3.log = logOf(terms);
-    scene.situation(`n1 has the log ${showLog(logOf(own))}. n3 campaigns with ${showLog(n3.log)}.`);
-    await rivalCampaigns(scene, n3, better.includes(terms) ? rules.voteForUpToDate : undefined);
+  for (const { own, worse, better } of comparisonsOf(scene)) {
+    scene.situation('n1 follows n2, which then crashes.');
+    await giveLog(scene, scene.peer(2), own);
+    // Now it no longer believes in a leader, so only the log can make it refuse.
+    await nodeCampaigns(scene);
+    for (const log of [...worse, ...better]) {
+      n3.log = log;
+      scene.situation(`n1 has the log ${showLog(own)}. n3 campaigns with ${showLog(log)}.`);
+      const mustGrant = better.includes(log) ? rules.voteForUpToDate : undefined;
+      const term = await rivalCampaigns(scene, n3, mustGrant);
+      scene.say('n3 asks again in the same term.');
+      await askForVote(scene, n3, term);
+    }
   }
 }
 
 async function keepsItsVote(scene: Scene): Promise<void> {
   scene.situation('n3 campaigns with an old log, and n2 in the same term with a good one.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  n3.log = logOf([1, 1]);
+  n3.log = scene.logOf([1, 1]);
   const term = await rivalCampaigns(scene, n3);
   await askForVote(scene, n2, term - 1);
   await expectVote(scene, n2, term, rules.refusalKeepsVote);
@@ -61,9 +56,9 @@ async function keepsItsTimer(scene: Scene): Promise<void> {
 async function usesItsPresentLog(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('A leader has replaced the last entries of n1, which is now shorter.');
-  await giveLog(scene, n2, logOf([1, scene.term + 1]));
+  n3.log = scene.log.known;
+  await giveLog(scene, n2, scene.logOf([1, scene.term + 1]));
   await nodeCampaigns(scene);
-  n3.log = logOf(own);
   await rivalCampaigns(scene, n3);
   await rivalCampaigns(scene, n2, rules.voteForUpToDate);
 
@@ -78,6 +73,25 @@ async function usesItsPresentLog(scene: Scene): Promise<void> {
   await rivalCampaigns(scene, n3);
 }
 
+async function refusesAsLeader(scene: Scene): Promise<void> {
+  scene.situation('n1 has led for a long time. n3 campaigns in a later term, with an empty log.');
+  const n3 = scene.peer(3);
+  heal(scene);
+  await leadForLong(scene);
+  cut(scene, [n3]);
+  n3.log = [];
+  const [askedMs, term] = [scene.nowMs, scene.term + 1];
+  // A leader may ignore this request.
+  if ((await askForVote(scene, n3, term))?.term !== term) return;
+  heal(scene);
+  await waitsWhenDeposed(scene, askedMs);
+}
+
+export const restrictionCheck: Check = {
+  nodes: 3,
+  cases: [comparesLogs, keepsItsVote, keepsItsTimer, usesItsPresentLog, refusesAsLeader],
+};
+
 export const electionRestriction: Stage = stageOf(
   {
     number: 7,
@@ -85,5 +99,5 @@ export const electionRestriction: Stage = stageOf(
     page: '07-the-election-restriction.md',
     isExtra: false,
   },
-  [{ nodes: 3, cases: [comparesLogs, keepsItsVote, keepsItsTimer, usesItsPresentLog] }],
+  [restrictionCheck, ...atEdge([longLog], [restrictionCheck])],
 );

@@ -3,34 +3,80 @@
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import type { Call } from './scene/client-watcher.ts';
-import { elect } from './scene/elections.ts';
+import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from './scene/elections.ts';
 import { cut, expectResult, expectResults, heal, settle } from './scene/followers.ts';
 import { expectForward, expectRelay, expectRelayed, serve } from './scene/forwarding.ts';
-import { commit, crown, giveLog, keepLeading } from './scene/leaders.ts';
+import {
+  appendEntries,
+  commit,
+  crown,
+  giveLog,
+  keepLeading,
+  letApply,
+  probe,
+} from './scene/leaders.ts';
 import type { Body, Entry } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import { answerTo, type Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { cas, indexOf, show, write } from './scene/store.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
+import { cas, indexOf, read, show, write } from './scene/store.ts';
 import { dueMs, longestTimeoutMs } from './scene/timing.ts';
 
-async function hasNoLeader(scene: Scene): Promise<void> {
-  scene.situation('A client writes while n1 knows no leader. Later, n2 leads.');
-  const call = await scene.call(write(9, 1));
-  await scene.pass(dueMs);
-  const n2 = await giveLog(scene, scene.peer(2), []);
-  const isHandled = (): boolean => call.answer !== null || call.forwards.length > 0;
-  if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
-    const expected = 'error 11 for the client, or its request for n2';
-    scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+/** Two clients ask while the node knows no leader of its term. Then n2 leads. */
+async function expectNoLeader(scene: Scene, key: number): Promise<void> {
+  const { judge, terms } = scene;
+  const calls = [await scene.call(write(key, 1)), await scene.call(write(key, 2), 'c2')];
+  await scene.until(() => calls.every(({ answer }) => answer !== null), dueMs);
+  for (const { request, forwards, answer } of calls) {
+    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.shown}`;
+    const dest = forwards[0]?.dest;
+    if (dest !== undefined) judge.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
+    if (answer !== null && answer['code'] !== 11) {
+      judge.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
+    }
+  }
+  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  const ignored = (): Call | undefined =>
+    calls.find(({ answer, forwards }) => answer === null && forwards.length === 0);
+  await keepLeading(scene, n2, longestTimeoutMs, () => ignored() === undefined);
+  const command = ignored()?.request.body;
+  if (command !== undefined) {
+    const expected = `error 11 for ${show(command)}, or that request for n2`;
+    judge.fail(rules.answerWithoutLeader, expected, 'neither came');
   }
   await keepLeading(scene, n2, dueMs);
-  await scene.deliver(...serve(scene, n2, call));
+  await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)));
+}
+
+async function hasNoLeader(scene: Scene): Promise<void> {
+  scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
+  // It has heard the leader of its past.
+  if (scene.past.length > 0) await nodeCampaigns(scene);
+  await expectNoLeader(scene, 9);
+}
+
+async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
+  scene.situation('A client writes while n1 knows no leader. Only after a minute does n1 win.');
+  const call = await scene.call(write(9, 2));
+  await scene.passLongWait(() => call.answer === null);
+  await elect(scene);
+  if (!(await scene.until(() => call.answer !== null, longestTimeoutMs))) {
+    const expected = `error 11 or the result of ${show(call.request.body)}`;
+    scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+  }
+  await expectResult(scene, write(9, 3), rules.advanceCommit);
 }
 
 async function forwards(scene: Scene): Promise<void> {
   scene.situation('n1 follows n2, and a client writes.');
-  await expectRelayed(scene, scene.peer(2), write(1, 1));
+  const n2 = scene.peer(2);
+  await expectRelayed(scene, n2, write(1, 1));
+  await expectRelayed(scene, n2, write(0, null));
+
+  scene.situation('n1 follows n2, and a client reads.');
+  scene.judge.suspect(rules.relayAnswers, rules.readCommittedOnly, rules.confirmLeadership);
+  for (const key of [1, 0]) await expectRelayed(scene, n2, read(key));
+  await letApply(scene, n2);
 }
 
 async function keepsClientsApart(scene: Scene): Promise<void> {
@@ -42,10 +88,14 @@ async function keepsClientsApart(scene: Scene): Promise<void> {
     await scene.call(cas(1, 1, 2), 'c2', 1),
     await scene.call(cas(1, 1, 3), 'c3', 1),
     await scene.call(cas(2, 1, 4), 'c4', 1),
+    await scene.call(cas(1, 2, 5), 'c4', 0),
   ];
   for (const call of calls) await expectForward(scene, n2, call);
-  await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)).reverse());
+  const answers = calls.flatMap((call) => serve(scene, n2, call)).reverse();
+  await scene.deliver(...answers);
   for (const call of calls) await expectRelay(scene, n2, call);
+  scene.say('An answer arrives again.');
+  await scene.deliver(...answers.slice(0, 1));
 }
 
 async function relaysDoubt(scene: Scene): Promise<void> {
@@ -58,6 +108,90 @@ async function relaysDoubt(scene: Scene): Promise<void> {
   await scene.deliver(...copies.map((copy) => answerTo(copy, doubt)));
   await keepLeading(scene, n2, dueMs);
   serve(scene, n2, call);
+}
+
+async function relaysRefusal(scene: Scene): Promise<void> {
+  scene.situation('The leader n2 answers a forwarded write with error 11.');
+  const n2 = scene.peer(2);
+  const call = await scene.call(write(3, 1));
+  await expectForward(scene, n2, call);
+  const [copy] = call.forwards;
+  if (copy?.src !== scene.judge.id) return;
+  call.served = 1;
+  await scene.deliver(answerTo(copy, { type: 'error', code: 11 }));
+  // The command has not happened, so the node may try again.
+  const isHandled = (): boolean => call.answer !== null || call.forwards.length > 1;
+  if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
+    const expected = `error 11 for the ${show(call.request.body)} of c1`;
+    scene.judge.fail(rules.relayAnswers, expected, 'none came');
+  }
+  await scene.deliver(...serve(scene, n2, call));
+}
+
+async function passesOnForPeers(scene: Scene): Promise<void> {
+  scene.situation('n1 follows n2. n3 takes n1 for the leader, and forwards a write to it.');
+  const n2 = scene.peer(2);
+  const call = await scene.call(write(3, 2), 'n3');
+  await keepLeading(scene, n2, dueMs);
+  if (call.forwards.length === 0) return;
+  await scene.deliver(...serve(scene, n2, call));
+  await expectRelay(scene, n2, call);
+}
+
+async function knowsItsLeader(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation(
+    'n1 has to refuse the first heartbeat of the new leader n2. One of the deposed n3 follows. A client writes.',
+  );
+  await giveLog(scene, n3, scene.past);
+  crown(scene, n2, n3.log).add(null);
+  await probe(scene, n2);
+  await probe(scene, n3, 0);
+  const call = await scene.call(write(3, 3));
+  await expectForward(scene, n2, call);
+  await scene.deliver(...serve(scene, n2, call));
+  await expectRelay(scene, n2, call);
+}
+
+async function forgetsItsLeader(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 has followed n2, and now campaigns. Clients write.');
+  await nodeCampaigns(scene);
+  await expectNoLeader(scene, 4);
+
+  scene.situation('n1 has followed n2, and votes for n3 in a later term. Clients write.');
+  n3.log = [...n2.log];
+  await rivalCampaigns(scene, n3);
+  await expectNoLeader(scene, 5);
+
+  scene.situation('n1 has led, and a result tells it of a later term. Clients write.');
+  await keepLeading(scene, n2, dueMs);
+  await elect(scene);
+  await settle(scene);
+  const term = scene.term + 1;
+  n3.term = term;
+  await scene.until(() => scene.terms.offered === term, 2 * dueMs);
+  scene.judge.suspect(rules.answerWithoutLeader, rules.replicateCommands);
+  await expectNoLeader(scene, 6);
+}
+
+async function keepsTimerForClients(scene: Scene): Promise<void> {
+  let value = 0;
+  const ask = (): Promise<Call> => scene.call(write(8, ++value));
+  scene.situation('The leader n2 has crashed, and clients keep sending requests to n1.');
+  await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  cut(scene, scene.peers);
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry);
+  await campaignsDespite(scene, ask, rules.clientsKeepTimer);
+  scene.situation('Nobody answers n1, and clients keep sending requests to it.');
+  await scene.pass(dueMs);
+  await campaignsDespite(scene, ask, rules.clientsKeepTimer);
+
+  scene.situation('n1 has forwarded writes that got lost. Now it leads, and must not have them.');
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry, rules.applyInOrder);
+  heal(scene);
+  await elect(scene);
+  await expectResult(scene, cas(8, 0, 0), rules.advanceCommit);
 }
 
 async function followsNewLeader(scene: Scene): Promise<void> {
@@ -81,6 +215,39 @@ async function forwardsOnce(scene: Scene): Promise<void> {
   await scene.pass(3 * dueMs);
 }
 
+async function forwardsOnceForLong(scene: Scene): Promise<void> {
+  scene.situation(
+    'The leader n2 commits a forwarded write. Its answer gets lost, and a minute passes.',
+  );
+  const n2 = await giveLog(scene, scene.peer(2), scene.log.known);
+  const call = await scene.call(write(1, 1));
+  await expectForward(scene, n2, call);
+  serve(scene, n2, call);
+  await keepLeading(scene, n2, dueMs);
+  await scene.passLongWait(async () => {
+    await scene.send(n2, appendEntries(n2, n2.log.length, n2.log.length));
+    return call.forwards.length === 1;
+  });
+  serve(scene, n2, call);
+  await expectRelayed(scene, n2, write(1, 2));
+}
+
+async function commitsAfterLongWait(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads, and n2 gets a write. Then n1 hears nobody for a minute, until n2 leads and commits the write.',
+  );
+  const n2 = scene.peer(2);
+  const [call] = await appendAlone(scene, write(1, 1), [n2]);
+  scene.judge.suspect(rules.submitOnce, rules.describeOwnLog);
+  await scene.passLongWait();
+  const next = await scene.call(write(1, 2), 'c2');
+  await scene.pass(dueMs);
+  crown(scene, n2, n2.log).add(write(2, 1));
+  commit(scene, n2);
+  await keepLeading(scene, n2, 2 * dueMs);
+  for (const waiting of [call, next]) serve(scene, n2, waiting);
+}
+
 async function servesFollowers(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and n2 forwards the requests of its clients.');
   await expectResult(scene, write(1, 7), rules.serveForwarded, 'n2');
@@ -94,6 +261,7 @@ async function appendAlone(
   command: Body,
   peers: readonly Peer[],
 ): Promise<[Call, Entry[]]> {
+  for (const peer of scene.peers) peer.log = scene.log.known;
   await elect(scene);
   await settle(scene);
   const log = scene.log.known;
@@ -102,24 +270,47 @@ async function appendAlone(
     scene.peers.filter((peer) => !peers.includes(peer)),
   );
   const call = await scene.call(command);
-  await scene.until(() => indexOf(command, scene.log.entries) > 0, dueMs);
+  const isSent = (): boolean =>
+    [scene.log.entries, ...peers.map(({ log }) => log)].every((log) => indexOf(command, log) > 0);
+  await scene.until(isSent, 2 * dueMs);
   for (const peer of scene.peers) peer.link = 'down';
   return [call, log];
 }
 
 async function losesItsEntry(scene: Scene): Promise<void> {
+  for (const [value, other] of [write(1, 0), null].entries()) {
+    scene.situation(
+      `n1 is deposed while a client waits. The new leader commits ${other === null ? 'a no-op' : 'another command'} at the client's index.`,
+    );
+    const [call, log] = await appendAlone(scene, write(1, value + 1), []);
+    const n3 = crown(scene, scene.peer(3), log);
+    n3.add(other);
+    n3.add(write(2, value));
+    commit(scene, n3);
+    scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+    await keepLeading(scene, n3, 2 * dueMs);
+    await scene.deliver(...serve(scene, n3, call));
+    await keepLeading(scene, n3, dueMs);
+    heal(scene);
+  }
+}
+
+async function losesToOlderEntry(scene: Scene): Promise<void> {
   scene.situation(
-    "n1 is deposed while a client waits. The new leader commits another command at the client's index.",
+    "n1 is deposed while a client waits. The new leader commits an entry of an earlier term at the client's index.",
   );
-  const [call, log] = await appendAlone(scene, write(1, 1), []);
-  const n3 = crown(scene, scene.peer(3), log);
-  n3.add(write(1, 2));
+  const n3 = scene.peer(3);
+  await rivalCampaigns(scene, n3);
+  const log = scene.logOf([scene.term, scene.term]);
+  for (const peer of scene.peers) peer.link = 'only votes';
+  await elect(scene, [scene.peer(2)]);
+  const call = await scene.call(write(1, 1));
+  await scene.pass(dueMs);
+  crown(scene, n3, log).add(null);
   commit(scene, n3);
   scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   await keepLeading(scene, n3, 2 * dueMs);
-  await scene.deliver(...serve(scene, n3, call));
-  await keepLeading(scene, n3, dueMs);
-  heal(scene);
+  serve(scene, n3, call);
 }
 
 async function entryComesBack(scene: Scene): Promise<void> {
@@ -173,6 +364,26 @@ async function losesToItsTwin(scene: Scene): Promise<void> {
   scene.judge.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
 }
 
+export const clientChecks: readonly Check[] = [
+  {
+    nodes: 3,
+    cases: [
+      hasNoLeader,
+      forwards,
+      keepsClientsApart,
+      relaysDoubt,
+      relaysRefusal,
+      passesOnForPeers,
+      followsNewLeader,
+      forwardsOnce,
+      servesFollowers,
+    ],
+  },
+  { nodes: 5, cases: [losesItsEntry, entryComesBack] },
+  { nodes: 3, cases: [leadsAgain, losesToItsTwin] },
+  { nodes: 3, cases: [knowsItsLeader, forgetsItsLeader, keepsTimerForClients] },
+];
+
 export const clientsAndForwarding: Stage = stageOf(
   {
     number: 9,
@@ -181,19 +392,10 @@ export const clientsAndForwarding: Stage = stageOf(
     isExtra: false,
   },
   [
-    {
-      nodes: 3,
-      cases: [
-        hasNoLeader,
-        forwards,
-        keepsClientsApart,
-        relaysDoubt,
-        followsNewLeader,
-        forwardsOnce,
-        servesFollowers,
-      ],
-    },
-    { nodes: 5, cases: [losesItsEntry, entryComesBack] },
-    { nodes: 3, cases: [leadsAgain, losesToItsTwin] },
+    ...clientChecks,
+    { nodes: 3, cases: [losesToOlderEntry] },
+    { nodes: 3, cases: [waitsLongWithoutLeader] },
+    { nodes: 3, cases: [forwardsOnceForLong] },
+    { nodes: 5, cases: [commitsAfterLongWait] },
   ],
 );

@@ -1,16 +1,18 @@
 /** Stage 10: reads. The watchers know what each may return, however the node finds it out. */
 
+import type { Message } from '../program.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { elect } from './scene/elections.ts';
-import { cut, expectResult, holdResults, releaseResults, settle } from './scene/followers.ts';
+import { elect, nodeCampaigns } from './scene/elections.ts';
+import { cut, expectResult, heal, holdResults, releaseResults, settle } from './scene/followers.ts';
 import { expectRelayed } from './scene/forwarding.ts';
 import { append, commit, crown, giveLog, probe } from './scene/leaders.ts';
+import { leaseEndsInTime } from './scene/leases.ts';
 import type { Body } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { cas, read, show, write } from './scene/store.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
+import { cas, keysOf, read, show, write } from './scene/store.ts';
+import { dueMs, maxLeaseMs } from './scene/timing.ts';
 
 async function answersReads(scene: Scene): Promise<void> {
   scene.situation('n1 has just won, and n3 is down. The first request is a read.');
@@ -33,10 +35,10 @@ async function hidesUncommitted(scene: Scene): Promise<void> {
 
 async function followerForwards(scene: Scene): Promise<void> {
   scene.situation('n1 follows n2, which has committed writes that n1 has not got yet.');
-  const n2 = crown(scene, scene.peer(2), []);
+  const n2 = crown(scene, scene.peer(2), scene.past);
   n2.add(write(1, 1));
   commit(scene, n2);
-  await append(scene, n2, 0);
+  await append(scene, n2, scene.at(0));
   scene.judge.suspect(rules.noFollowerReads, rules.confirmLeadership);
   for (const key of [1, 2]) {
     n2.add(write(key, 2));
@@ -44,6 +46,14 @@ async function followerForwards(scene: Scene): Promise<void> {
     scene.say(`n2 and n3 commit ${show(write(key, 2))}, and its client gets write_ok.`);
     await expectRelayed(scene, n2, read(key));
   }
+}
+
+async function candidateIsSilent(scene: Scene): Promise<void> {
+  scene.situation('n1 campaigns, and lacks writes that n2 has committed. A client reads.');
+  scene.judge.suspect(rules.noFollowerReads, rules.confirmLeadership);
+  await nodeCampaigns(scene);
+  for (const key of [1, 2]) await scene.call(read(key), `c${key}`);
+  await scene.pass(dueMs);
 }
 
 async function newLeaderWaits(scene: Scene): Promise<void> {
@@ -73,11 +83,20 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
   }
 }
 
-/**
- * @param command what a client sends to the deposed leader
- * @param pending a request that comes before it is cut off, and waits for the delayed results
- */
-async function deposedLeaderIsSilent(scene: Scene, command: Body, pending?: Body): Promise<void> {
+interface Twists {
+  readonly client?: string;
+  /** A request that comes before the leader is cut off, and waits for the delayed results. */
+  readonly pending?: Body;
+  /** Results of an earlier term, which arrive with the delayed ones. */
+  readonly late?: readonly Message[];
+}
+
+/** @param command what a client sends to the deposed leader */
+async function deposedLeaderIsSilent(
+  scene: Scene,
+  command: Body,
+  { client = 'c2', pending, late = [] }: Twists = {},
+): Promise<void> {
   scene.situation(
     'n1 leads 5 nodes, and is cut off with n2. The other three elect n3, which commits writes.',
   );
@@ -92,8 +111,7 @@ async function deposedLeaderIsSilent(scene: Scene, command: Body, pending?: Body
   for (const peer of others) peer.isSlow = true;
   if (pending !== undefined) await scene.call(pending);
   await holdResults(scene, others);
-  // The shortest election timeout, and so the end of any lease.
-  await scene.pass(150);
+  await scene.pass(maxLeaseMs);
   scene.story.rewind(0);
   scene.say('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
   if (pending !== undefined) scene.say(`An earlier ${show(pending)} of c1 still waits.`);
@@ -103,28 +121,61 @@ async function deposedLeaderIsSilent(scene: Scene, command: Body, pending?: Body
   commit(scene, n3);
   scene.say('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
   scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
-  await scene.call(command, 'c2');
+  await scene.call(command, client);
   await scene.pass(dueMs);
+  await scene.deliver(...late);
   await releaseResults(scene, others);
   await scene.call(read(1), 'c3');
-  await scene.pass(pending === undefined ? dueMs : longestTimeoutMs);
-  await probe(scene, n3, 0);
-  await scene.pass(dueMs);
+  if (pending === undefined) await scene.pass(dueMs);
+  else await scene.passLongWait();
+  // The later term comes in a request, or in a result that must not count as a confirmation.
+  if (command.type === 'read' && pending === undefined) heal(scene, [n3]);
+  else await probe(scene, n3, 0);
+  await scene.pass(2 * dueMs);
 }
 
-/** Each comes first once, because a leader may take a shortcut only while nothing else waits. */
-const temptations = [read(2), read(1), cas(1, 2, 3), write(1, 1)];
+async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
+  scene.situation('n1 leads 5 nodes, serves reads, and is deposed while one waits.');
+  await elect(scene);
+  for (let count = 0; count < 10; count++) await expectResult(scene, read(3), rules.answerReads);
+  for (const peer of scene.peers) peer.isSlow = true;
+  await scene.call(read(4));
+  await holdResults(scene, scene.peers);
+  const late = scene.peers.flatMap(({ held }) => held.splice(0));
+  await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  heal(scene);
+  scene.circumstances = [...scene.circumstances, 'It has served reads in an earlier term.'];
+  await deposedLeaderIsSilent(scene, read(1), { late });
+}
+
+/** Reads each key of the past. */
+export async function knowsThePast(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and a client reads the keys of the first entries.');
+  await elect(scene);
+  for (const key of keysOf(scene.past)) await expectResult(scene, read(key), rules.answerReads);
+}
+
+const tempting = (command: Body, twists?: Twists): Check => ({
+  nodes: 5,
+  cases: [(scene) => deposedLeaderIsSilent(scene, command, twists)],
+});
+
+export const readChecks: readonly Check[] = [
+  { nodes: 3, cases: [answersReads, hidesUncommitted] },
+  { nodes: 3, cases: [followerForwards, candidateIsSilent] },
+  { nodes: 3, cases: [newLeaderWaits] },
+  tempting(read(2)),
+];
 
 export const reads: Stage = stageOf(
   { number: 10, title: 'Reads', page: '10-reads.md', isExtra: false },
   [
-    { nodes: 3, cases: [answersReads, hidesUncommitted] },
-    { nodes: 3, cases: [followerForwards] },
-    { nodes: 3, cases: [newLeaderWaits] },
-    ...temptations.map((command) => ({
-      nodes: 5,
-      cases: [(scene: Scene) => deposedLeaderIsSilent(scene, command)],
-    })),
-    { nodes: 5, cases: [(scene) => deposedLeaderIsSilent(scene, read(2), read(3))] },
+    ...readChecks,
+    // Each comes first once, because a leader may take a shortcut only while nothing else waits.
+    ...[read(1), cas(1, 2, 3), write(1, 1)].map((command) => tempting(command)),
+    tempting(read(1), { client: 'n2' }),
+    tempting(read(2), { pending: read(3) }),
+    { nodes: 5, cases: [forgetsEarlierConfirmations] },
+    { nodes: 5, cases: [leaseEndsInTime] },
   ],
 );

@@ -2,32 +2,33 @@
 
 import type { Message } from '../program.ts';
 import type { Rule, Stage } from '../stage.ts';
+import { appendingChecks, storingCheck } from './05-appending.ts';
+import { deletingCheck } from './06-repairing-logs.ts';
+import { restrictionCheck } from './07-the-election-restriction.ts';
+import { knowsThePast, readChecks } from './10-reads.ts';
 import * as rules from './rules/index.ts';
-import { askForVote, elect, nodeCampaigns, rivalCampaigns } from './scene/elections.ts';
+import { atEdge, blaming, longLog, restarted, restarts } from './scene/edges.ts';
+import {
+  askForVote,
+  candidacy,
+  elect,
+  expectNoOldVote,
+  nodeCampaigns,
+  rivalCampaigns,
+  voteOf,
+} from './scene/elections.ts';
 import { cut, expectResult } from './scene/followers.ts';
 import { expectForward, serve } from './scene/forwarding.ts';
-import { append, appendEntries, commit, crown, giveLog, probe } from './scene/leaders.ts';
-import { logOf } from './scene/messages.ts';
+import { append, appendEntries, crown, giveLog, letApply, probe } from './scene/leaders.ts';
+import { leaseEndsInTime } from './scene/leases.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
+import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { ofLog, ofMap, ofTerm, ofVote } from './scene/symptoms.ts';
+import { dueMs, longestTimeoutMs, maxLeaseMs } from './scene/timing.ts';
 
-const ofTerm = [
-  rules.termsNeverDecrease,
-  rules.refuseStaleTerm,
-  rules.refuseStaleLeader,
-  rules.campaignInNewTerm,
-];
-const ofVote = [rules.oneVotePerTerm, rules.voteForYourself];
-const ofLog = [
-  rules.storeEntries,
-  rules.consistencyCheck,
-  rules.advertiseLastEntry,
-  rules.describeOwnLog,
-  rules.leaderAppendOnly,
-];
+const ofCommitment = [...ofMap, rules.followerCommit, rules.commitOwnTerm, rules.commitByMajority];
 
 const isSave = ({ dest }: Message): boolean => dest === 'disk';
 
@@ -38,6 +39,7 @@ async function restart(scene: Scene): Promise<void> {
   scene.judge.suspect(cause(rules.saveTerm), ...ofTerm);
   scene.judge.suspect(cause(rules.saveVote), ...ofVote);
   scene.judge.suspect(cause(rules.saveLog), ...ofLog);
+  scene.judge.suspect(rules.restartAsFollower, rules.leaderStepsDown, rules.stepDown);
   const late = scene.savedTooLate ? ' The crash has cut off a later save.' : '';
   scene.say(
     `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
@@ -47,7 +49,7 @@ async function restart(scene: Scene): Promise<void> {
 /** Asks twice, because a node may ignore candidates for the length of a lease after a start. */
 async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
   await askForVote(scene, peer, term);
-  await scene.pass(150);
+  await scene.pass(maxLeaseMs);
   await askForVote(scene, peer, term);
 }
 
@@ -87,57 +89,138 @@ async function keepsOwnVote(scene: Scene): Promise<void> {
   await tempt(scene, scene.peer(3), term);
 }
 
+/** The ways in which a node that has voted for n2 enters a later term. */
+const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Promise<unknown>])[] =
+  [
+    ['a vote for n3', (scene, term) => askForVote(scene, scene.peer(3), term)],
+    [
+      'a request for its vote that it has to refuse',
+      (scene, term) =>
+        scene.ask(scene.peer(3), {
+          ...candidacy('RequestVote', scene.peer(3), term),
+          lastLogIndex: 0,
+          lastLogTerm: 0,
+        }),
+    ],
+    [
+      'a heartbeat of n3 that it has to refuse',
+      (scene, term) =>
+        scene.ask(scene.peer(3), {
+          ...appendEntries(scene.peer(3), 0, 0),
+          term,
+          prevLogIndex: scene.at(2),
+          prevLogTerm: term,
+        }),
+    ],
+    ['an election of its own', (scene) => scene.until(() => !scene.isUp, longestTimeoutMs)],
+  ];
+
 async function savesVoteWithTerm(scene: Scene): Promise<void> {
-  scene.situation('n1 has voted for n2. It crashes at its first save for a later election.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
-  scene.crashAfter(isSave);
-  await askForVote(scene, n3, term + 2);
+  scene.situation('n1 follows n2.');
+  n3.log = (await giveLog(scene, n2, scene.logOf([1]))).log;
+  for (const [cause, enter] of laterTerms) {
+    scene.situation(
+      `n1 has voted for n2. It crashes at its first save for a later term, at ${cause}.`,
+    );
+    const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
+    scene.crashAfter(isSave);
+    await enter(scene, term + 1);
+    await restart(scene);
+    scene.judge.suspect(rules.saveTogether, ...ofTerm, ...ofVote);
+    await tempt(scene, n3, term);
+    await expectNoOldVote(scene, term + 1, rules.saveTogether);
+  }
+}
+
+async function keepsTermOfRefusal(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const [cause, enter] of laterTerms.slice(1, 3)) {
+    scene.situation(
+      `n1 has voted for n2. It learns a later term from ${cause}, answers, and crashes.`,
+    );
+    n2.term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
+    await enter(scene, n2.term + 1);
+    await restart(scene);
+    await probe(scene, n2);
+    await expectNoOldVote(scene, n2.term + 1, rules.saveTogether);
+  }
+
+  scene.situation('n1 campaigns, learns a later term from a result, passes it on, and crashes.');
+  const { term } = await nodeCampaigns(scene);
+  await scene.deliver(voteOf(n3, false, term + 2));
+  await probe(scene, n2);
   await restart(scene);
-  scene.judge.suspect(rules.saveTogether, ...ofTerm, ...ofVote);
-  await tempt(scene, n3, term);
+  await probe(scene, n2);
+}
+
+async function savesTermWithEntries(scene: Scene): Promise<void> {
+  scene.situation('n1 crashes at its first save for the first entry of a new leader.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  crown(scene, n3, scene.log.known).add(write(5, 1));
+  scene.crashAfter(isSave);
+  await scene.ask(n3, appendEntries(n3, n3.log.length - 1, n3.log.length));
+  await restart(scene);
+  scene.say('Two heartbeats show what n1 has saved: one of a deposed leader, and one of n3.');
+  const before = await scene.ask(n2, appendEntries(n2, 0, 0));
+  const result = await scene.ask(n3, appendEntries(n3, n3.log.length, n3.log.length));
+  if (result?.['success'] !== true || Number(before?.['term']) >= n3.term) return;
+  scene.judge.fail(
+    rules.saveTogether,
+    `term ${n3.term} on the disk, because an entry of that term is there`,
+    `n1 started in term ${before?.['term']}`,
+  );
 }
 
 async function keepsEntries(scene: Scene): Promise<void> {
   scene.situation('n1 crashes after it has acknowledged entries.');
-  const n2 = crown(scene, scene.peer(2), logOf([1, 1, 1]));
+  const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   n2.add(null);
-  await append(scene, n2, 0, 1);
+  await append(scene, n2, scene.at(0), scene.at(1));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
-  await append(scene, n2, 1);
+  await append(scene, n2, scene.at(1));
   await restart(scene);
   await probe(scene, n2);
 }
 
 async function keepsReplacement(scene: Scene): Promise<void> {
   scene.situation('n1 crashes at its first save for a request that replaces its last entries.');
-  const n3 = crown(scene, scene.peer(3), logOf([1, 1, scene.term + 1]));
-  await probe(scene, n3, 2);
+  const n3 = crown(scene, scene.peer(3), scene.logOf([1, 1, scene.term + 1]));
+  await probe(scene, n3, scene.at(2));
   scene.crashAfter(isSave);
-  await scene.ask(n3, appendEntries(n3, 0, 3));
+  await scene.ask(n3, appendEntries(n3, scene.at(0), scene.at(3)));
   await restart(scene);
   scene.judge.suspect(rules.saveTogether, rules.storeEntries);
-  await probe(scene, n3, 2);
-  await append(scene, n3, 2);
+  await probe(scene, n3, scene.at(2));
+  await append(scene, n3, scene.at(2));
 
   scene.situation('n1 crashes after it has replaced its last entry. The log is as long as before.');
-  const n2 = crown(scene, scene.peer(2), logOf([1, 1, scene.term + 1]));
-  await probe(scene, n2, 2);
+  const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, scene.term + 1]));
+  await probe(scene, n2, scene.at(2));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
-  await append(scene, n2, 2);
+  await append(scene, n2, scene.at(2));
   await restart(scene);
   await probe(scene, n2);
 }
 
 async function keepsShorterLog(scene: Scene): Promise<void> {
   scene.situation('n1 crashes after it has replaced its last two entries with one.');
-  const n3 = crown(scene, scene.peer(3), logOf([1, scene.term + 1]));
-  await probe(scene, n3, 1);
+  const n3 = crown(scene, scene.peer(3), scene.logOf([1, scene.term + 1]));
+  await probe(scene, n3, scene.at(1));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
-  await append(scene, n3, 1);
+  await append(scene, n3, scene.at(1));
   await restart(scene);
   await probe(scene, n3);
   await nodeCampaigns(scene);
+}
+
+async function forgetsCandidacy(scene: Scene): Promise<void> {
+  scene.situation('n1 campaigns and crashes. The votes reach the new process.');
+  await nodeCampaigns(scene);
+  const votes = scene.peers.map((peer) => voteOf(peer));
+  await restart(scene);
+  await scene.deliver(...votes);
+  await scene.pass(dueMs);
 }
 
 async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
@@ -157,7 +240,7 @@ async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
 async function leaderKeepsEntries(scene: Scene): Promise<void> {
   scene.situation('n1 leads, commits a write with n2 alone, and crashes after it has answered.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await giveLog(scene, n2, logOf([1]));
+  await giveLog(scene, n2, scene.logOf([1]));
   await elect(scene);
   cut(scene, [n3]);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
@@ -168,34 +251,45 @@ async function leaderKeepsEntries(scene: Scene): Promise<void> {
   await probe(scene, crown(scene, n2, n2.log), scene.log.committed.length);
 }
 
+async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, reaches only n2, and crashes when it first tells of a commit.');
+  const n2 = scene.peer(2);
+  cut(scene, [scene.peer(3)]);
+  scene.crashAfter(({ body }) => Number(body['leaderCommit']) > scene.at(0));
+  await elect(scene, [n2]);
+  // A no-op is committed by now. Otherwise a read or a write makes the first entry.
+  await scene.until(() => !scene.isUp, 4 * dueMs);
+  for (const command of [read(1), write(1, 1)]) {
+    if (scene.isUp) await scene.call(command);
+    await scene.until(() => !scene.isUp, 4 * dueMs);
+  }
+  await restart(scene);
+  scene.say('Nobody sends anything.');
+  await scene.pass(2 * dueMs);
+  await probe(scene, crown(scene, n2, n2.log), scene.log.committed.length);
+}
+
 async function rebuildsItsMap(scene: Scene): Promise<void> {
   scene.situation(
     'n1 restarts with a log whose last entry is not committed, and is replaced. Then it leads.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  // Applied once, these leave 4 in the key 1. Applied twice, they leave 5.
+  for (const command of [cas(1, 4, 5), cas(1, 2, 4)]) n2.add(command);
+  await letApply(scene, n2);
   const log = [...n2.log];
   n2.add(write(2, 3));
-  commit(scene, n2, scene.log.committed.length);
   await append(scene, n2, scene.log.committed.length);
   await restart(scene);
   await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(3, 4) }]);
-  scene.judge.suspect(
-    rules.rebuildState,
-    rules.followerCommit,
-    rules.applyInOrder,
-    rules.answerAfterCommit,
-    rules.confirmLeadership,
-    rules.readCommittedOnly,
-    rules.commitOwnTerm,
-    rules.commitByMajority,
-  );
+  scene.judge.suspect(rules.rebuildState, ...ofCommitment);
   await elect(scene);
   for (const key of [1, 2, 3, 101]) await expectResult(scene, read(key), rules.rebuildState);
 }
 
 async function ignoresOldAnswers(scene: Scene): Promise<void> {
   scene.situation('n1 forwards a write and crashes. The answer reaches the new process.');
-  const n2 = await giveLog(scene, scene.peer(2), []);
+  const n2 = await giveLog(scene, scene.peer(2), scene.past);
   const first = await scene.call(write(1, 1));
   await expectForward(scene, n2, first);
   const late = serve(scene, n2, first);
@@ -220,13 +314,36 @@ async function singleNodeKeepsWrites(scene: Scene): Promise<void> {
   scene.judge.fail(rule, 'read_ok with the value 1', `c1 got ${show(answer)}`);
 }
 
+async function leaseSurvivesRestart(scene: Scene): Promise<void> {
+  await leaseEndsInTime(scene, () => scene.restart());
+}
+
+export const crashChecks: readonly Check[] = [
+  { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsShorterLog, keepsVoteOfKnownTerm] },
+  { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
+];
+
+/** Cases of earlier stages, for a process that has its log from the disk. */
+export const checksAfterRestart: readonly Check[] = [
+  { nodes: 3, cases: [knowsThePast] },
+  restrictionCheck,
+  ...appendingChecks.slice(-1),
+  ...readChecks.slice(0, 1),
+];
+
+const blameTheDisk = blaming([rules.saveLog, ...ofLog], [rules.rebuildState, ...ofCommitment]);
+
 export const crashes: Stage = stageOf(
   { number: 11, title: 'Crashes and what must be on disk', page: '11-crashes.md', isExtra: false },
   [
-    { nodes: 3, cases: [keepsTerm, keepsVote, keepsOwnVote, savesVoteWithTerm] },
-    { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsShorterLog, keepsVoteOfKnownTerm] },
-    { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
+    { nodes: 3, cases: [keepsTerm, keepsVote, keepsOwnVote, forgetsCandidacy] },
+    { nodes: 3, cases: [savesVoteWithTerm, keepsTermOfRefusal, savesTermWithEntries] },
+    ...crashChecks,
+    { nodes: 3, cases: [leaderKeepsWhatItCommits] },
     { nodes: 3, cases: [ignoresOldAnswers] },
     { nodes: 1, cases: [singleNodeKeepsWrites] },
+    { nodes: 5, cases: [leaseSurvivesRestart] },
+    ...atEdge([blameTheDisk, longLog, restarted], checksAfterRestart),
+    ...atEdge([blameTheDisk, longLog, restarts], [storingCheck, deletingCheck]),
   ],
 );

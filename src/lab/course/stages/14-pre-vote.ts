@@ -1,15 +1,34 @@
 /** Extra 14: a node asks before it raises its term, and the question disturbs nobody. */
 
+import { checkCluster } from '../cluster/stage.ts';
+import type { Message, Program } from '../program.ts';
 import type { Rule, Stage } from '../stage.ts';
+import { electionChecks } from './03-elections.ts';
+import { heartbeatChecks } from './04-heartbeats.ts';
+import { clientChecks } from './09-clients-and-forwarding.ts';
+import { readChecks } from './10-reads.ts';
 import * as rules from './rules/index.ts';
-import { campaignsDespite, elect, expectVote, nodeCampaigns } from './scene/elections.ts';
+import { comparisonsOf } from './scene/candidates.ts';
+import { atEdge, blaming, compactions, longLog, pastLog, preVotes } from './scene/edges.ts';
+import {
+  askForVote,
+  campaignsDespite,
+  candidacy,
+  elect,
+  expectVote,
+  nodeCampaigns,
+  repeat,
+  voteOf,
+} from './scene/elections.ts';
 import { cut, heal, releaseResults } from './scene/followers.ts';
-import { giveLog, keepLeading, probe } from './scene/leaders.ts';
-import { type Body, is, logOf } from './scene/messages.ts';
+import { appendEntries, giveLog, keepLeading, probe } from './scene/leaders.ts';
+import { type Body, is, showLog } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
-import type { Scene } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { answerTo, type Scene } from './scene/scene.ts';
+import { type Check, playChecks } from './scene/stage-of.ts';
+import { before } from './scene/symptoms.ts';
+import { dueMs, longestTimeoutMs, shortestTimeoutMs, tickMs } from './scene/timing.ts';
+import { snapshotOf } from './snapshots/transfer.ts';
 
 /** The node must begin no election while this happens. */
 async function expectNoElection(
@@ -63,13 +82,7 @@ function refusePreVotes(peer: Peer, term: number): void {
 }
 
 function askForPreVote(scene: Scene, peer: Peer, term: number): Promise<Body | null> {
-  return scene.ask(peer, {
-    type: 'PreVote',
-    term,
-    candidateId: peer.name,
-    lastLogIndex: peer.log.length,
-    lastLogTerm: peer.log.at(-1)?.term ?? 0,
-  });
+  return scene.ask(peer, candidacy('PreVote', peer, term));
 }
 
 /** The node must grant the pre-vote, unless there is a reason to refuse. */
@@ -100,7 +113,7 @@ async function asksFirst(scene: Scene): Promise<void> {
   const { peers } = scene;
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('n1 is cut off from its leader, and from all other nodes.');
-  await giveLog(scene, n2, logOf([1, 1]));
+  await giveLog(scene, n2, scene.logOf([1, 1]));
   cut(scene, peers);
   for (let round = 0; round < 2; round++)
     await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
@@ -160,32 +173,57 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('n1 has just heard its leader. n3 asks for a pre-vote, with a good log.');
   n2.term = 2;
-  await giveLog(scene, n2, logOf([1, 2]));
+  await giveLog(scene, n2, scene.logOf([1, 2]));
   const next = n2.term + 1;
   n3.log = [...n2.log];
   await expectAnswer(scene, n3, next, rules.protectTheLeader, 'n1 has just heard a leader');
 
+  scene.situation('n1 hears its leader, but has to refuse its entries. n3 asks for a pre-vote.');
+  n2.add(null);
+  await repeat(scene, () => probe(scene, n2));
+  const heardMs = scene.nowMs;
+  await probe(scene, n2);
+  // A node that answers late may also decide late.
+  if (scene.nowMs === heardMs) await scene.pass(shortestTimeoutMs - tickMs);
+  await expectAnswer(
+    scene,
+    n3,
+    next,
+    rules.protectTheLeader,
+    'n1 has heard a leader within 150 ms',
+  );
+  n2.log.pop();
+
   scene.situation(
-    'n1, with the log [1 2], has heard no leader for an election timeout. Others ask for pre-votes.',
+    `n1, with the log ${showLog(n2.log)}, has heard no leader for an election timeout. Others ask for pre-votes.`,
   );
   cut(scene, scene.peers);
   await expectPreVotes(scene, next, rules.askBeforeCampaigning);
   for (const peer of scene.peers) peer.answer = () => null;
   heal(scene);
-  await expectAnswer(scene, n3, next - 2, rules.grantPreVote, `n1 is in term ${n2.term}`);
-  for (const terms of [[1], [1, 1, 1]]) {
-    n3.log = logOf(terms);
-    await expectAnswer(scene, n3, next, rules.grantPreVote, 'the log of n3 is less up to date');
+  for (const term of [next - 2, next - 1]) {
+    await expectAnswer(scene, n3, term, rules.grantPreVote, `n1 is in term ${n2.term}`);
   }
-  n3.log = [...n2.log];
+  scene.say('A heartbeat of a deposed leader arrives.');
+  await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: 1 });
   await expectAnswer(scene, n2, next, rules.grantPreVote);
   await expectAnswer(scene, n3, next, rules.preVoteChangesNothing);
+  await expectAnswer(scene, n3, next + 5, rules.grantPreVote);
   await expectPreVotes(scene, next, rules.preVoteChangesNothing);
   await expectVote(scene, n2, next, rules.preVoteChangesNothing);
+
+  scene.situation(
+    'n1 has voted for n2, and its timer runs out. n3 asks for a vote in that term, and for a pre-vote.',
+  );
+  scene.judge.suspect(rules.askBeforeCampaigning, rules.oneVotePerTerm);
+  await expectPreVotes(scene, next + 1, rules.askBeforeCampaigning);
+  await askForVote(scene, n3, next);
+  await expectAnswer(scene, n3, next + 1, rules.grantPreVote);
 
   scene.situation('n3 asks for a pre-vote every 50 ms, and never campaigns.');
   scene.judge.suspect(rules.preVoteChangesNothing, rules.refusalKeepsTimer);
   await campaignsDespite(scene, () => askForPreVote(scene, n3, next + 1));
+  await campaignsDespite(scene, () => askForPreVote(scene, n3, next));
 
   scene.situation('n1 leads. n3 asks for a pre-vote, with a good log.');
   scene.judge.suspect(rules.countPreVotes, rules.winByMajority);
@@ -195,10 +233,133 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
 }
 
-export const preVote: Stage = stageOf(
-  { number: 14, title: 'Pre-vote', page: '14-pre-vote.md', isExtra: true },
-  [
-    { nodes: 5, cases: [asksFirst] },
-    { nodes: 3, cases: [answersPreVotes] },
-  ],
+async function comparesLogs(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const peer of scene.peers) peer.answer = () => null;
+  for (const { own, worse, better } of comparisonsOf(scene)) {
+    scene.situation('n1 follows n2, which then crashes.');
+    n2.term = Math.max(n2.term, 10);
+    await giveLog(scene, n2, own);
+    await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+    for (const log of [...worse, ...better]) {
+      n3.log = log;
+      scene.situation(
+        `n1 has the log ${showLog(own)}. n3 asks for a pre-vote with ${showLog(log)}.`,
+      );
+      const reason = worse.includes(log) ? 'the log of n3 is less up to date' : undefined;
+      await expectAnswer(scene, n3, n2.term + 1, rules.grantPreVote, reason);
+    }
+  }
+}
+
+/** The peer's grant of the node's last PreVote, for the check to deliver. */
+function grantOf(peer: Peer): Message {
+  const request = peer.last.get('PreVote')?.message;
+  if (request === undefined) throw new Error(`${peer.name} was not asked for a pre-vote`);
+  return answerTo(request, {
+    type: 'PreVoteResult',
+    term: request.body['term'],
+    voteGranted: true,
+  });
+}
+
+async function keepsVotesApart(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const isVoteFirst of [true, false]) {
+    scene.situation(
+      'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote of n3 in that election arrives late.',
+    );
+    heal(scene);
+    const { term } = await nodeCampaigns(scene);
+    const vote = voteOf(n3);
+    cut(scene, scene.peers, 'From now on, only the answers that are shown arrive.');
+    await scene.drain();
+    await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
+    scene.judge.suspect(rules.countPreVotes, rules.winByMajority, rules.stepDown);
+    await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', async () => {
+      await scene.deliver(...(isVoteFirst ? [vote, grantOf(n2)] : [grantOf(n2), vote]));
+      await scene.pass(dueMs);
+    });
+  }
+}
+
+async function stopsAskingInNewTerm(scene: Scene): Promise<void> {
+  const n2 = scene.peer(2);
+  scene.situation(
+    'n1 asks for pre-votes, and then votes for n2 in that term. The grants arrive late.',
+  );
+  await expectPreVotes(scene, scene.term + 1, rules.askBeforeCampaigning);
+  const grants = scene.peers.map(grantOf);
+  await expectVote(scene, n2, scene.term + 1, rules.newTermNewVote);
+  scene.judge.suspect(rules.countCurrentPreVotes, rules.voteRestartsTimer, rules.campaignInNewTerm);
+  await expectNoElection(scene, rules.countCurrentPreVotes, 'the term has changed', async () => {
+    await scene.deliver(...grants);
+    await scene.pass(dueMs);
+  });
+}
+
+async function learnsTheNextTerm(scene: Scene): Promise<void> {
+  scene.situation('The other nodes are in the very term that n1 asks for, and refuse.');
+  const term = scene.term + 1;
+  for (const peer of scene.peers) refusePreVotes(peer, term);
+  heal(scene);
+  await scene.until(() => scene.terms.offered === term, longestTimeoutMs);
+  await expectPreVotes(scene, term + 1, rules.learnTermFromRefusal);
+}
+
+async function needsMajority(scene: Scene): Promise<void> {
+  const { judge, peers, terms } = scene;
+  scene.situation(
+    `n1 is one pre-vote short in a cluster of ${judge.size}. The last one comes later.`,
+  );
+  cut(scene, peers, 'Only the answers that are shown arrive.');
+  await expectPreVotes(scene, scene.term + 1, rules.askBeforeCampaigning);
+  const grants = peers.map(grantOf).slice(0, judge.majority - 1);
+  const reason = `only ${judge.majority - 1} of the ${judge.size} nodes agree`;
+  await expectNoElection(scene, rules.countPreVotes, reason, async () => {
+    await scene.deliver(...grants.slice(1));
+    await scene.pass(2 * tickMs);
+  });
+  const count = terms.campaigns.length;
+  await scene.deliver(...grants.slice(0, 1));
+  if (await scene.until(() => terms.campaigns.length > count, dueMs)) return;
+  const expected = `RequestVote, because ${judge.majority} of the ${judge.size} nodes agree`;
+  judge.fail(rules.countPreVotes, expected, 'none came');
+}
+
+const number = 14;
+
+/** Stages 12 and 13 have pre-votes in their clusters, too, once the program has learned them. */
+const clusterSeeds = { from: 13, to: 14 };
+
+const comparing: Check = { nodes: 3, cases: [comparesLogs] };
+
+const ownChecks: readonly Check[] = [
+  { nodes: 5, cases: [asksFirst] },
+  { nodes: 3, cases: [answersPreVotes] },
+  comparing,
+  { nodes: 5, cases: [keepsVotesApart, stopsAskingInNewTerm, needsMajority] },
+  { nodes: 4, cases: [needsMajority, learnsTheNextTerm] },
+];
+
+const earlierChecks = atEdge(
+  [blaming([rules.preVoteChangesNothing, ...before(number)]), preVotes],
+  [...electionChecks, ...heartbeatChecks, ...clientChecks.slice(0, 1), ...readChecks.slice(0, 1)],
 );
+
+/** Extra 14 does not need extra 13. A program that has both must also show them together. */
+async function checksWithSnapshots(program: Program): Promise<Check[]> {
+  const hasSnapshots = !('mistake' in (await snapshotOf(program, pastLog)));
+  return atEdge(hasSnapshots ? [longLog, compactions] : [longLog], [comparing]);
+}
+
+export const preVote: Stage = {
+  number,
+  title: 'Pre-vote',
+  page: '14-pre-vote.md',
+  isExtra: true,
+  check: async (program) =>
+    (await playChecks(program, number, [...ownChecks, ...earlierChecks])) ??
+    (await playChecks(program, number, await checksWithSnapshots(program))) ??
+    checkCluster(program, { seeds: clusterSeeds, compacts: false }),
+};

@@ -63,7 +63,7 @@ export const applyInOrder: StageRule = {
   paper: '§5.3',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
-    '`commitIndex` may jump over several entries. Apply each, also those for which no client waits, and skip no-ops.',
+    '`commitIndex` may jump over many entries. Apply all at once, in a loop, also those for which no client waits, and skip no-ops.',
     'Change the map nowhere else, and not when you append. Entry `lastApplied` is already applied.',
   ],
 };
@@ -77,6 +77,7 @@ export const forwardToLeader: StageRule = {
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
     'Remember `leaderId` of each AppendEntries whose term you accept, also if its entries do not fit.',
+    'Forget the leader whenever your term changes.',
     'Send the same body on, with a `msg_id` of your own. Do not append the command, and do not answer it yourself.',
   ],
 };
@@ -118,6 +119,19 @@ export const answerWithoutLeader: StageRule = {
   hints: [
     'What does your code do with a request while `leaderId` is empty?',
     'If you keep requests, hand them on when you hear a leader, and when you become one.',
+  ],
+};
+
+export const clientsKeepTimer: StageRule = {
+  name: 'clients-keep-timer',
+  stage: 9,
+  text: "A client's request does not restart the election timer.",
+  harm: 'After the leader has crashed, busy clients keep every follower from campaigning, and none is served.',
+  paper: '§5.2',
+  guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
+  hints: [
+    'Does your node restart its timer for every message, or when it forwards one?',
+    'A follower restarts it only for a vote that it grants, and for the leader of its term.',
   ],
 };
 
@@ -211,6 +225,20 @@ export const confirmLeadership: StageRule = {
     'Nothing tells a leader that it was deposed. The simplest cure is to put reads through the log.',
     'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key", a failed `cas` and a write that changes nothing must wait, too.',
     'Each read needs its own confirmation, also if an earlier one still waits. When you step down, refuse those that wait.',
+  ],
+};
+
+export const protectTheLease: StageRule = {
+  name: 'protect-the-lease',
+  stage: 10,
+  text: 'A leader relies on an earlier answer of a follower only as long as that follower gives no vote.',
+  harm: 'The followers elect a new leader while the lease runs. The old leader returns old values.',
+  paper: '§8',
+  guide: 'guide/09-time.md#leases-where-a-clock-is-trusted',
+  hints: [
+    'A node that is cut off may campaign at any time. What keeps your followers from voting for it?',
+    'With a lease, a node must ignore RequestVote for that long after it has heard a leader, and after a restart.',
+    'Without a lease, count only requests that you sent after the read came. An equal `now` does not show that.',
   ],
 };
 

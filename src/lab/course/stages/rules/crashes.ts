@@ -64,6 +64,20 @@ export const saveTogether: StageRule = {
   hints: [
     'The grader has killed the process between two of your saves. What is on disk then?',
     'Put the term and the vote into one `save`, and the log only as it is after the whole change.',
+    'A field that `save` leaves out keeps its old value. Write `votedFor` also when it is null.',
+  ],
+};
+
+export const restartAsFollower: StageRule = {
+  name: 'restart-as-follower',
+  stage: 11,
+  text: 'A restarted node begins as a follower, with a whole election timeout.',
+  harm: 'Each restart deposes a healthy leader, or the node leads on with entries that it has sent and lost.',
+  paper: '§5.2',
+  guide: 'guide/08-durability.md#what-need-not-wait',
+  hints: [
+    'Save neither your role nor your deadline. `now` begins at 0 again.',
+    'Start the election timer at `init`, also when `saved` is not empty.',
   ],
 };
 

@@ -341,12 +341,13 @@ export const candidateYields: StageRule = {
 export const leaderStepsDown: StageRule = {
   name: 'leader-steps-down',
   stage: 4,
-  text: 'A leader that sees a later term, in a request or in a result, becomes a follower.',
+  text: 'A leader that sees a later term, in a request or in a result, becomes a follower, and restarts its election timer.',
   harm: 'It acts as the leader of a term that it has not won, and overwrites the writes of the real leader.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
     'Look at the term of every result, before you look at `success`.',
     'A later term changes the role, too. Does your heartbeat look at the role?',
+    'Your election deadline is from before you won. Restart the timer when you step down.',
   ],
 };

@@ -12,6 +12,7 @@ export const takeSnapshot: StageRule = {
   hints: [
     'Handle the message `compact` from `disk`.',
     'The map is the state at `lastApplied`, and the log may be longer.',
+    '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
   ],
 };
 
@@ -25,6 +26,19 @@ export const copyTheMap: StageRule = {
   hints: [
     'Are the map in your snapshot and the map to which you apply entries the same object?',
     'Copy the map in three places: when you take a snapshot, when you install one, and after a restart.',
+  ],
+};
+
+export const keepKeysAndValues: StageRule = {
+  name: 'keep-keys-and-values',
+  stage: 13,
+  text: 'A snapshot has every key and every value exactly as the map has it.',
+  harm: "After a restart or an InstallSnapshot, a client reads another key's value, or none.",
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#taking-one',
+  hints: [
+    'The names in a JSON object are strings. What becomes of the keys 7 and "7" there?',
+    'Use the JSON text of each key as its name, or a list of pairs. Keep 0, "", false and null.',
   ],
 };
 
@@ -62,6 +76,19 @@ export const refuseStaleSnapshot: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: ['Treat the term as that of an AppendEntries.'],
+};
+
+export const snapshotHasTerm: StageRule = {
+  name: 'snapshot-has-term',
+  stage: 13,
+  text: 'InstallSnapshot and its result change terms, roles and the election timer as AppendEntries and its result do.',
+  harm: 'A follower that catches up deposes its leader, or a deposed leader goes on.',
+  paper: '§7',
+  guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
+  hints: [
+    'Do these two messages pass the code that adopts a later term?',
+    'Become a follower and restart the timer before you look at the index: a late copy comes from the leader, too.',
+  ],
 };
 
 export const deleteConflictingLog: StageRule = {
@@ -113,6 +140,8 @@ export const indexesGoOn: StageRule = {
   hints: [
     'Find every use of the length of the log, and of a position in it.',
     'The log may be empty now, although its last index and term are not 0.',
+    'From the second `compact` on, the position of an entry is its index minus that of the old snapshot.',
+    '`compact` changes only the log and the snapshot. Waiting clients, `nextIndex` and `matchIndex` keep their indexes.',
   ],
 };
 
@@ -152,6 +181,7 @@ export const countPreVotes: StageRule = {
   hints: [
     'Keep a set of the nodes that have granted, apart from your votes.',
     'Forget the set when you hear a leader, or when your term changes.',
+    'While you ask, you are no candidate. A late vote of your last election counts for nothing.',
   ],
 };
 

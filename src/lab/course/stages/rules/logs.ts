@@ -148,7 +148,7 @@ export const deleteOnlyConflicts: StageRule = {
 export const honestMatchIndex: StageRule = {
   name: 'honest-match-index',
   stage: 6,
-  text: "If a result has `matchIndex`, the follower's log agrees with the leader's up to there.",
+  text: 'If a result has `matchIndex`, that is the index at which the request ends.',
   harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-question-that-every-append-asks',
@@ -231,6 +231,7 @@ export const commitByMajority: StageRule = {
   hints: [
     'Count the nodes whose `matchIndex` reaches the index, and yourself. Of 4 or 5 nodes you need 3.',
     '`matchIndex` begins at 0, and only a success raises it. Counting results counts a duplicate twice.',
+    'If you sort the indexes, sort them as numbers: as texts, 10 comes before 9.',
   ],
 };
 
@@ -284,6 +285,20 @@ export const advanceCommit: StageRule = {
     'Count yourself, and do not wait for all followers. An entry of an earlier term on the way is no reason to stop.',
     'After each success, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
     'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
+    'If it fails only from index 10 on, you compare or sort indexes as texts.',
+  ],
+};
+
+export const commitNeverFalls: StageRule = {
+  name: 'commit-never-falls',
+  stage: 8,
+  text: '`commitIndex` never goes down while a process runs.',
+  harm: 'The node takes committed entries for open ones. It applies them again, or lets a late snapshot undo them.',
+  paper: '§5.3',
+  guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
+  hints: [
+    'A late request or result gives a lower index than the one that you have.',
+    'Look at each place that sets `commitIndex` or `matchIndex`. Can it set a lower value?',
   ],
 };
 

@@ -3,23 +3,28 @@
 import type { Message } from '../../program.ts';
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
-import { type BodyOf, is, showLog } from './messages.ts';
+import { type Body, type BodyOf, is, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { answerTo, type Scene } from './scene.ts';
 import type { Campaign } from './term-watcher.ts';
-import { dueMs, heartbeatMs, longestTimeoutMs } from './timing.ts';
+import { dueMs, heartbeatMs, longestTimeoutMs, maxLeaseMs, shortestTimeoutMs } from './timing.ts';
 
 type Vote = BodyOf<'RequestVoteResult'>;
 
-/** The peer asks for a vote, for its log. The watchers judge a vote that is granted. */
-export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
-  const answer = await scene.ask(peer, {
-    type: 'RequestVote',
+/** The peer's request for a vote or a pre-vote, for its log. */
+export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: number): Body {
+  return {
+    type,
     term,
     candidateId: peer.name,
     lastLogIndex: peer.log.length,
     lastLogTerm: peer.log.at(-1)?.term ?? 0,
-  });
+  };
+}
+
+/** The peer asks for a vote. The watchers judge a vote that is granted. */
+export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
+  const answer = await scene.ask(peer, candidacy('RequestVote', peer, term));
   return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
 }
 
@@ -156,16 +161,82 @@ export async function repeat(
   return holds();
 }
 
-/** The node must begin an election, or a pre-vote, although it keeps getting a request to refuse. */
-export async function campaignsDespite(scene: Scene, ask: () => Promise<unknown>): Promise<void> {
+/** The node must begin an election, or a pre-vote, although it keeps getting a request. */
+export async function campaignsDespite(
+  scene: Scene,
+  ask: () => Promise<unknown>,
+  rule: Rule = rules.refusalKeepsTimer,
+): Promise<void> {
   const startMs = scene.nowMs;
   const { last } = scene.peer(2);
   const hasTried = (): boolean =>
     ['RequestVote', 'PreVote'].some((type) => (last.get(type)?.atMs ?? 0) > startMs);
   if (await repeat(scene, ask, hasTried)) return;
   scene.judge.fail(
-    rules.refusalKeepsTimer,
+    rule,
     'an election after at most 2,000 ms, in which no leader was heard and no vote was granted',
-    'none began, while the refused request came every 50 ms',
+    'none began, while a request came every 50 ms',
   );
+}
+
+/** The node has just been told of this later term. It must campaign in one that is later still. */
+export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): Promise<Campaign> {
+  const campaign = await nodeCampaigns(scene);
+  if (campaign.term > term) return campaign;
+  return scene.judge.fail(
+    rule,
+    `an election in a term after ${term}, which ${scene.judge.id} has been told of`,
+    `it asked for votes in term ${campaign.term}`,
+  );
+}
+
+/** The node leads for longer than any election timeout. The story keeps only a remark of that. */
+export async function leadForLong(scene: Scene): Promise<void> {
+  await elect(scene);
+  const start = scene.story.length;
+  await scene.pass(longestTimeoutMs);
+  await scene.drain();
+  scene.story.rewind(start);
+  scene.say(`${scene.judge.id} has led for more than 2 s.`);
+}
+
+/** The node was deposed at this time. It must wait for a whole election timeout. */
+export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise<void> {
+  const { atMs } = await campaignsBeyond(scene, scene.terms.offered, rules.leaderStepsDown);
+  if (atMs - deposedMs >= shortestTimeoutMs) return;
+  scene.judge.fail(
+    rules.leaderStepsDown,
+    `no election for at least 150 ms after ${scene.judge.id} has stepped down`,
+    `it began one after ${atMs - deposedMs} ms`,
+  );
+}
+
+/** The votes of a majority have just reached the node. A slow one may have timed out before. */
+export async function expectVictory(scene: Scene, campaign: Campaign): Promise<void> {
+  const { judge, terms } = scene;
+  await scene.until(() => campaign.ledMs !== null, dueMs);
+  if (campaign.ledMs !== null || terms.campaigns.at(-1) !== campaign) return;
+  judge.fail(
+    rules.announceVictory,
+    `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, with its own`,
+    'none came',
+  );
+}
+
+/**
+ * The node has voted for n2 in an earlier term. Now n3 and then n2 ask at the same time. The node may
+ * refuse both for the sake of a leader, so only a vote for n2 is wrong.
+ */
+export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const waitMs of [0, maxLeaseMs]) {
+    await scene.pass(waitMs);
+    await scene.send(n3, candidacy('RequestVote', n3, term));
+    if ((await askForVote(scene, n2, term))?.voteGranted !== true) continue;
+    scene.judge.fail(
+      rule,
+      `no vote for n2 in term ${term}, because n3 has asked first`,
+      'n1 refused n3 and granted n2: it has the new term with the old vote',
+    );
+  }
 }

@@ -11,6 +11,8 @@ export class Judge {
   readonly id: string;
   readonly size: number;
   readonly majority: number;
+  /** Finds the cause of a symptom in all cases of the check, as `suspect` does in one. */
+  causeOf: (symptom: Rule) => Rule = (symptom) => symptom;
   readonly #stage: number;
   readonly #suspects = new Map<Rule, Rule>();
 
@@ -24,7 +26,7 @@ export class Judge {
   /** Ends the check. */
   fail(rule: Rule, expected: string, came: string, about: string | null = null): never {
     this.about = about;
-    throw new Mistake(this.#suspects.get(rule) ?? rule, expected, came);
+    throw new Mistake(this.causeOf(this.#suspects.get(rule) ?? rule), expected, came);
   }
 
   /** Ends the check, unless a later stage teaches the rule. */

@@ -6,14 +6,14 @@ import { hasMovedOn, noAnswer } from './elections.ts';
 import { type BodyOf, type Entry, hasEntry, is, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
-import { heartbeatMs } from './timing.ts';
+import { dueMs, heartbeatMs } from './timing.ts';
 
 /** The peer becomes the leader of a new term, with this log. The node does not know it yet. */
 export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
   const latest = Math.max(scene.term, ...scene.peers.map(({ term }) => term));
   peer.term = Math.max(latest + 1, log.at(-1)?.term ?? 0);
   peer.log = [...log];
-  peer.commitIndex = 0;
+  peer.commitIndex = scene.past.length;
   peer.link = 'up';
   const has = log.length > 0 ? `, with the log ${showLog(log)}` : '';
   scene.say(`${peer.name} leads term ${peer.term}${has}.`);
@@ -67,6 +67,10 @@ export async function append(
     judge.fail(rules.consistencyCheck, expected, 'it reported success');
   }
   if (!result.success && matches && !isStale && !hasMovedOn(scene, leader.term)) {
+    // A request that begins inside a snapshot may be refused.
+    if (after < log.compacted) {
+      return append(scene, leader, log.compacted, Math.max(upTo, log.compacted));
+    }
     const [rule, reason]: [Rule, string] =
       after === 0
         ? [
@@ -85,6 +89,14 @@ export async function append(
     );
   }
   const rest = log.restAfter(request, result);
+  const last = after + request.entries.length;
+  if (result.success && rest === null && (result.matchIndex ?? last) < last) {
+    judge.object(
+      rules.honestMatchIndex,
+      `the matchIndex ${last}, where the request ends`,
+      `it is ${result.matchIndex}`,
+    );
+  }
   return rest === null ? result.success : append(scene, leader, rest, upTo);
 }
 
@@ -100,7 +112,7 @@ export function probe(
 /** The peer leads a new term, and gives the node this log. The story keeps only a remark of that. */
 export async function giveLog(scene: Scene, peer: Peer, log: readonly Entry[]): Promise<Peer> {
   const start = scene.story.length;
-  await append(scene, crown(scene, peer, log), 0);
+  await append(scene, crown(scene, peer, log), scene.at(0));
   scene.story.rewind(start);
   const gift = log.length > 0 ? `has given it the log ${showLog(log)}` : 'has told it so';
   scene.say(`${scene.judge.id} follows ${peer.name}, which leads term ${peer.term} and ${gift}.`);
@@ -120,4 +132,15 @@ export async function keepLeading(
     await scene.until(holds, nextMs - scene.nowMs);
   }
   return holds();
+}
+
+/** The leader commits its whole log, and gives the node time to apply it. The story keeps only a remark. */
+export async function letApply(scene: Scene, leader: Peer): Promise<void> {
+  const start = scene.story.length;
+  commit(scene, leader);
+  await keepLeading(scene, leader, 2 * dueMs);
+  scene.story.rewind(start);
+  scene.say(
+    `${leader.name} has told n1 that the log is committed up to index ${leader.log.length}.`,
+  );
 }

@@ -28,6 +28,10 @@ export class LogWatcher {
   readonly entries: Slot[] = [];
   /** What the cluster has committed, whether the node knows it or not. */
   committed: readonly Entry[] = [];
+  /** The highest index that a leader has told the node to commit. */
+  told = 0;
+  /** The node's snapshot ends at this index at the latest. */
+  compacted = 0;
   /** The commands that clients have sent, as `show` has them. */
   readonly commands: Set<string> = new Set();
   /** What each peer has acknowledged in the term that the node leads. */
@@ -76,6 +80,10 @@ export class LogWatcher {
   }
 
   received({ src, body }: Message): void {
+    if (body.type === 'compact') this.compacted = this.agreesUpTo(this.committed);
+    if (is(body, 'InstallSnapshot') && body.term >= this.#terms.shown) {
+      this.compacted = Math.max(this.compacted, body.lastIncludedIndex);
+    }
     if (!is(body, 'AppendEntriesResult') || !body.success) return;
     const { term } = body;
     if (term !== this.#terms.shown || !this.#terms.hasLed(term)) return;
@@ -95,12 +103,34 @@ export class LogWatcher {
       const end = this.restAfter(request, body) ?? Number.POSITIVE_INFINITY;
       const taken = { ...request, entries: request.entries.slice(0, end - prevLogIndex) };
       if (hasEntry(this.entries, prevLogIndex, prevLogTerm)) storeEntries(this.entries, taken);
+      const checked = prevLogIndex + taken.entries.length;
+      this.told = Math.max(this.told, Math.min(request.leaderCommit, checked));
     }
     if (is(body, 'RequestVoteResult') && body.voteGranted && is(request, 'RequestVote')) {
       this.#voted(request);
     }
+    if (is(request, 'InstallSnapshot') && request.term === body['term']) this.#installed(request);
     if (is(body, 'RequestVote')) this.#campaigned(body, dest);
     if (is(body, 'AppendEntries')) this.#led(body, dest);
+    if (is(body, 'InstallSnapshot')) this.#offered(body, dest);
+  }
+
+  #installed({ lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): void {
+    if (done === false || hasEntry(this.entries, lastIncludedIndex, lastIncludedTerm)) return;
+    this.entries.splice(0, this.entries.length, ...this.committed.slice(0, lastIncludedIndex));
+  }
+
+  #offered({ lastIncludedIndex, lastIncludedTerm }: BodyOf<'InstallSnapshot'>, peer: string): void {
+    const judge = this.#judge;
+    const came = `the snapshot ends at index ${lastIncludedIndex} with term ${lastIncludedTerm}`;
+    if (!hasEntry(this.committed, lastIncludedIndex, lastIncludedTerm)) {
+      const expected = `the index and term of an entry of the committed log ${showLog(this.committed)}`;
+      judge.fail(rules.takeSnapshot, expected, came, peer);
+    }
+    if (lastIncludedIndex > 0 && this.compacted === 0) {
+      const expected = 'entries, because no `compact` has told the node to take a snapshot';
+      judge.fail(rules.takeSnapshot, expected, came, peer);
+    }
   }
 
   #voted({ candidateId, lastLogIndex, lastLogTerm }: BodyOf<'RequestVote'>): void {

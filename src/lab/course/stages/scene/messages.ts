@@ -36,6 +36,14 @@ type Fields = {
     readonly success: boolean;
     readonly matchIndex?: number | null;
   };
+  InstallSnapshot: {
+    readonly term: number;
+    readonly leaderId: string;
+    readonly lastIncludedIndex: number;
+    readonly lastIncludedTerm: number;
+    readonly offset?: unknown;
+    readonly done?: unknown;
+  };
 };
 
 export type BodyOf<Type extends keyof Fields> = { readonly type: Type } & Fields[Type];
@@ -53,9 +61,16 @@ export function termOf(body: Body): number | null {
   return typeof body['term'] === 'number' ? body['term'] : null;
 }
 
-/** Whether a message carries entries. A heartbeat does not. */
+/** Whether this is a request that only a leader sends. */
+export function isOfLeader(
+  body: Body,
+): body is Body & (BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>) {
+  return is(body, 'AppendEntries') || is(body, 'InstallSnapshot');
+}
+
+/** Whether a message carries entries, or a snapshot of some. A heartbeat does not. */
 export function hasEntries({ body }: Message): boolean {
-  return is(body, 'AppendEntries') && body.entries.length > 0;
+  return is(body, 'InstallSnapshot') || (is(body, 'AppendEntries') && body.entries.length > 0);
 }
 
 /** A log with these terms. Entry 3 of term 2 writes 3 to the key 203. */

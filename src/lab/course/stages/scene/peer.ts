@@ -9,6 +9,7 @@ import {
   hasEntries,
   hasEntry,
   is,
+  isOfLeader,
   storeEntries,
 } from './messages.ts';
 
@@ -31,13 +32,16 @@ export class Peer {
   readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
   /** Answers a request, or returns null. A check may put its own function here. */
   answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);
+  readonly #committed: () => readonly Entry[];
 
-  constructor(name: string) {
+  /** @param committed the committed log, of which a snapshot stands for the beginning */
+  constructor(name: string, committed: () => readonly Entry[]) {
     this.name = name;
+    this.#committed = committed;
   }
 
   hears(message: Message): boolean {
-    if (this.link === 'only votes') return message.body.type !== 'AppendEntries';
+    if (this.link === 'only votes') return !isOfLeader(message.body);
     return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
   }
 
@@ -48,6 +52,7 @@ export class Peer {
 
   usualAnswer(request: Body): Body | null {
     if (is(request, 'AppendEntries')) return this.#append(request);
+    if (is(request, 'InstallSnapshot')) return this.#install(request);
     if (is(request, 'PreVote')) {
       return { type: 'PreVoteResult', term: request.term, voteGranted: true };
     }
@@ -68,5 +73,14 @@ export class Peer {
     const first = this.log.findIndex(({ term }) => term === conflictTerm);
     const conflictIndex = 1 + (first < 0 ? this.log.length : first);
     return { ...result, success: false, conflictTerm, conflictIndex };
+  }
+
+  #install({ term, lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): Body {
+    this.term = Math.max(this.term, term);
+    const isNews = !hasEntry(this.log, lastIncludedIndex, lastIncludedTerm);
+    if (term === this.term && done !== false && isNews) {
+      this.log = this.#committed().slice(0, lastIncludedIndex);
+    }
+    return { type: 'InstallSnapshotResult', term: this.term };
   }
 }

@@ -6,14 +6,17 @@ import { type Failure, Mistake } from '../../stage.ts';
 import { type Call, ClientWatcher } from './client-watcher.ts';
 import { Judge } from './judge.ts';
 import { LogWatcher } from './log-watcher.ts';
-import type { Body } from './messages.ts';
+import { type Body, type Entry, logOf } from './messages.ts';
 import { Peer } from './peer.ts';
 import { Story } from './story.ts';
 import { type Asked, TermWatcher } from './term-watcher.ts';
-import { dueMs, tickMs } from './timing.ts';
+import { dueMs, heartbeatMs, longWaitMs, tickMs } from './timing.ts';
 
 /** The network loses what a node sends to one peer in one tick beyond this. That bounds the work. */
 const maxMessagesPerTick = 24;
+
+/** The chunks of a snapshot may all come at once. */
+const maxChunksPerTick = 1000;
 
 /** Stories show the disk from this stage on. */
 const stageOfDisk = 11;
@@ -35,17 +38,25 @@ export class Scene {
   readonly story: Story = new Story();
   readonly peers: readonly Peer[];
   readonly program: Program;
+  /** How often the node has been started. */
+  lives = 0;
+  /** False from a crash to the restart. */
+  isUp = false;
   /** The node's disk. */
   saved: object = {};
   /** Whether the last crash has cut off a `save` that would have changed the disk. */
   savedTooLate = false;
   /** Sees each line of the node, after the watchers. */
   onSent: (message: Message) => void = () => {};
+  /** Runs before each delivery. An edge uses it to disturb the node. */
+  beforeDelivery: () => Promise<void> = async () => {};
+  /** The committed entries with which every log of this scene begins. */
+  past: readonly Entry[] = [];
+  /** What an edge adds to each situation. */
+  circumstances: readonly string[] = [];
   readonly #setting: Setting;
   #situation = 'The node has just started.';
   #process: NodeProcess | null = null;
-  #isUp = false;
-  #lives = 0;
   #startMs = 0;
   #lastId = 0;
   #crashesAfter: ((message: Message) => boolean) | null = null;
@@ -61,7 +72,10 @@ export class Scene {
     this.terms = new TermWatcher(this.judge);
     this.log = new LogWatcher(this.judge, this.terms);
     this.clients = new ClientWatcher(this.judge, this.log);
-    this.peers = Array.from({ length: setting.nodes - 1 }, (_, at) => new Peer(`n${at + 2}`));
+    this.peers = Array.from(
+      { length: setting.nodes - 1 },
+      (_, at) => new Peer(`n${at + 2}`, () => this.log.committed),
+    );
   }
 
   get nowMs(): number {
@@ -80,6 +94,16 @@ export class Scene {
     return peer;
   }
 
+  /** The index of the entry with this number, counted from the end of the past. */
+  at(number: number): number {
+    return this.past.length + number;
+  }
+
+  /** The past, and then entries with these terms. */
+  logOf(terms: readonly number[]): Entry[] {
+    return [...this.past, ...logOf(terms)];
+  }
+
   /** Starts the node, plays a check, and returns how the node has failed it, or null. */
   async play(check: (scene: Scene) => Promise<void>): Promise<Failure | null> {
     try {
@@ -90,8 +114,9 @@ export class Scene {
       if (!(mistake instanceof Mistake)) throw mistake;
       const { about } = this.judge;
       const others = this.peers.map(({ name }) => name).filter((name) => name !== (about ?? name));
-      const situation = `Your node is ${this.#setting.id ?? 'n1'}. ${this.#situation}`;
-      return { situation, mistake, story: this.story.tell(others) };
+      const situation = [`Your node is ${this.judge.id}.`, ...this.circumstances, this.#situation];
+      const story = this.story.tell(others, `${mistake.expected} ${mistake.came}`);
+      return { situation: situation.join(' '), mistake, story };
     } finally {
       await this.#process?.stop();
     }
@@ -113,10 +138,7 @@ export class Scene {
   async until(holds: () => boolean, limitMs: number): Promise<boolean> {
     for (const endMs = this.nowMs + limitMs; !holds(); ) {
       if (this.nowMs >= endMs) return false;
-      const now = this.nowMs + tickMs - this.#startMs;
-      this.#sentInTick.clear();
-      const tick = { src: 'clock', dest: this.judge.id, body: { type: 'tick', now } };
-      await this.deliver(...this.#underWay.splice(0), tick);
+      await this.#tick(1);
     }
     return true;
   }
@@ -125,11 +147,38 @@ export class Scene {
     await this.until(() => false, ms);
   }
 
-  /** Sends a request as a peer, and returns the answer, or null if none comes in time. */
-  async ask(peer: Peer, request: Body): Promise<Body | null> {
+  /**
+   * Lets more time pass than a program waits for anything, in steps of a heartbeat.
+   *
+   * @param goesOn runs before each step, and ends the wait by returning false
+   */
+  async passLongWait(goesOn: () => boolean | Promise<boolean> = () => true): Promise<void> {
+    for (const endMs = this.nowMs + longWaitMs; this.nowMs < endMs && (await goesOn()); ) {
+      await this.#tick(heartbeatMs / tickMs);
+    }
+  }
+
+  async #tick(count: number): Promise<void> {
+    await this.beforeDelivery();
+    const ticks = Array.from({ length: count }, (_, at) => ({
+      src: 'clock',
+      dest: this.judge.id,
+      body: { type: 'tick', now: this.nowMs + tickMs * (at + 1) - this.#startMs },
+    }));
+    this.#sentInTick.clear();
+    await this.deliver(...this.#underWay.splice(0), ...ticks);
+  }
+
+  /** Sends a request as a peer, and does not wait for the answer. Returns its `msg_id`. */
+  async send(peer: Peer, request: Body): Promise<number> {
     const body = { ...request, msg_id: ++this.#lastId };
     await this.deliver({ src: peer.name, dest: this.judge.id, body });
-    const asked = this.#asked.get(body.msg_id);
+    return body.msg_id;
+  }
+
+  /** Sends a request as a peer, and returns the answer, or null if none comes in time. */
+  async ask(peer: Peer, request: Body): Promise<Body | null> {
+    const asked = this.#asked.get(await this.send(peer, request));
     await this.until(() => asked?.answer !== undefined, dueMs);
     return asked?.answer ?? null;
   }
@@ -144,6 +193,7 @@ export class Scene {
 
   /** Hands messages to the node now. */
   async deliver(...messages: readonly Message[]): Promise<void> {
+    await this.beforeDelivery();
     const outputs = await this.#outputsOf(messages);
     for (const [at, message] of messages.entries()) {
       this.#received(message);
@@ -164,7 +214,7 @@ export class Scene {
 
   /** Kills the node if it still runs, and starts it with what it has saved. */
   async restart(): Promise<void> {
-    if (this.#isUp) this.#crash();
+    if (this.isUp) this.#crash();
     await this.#process?.stop();
     this.story.add({ kind: 'restart', atMs: this.nowMs, node: this.judge.id });
     this.terms.restarted();
@@ -175,10 +225,10 @@ export class Scene {
     const { id } = this.judge;
     const { stage, nodes } = this.#setting;
     this.#process = this.program.start();
-    this.#isUp = true;
+    this.isUp = true;
     this.#startMs = this.nowMs;
     this.#underWay.length = 0;
-    const number = ((stage * 10 + nodes) * 100 + ++this.#lives) * 10 + Number(id.slice(1));
+    const number = ((stage * 10 + nodes) * 100 + ++this.lives) * 10 + Number(id.slice(1));
     const body = {
       type: 'init',
       msg_id: ++this.#lastId,
@@ -192,14 +242,14 @@ export class Scene {
   }
 
   #crash(): void {
-    this.#isUp = false;
+    this.isUp = false;
     this.#crashesAfter = null;
     this.savedTooLate = false;
     this.story.add({ kind: 'crash', atMs: this.nowMs, node: this.judge.id });
   }
 
   async #outputsOf(messages: readonly Message[]): Promise<Message[][]> {
-    if (this.#process === null || !this.#isUp) return [];
+    if (this.#process === null || !this.isUp) return [];
     try {
       return await this.#process.deliver(messages);
     } catch (error) {
@@ -221,7 +271,7 @@ export class Scene {
   #received(message: Message): void {
     const { src, body } = message;
     if (src === 'clock') this.judge.nowMs += tickMs;
-    if (!this.#isUp || src === 'clock' || src === this.judge.id) return;
+    if (!this.isUp || src === 'clock' || src === this.judge.id) return;
     this.#tell(message, true);
     if (body['msg_id'] !== undefined && !src.startsWith('c')) {
       this.#asked.set(body['msg_id'], { src, body, atMs: this.nowMs, term: this.terms.shown });
@@ -233,7 +283,7 @@ export class Scene {
   #sent(message: Message): void {
     const { dest, body } = message;
     const saved = dest === 'disk' ? { ...this.saved, ...Object(body['state']) } : this.saved;
-    if (!this.#isUp) {
+    if (!this.isUp) {
       this.savedTooLate ||= !isDeepStrictEqual(saved, this.saved);
       return;
     }
@@ -241,7 +291,8 @@ export class Scene {
     const count = (this.#sentInTick.get(dest) ?? 0) + 1;
     this.#sentInTick.set(dest, count);
     const peer = this.peers.find(({ name }) => name === dest);
-    const hasRoom = count <= maxMessagesPerTick;
+    const hasRoom =
+      count <= (body.type === 'InstallSnapshot' ? maxChunksPerTick : maxMessagesPerTick);
     const arrives = peer === undefined || (hasRoom && peer.hears(message));
     this.#tell(message, arrives);
     if (dest !== this.judge.id) this.#watch(message);

@@ -64,3 +64,9 @@ export function indexOf(command: Body, log: readonly { readonly command?: Comman
   const text = show(command);
   return 1 + log.findIndex((entry) => entry.command !== undefined && show(entry.command) === text);
 }
+
+/** The keys of the commands in a log, each once. */
+export function keysOf(log: readonly Entry[]): unknown[] {
+  const keys = log.flatMap(({ command }) => (command === null ? [] : [command['key']]));
+  return [...new Map(keys.map((key) => [json(key), key])).values()];
+}

@@ -2,11 +2,14 @@
 
 import type { Message } from '../../program.ts';
 import type { Happening } from '../../stage.ts';
+import { isCommand, show } from './store.ts';
 
 /** How many messages a long story keeps of its beginning, and of its end. */
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
+/** Of the requests that read alike, such as several `read(1)`, a story is sure to keep the last few. */
+const maxAlike = 3;
 
 interface Line {
   readonly happening: Happening;
@@ -16,6 +19,8 @@ interface Line {
 
 export class Story {
   readonly #lines: Line[] = [];
+  /** Each request of a client and each forwarded copy, also those that the story has forgotten. */
+  readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
   /** A place to `rewind` to. */
@@ -32,13 +37,16 @@ export class Story {
   add(happening: Happening): void {
     const isRoutine = happening.kind === 'message' && this.#repeats(happening.message);
     this.#lines.push({ happening, isRoutine });
+    if (happening.kind === 'message' && isCommand(happening.message.body)) {
+      this.#requests.push({ happening, text: show(happening.message.body) });
+    }
     // News repeats nothing: after a remark, the next message on each link is told.
     if (happening.kind !== 'message') this.#lastOnLink.clear();
     if (this.#lines.length > maxLines) this.#lines.splice(maxLines / 4, maxLines / 2);
   }
 
   #repeats({ src, dest, body }: Message): boolean {
-    if (!/^(AppendEntries|RequestVote|PreVote)/.test(body.type)) return false;
+    if (!/^(AppendEntries|RequestVote|PreVote|InstallSnapshot)/.test(body.type)) return false;
     const link = `${src} ${dest} ${body.type}`;
     const text = JSON.stringify({ ...body, msg_id: 0, in_reply_to: 0 });
     const request = this.#lastOnLink.get(`${dest} ${src} ${body.type.replace('Result', '')}`);
@@ -53,16 +61,23 @@ export class Story {
    * The story without routine, in which each message takes a millisecond.
    *
    * @param others peers whose messages do not matter
+   * @param verdict the story shows each request that this text names
    */
-  tell(others: readonly string[]): Happening[] {
+  tell(others: readonly string[], verdict: string): Happening[] {
     const matters = ({ src, dest }: Message): boolean =>
       !others.includes(src) && !others.includes(dest);
     // The end is told even if it is routine: a request, and its answer.
-    const kept = this.#lines
+    const told = this.#lines
       .filter(({ isRoutine }, at) => !isRoutine || at >= this.#lines.length - 2)
       .map(({ happening }) => happening)
       .filter((happening) => happening.kind !== 'message' || matters(happening.message));
-    const messages = kept.filter(({ kind }) => kind === 'message');
+    const named = this.#requestsNamedIn(verdict);
+    const kept = [...told];
+    for (const request of named.filter((it) => !told.includes(it))) {
+      const later = kept.findIndex(({ atMs }) => atMs >= request.atMs);
+      kept.splice(later < 0 ? kept.length : later, 0, request);
+    }
+    const messages = kept.filter((it) => it.kind === 'message' && !named.includes(it));
     const cut =
       messages.length > firstMessages + lastMessages + 2
         ? messages.slice(firstMessages, -lastMessages)
@@ -80,6 +95,17 @@ export class Story {
       return [
         { ...happening, atMs: startMs, arrivesMs: happening.arrivesMs === null ? null : atMs },
       ];
+    });
+  }
+
+  /** The latest first. Those of the present case are enough, if it has any. */
+  #requestsNamedIn(verdict: string): Happening[] {
+    const present = new Set(this.#lines.map(({ happening }) => happening));
+    const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();
+    return [...new Set(named.map(({ text }) => text))].flatMap((text) => {
+      const alike = named.filter((it) => it.text === text).map(({ happening }) => happening);
+      const recent = alike.filter((it) => present.has(it));
+      return (recent.length > 0 ? recent : alike).slice(0, maxAlike);
     });
   }
 }

@@ -4,7 +4,7 @@ import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
 import type { StageRule } from '../rules/rule.ts';
 import type { Judge } from './judge.ts';
-import { type Body, type BodyOf, is, termOf } from './messages.ts';
+import { type Body, type BodyOf, is, isOfLeader, termOf } from './messages.ts';
 import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './timing.ts';
 
 /** A request that the node has got. */
@@ -25,7 +25,7 @@ export interface Campaign {
   wonMs: number | null;
   /** When the node first acted as the leader. */
   ledMs: number | null;
-  /** When the node was told of a later term, or of another winner. */
+  /** When the node was told of a later term, or of another winner, or has crashed. */
   endedMs: number | null;
 }
 
@@ -64,8 +64,12 @@ export class TermWatcher {
   }
 
   restarted(): void {
-    this.#restart = null;
-    this.#heardLeaderMs = this.#judge.nowMs;
+    const { nowMs } = this.#judge;
+    const rule = rules.restartAsFollower;
+    this.#restart = { atMs: nowMs, term: this.shown, rule, cause: 'its restart' };
+    this.#heardLeaderMs = nowMs;
+    const last = this.campaigns.at(-1);
+    if (last !== undefined) last.endedMs ??= nowMs;
   }
 
   received({ src, body }: Message): void {
@@ -73,11 +77,11 @@ export class TermWatcher {
     const term = termOf(body);
     if (term === null) return;
     this.offered = Math.max(this.offered, term);
-    if (is(body, 'AppendEntries') && term >= this.shown) this.#heardLeaderMs = nowMs;
+    if (isOfLeader(body) && term >= this.shown) this.#heardLeaderMs = nowMs;
     const last = this.campaigns.at(-1);
     // A node may ignore a candidate while it believes in a leader (dissertation, §4.2.3).
     if (last === undefined || last.endedMs !== null || body.type === 'RequestVote') return;
-    if (term > last.term || (term === last.term && body.type === 'AppendEntries')) {
+    if (term > last.term || (term === last.term && isOfLeader(body))) {
       last.endedMs = nowMs;
     } else if (is(body, 'RequestVoteResult') && body.voteGranted && term === last.term) {
       if (last.voters.add(src).size >= majority) last.wonMs ??= nowMs;
@@ -96,7 +100,7 @@ export class TermWatcher {
       );
     }
     if (is(body, 'RequestVote')) this.#campaigned(body);
-    if (is(body, 'AppendEntries')) this.#led(body);
+    if (isOfLeader(body)) this.#led(body);
     this.shown = Math.max(this.shown, term);
   }
 
@@ -114,7 +118,7 @@ export class TermWatcher {
         `it accepted ${request}`,
       );
     }
-    const isFromLeader = asked.body.type === 'AppendEntries';
+    const isFromLeader = isOfLeader(asked.body);
     if ((agrees && term !== askedTerm) || (isFromLeader && term < askedTerm)) {
       judge.object(
         rules.adoptHigherTerm,
@@ -125,7 +129,7 @@ export class TermWatcher {
     if (isVote) this.#voted(term, peer);
     if (isVote || (isFromLeader && term === askedTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
-      const cause = isVote ? `its vote for ${peer}` : `AppendEntries from the leader ${peer}`;
+      const cause = isVote ? `its vote for ${peer}` : `${asked.body.type} from the leader ${peer}`;
       this.#restart = { atMs: asked.atMs, term, rule, cause };
     }
   }
@@ -176,21 +180,21 @@ export class TermWatcher {
     });
   }
 
-  #led({ term, leaderId }: BodyOf<'AppendEntries'>): void {
+  #led({ type, term, leaderId }: BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>): void {
     const judge = this.#judge;
     const { id, nowMs } = judge;
-    const came = `${id} sent AppendEntries in term ${term}`;
+    const came = `${id} sent ${type} in term ${term}`;
     const last = this.campaigns.at(-1);
     const stepDown = (last?.ledMs ?? null) === null ? rules.stepDown : rules.leaderStepsDown;
     if (last?.term !== term) {
       const rule = last === undefined ? rules.winByMajority : stepDown;
-      judge.object(rule, `no AppendEntries in a term in which ${id} was no candidate`, came);
+      judge.object(rule, `no ${type} in a term in which ${id} was no candidate`, came);
       return;
     }
     if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > dueMs)) {
       judge.object(
         stepDown,
-        `a follower, because ${id} has heard of a later term or a leader`,
+        `a follower, because ${id} has heard of a later term or a leader, or has been restarted`,
         came,
       );
     }

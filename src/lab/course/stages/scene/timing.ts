@@ -11,10 +11,16 @@ export const shortestTimeoutMs = 130;
 /** No election timeout is longer than 2,000 ms. A pre-vote and the request may each wait. */
 export const longestTimeoutMs = 2250;
 
+/** No lease is as long as the shortest election timeout. */
+export const maxLeaseMs = 150;
+
 /** Enough for a leader that retries late, and then takes each step with a heartbeat. */
 export function patienceMs(steps: number): number {
   return longestTimeoutMs + 2 * dueMs * steps;
 }
+
+/** Longer than the timeouts that programs give to requests, of which a minute is the longest. */
+export const longWaitMs = 65_000;
 
 /** How often a played leader or candidate sends. */
 export const heartbeatMs = 50;

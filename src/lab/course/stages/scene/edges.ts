@@ -1,0 +1,116 @@
+/**
+ * Plays checks again, away from the easy case. An edge is a case that comes first in its process: it
+ * gives the node a past, or sets up a disturbance that goes on during the other cases.
+ */
+
+import type { Rule } from '../../stage.ts';
+import { candidacy } from './elections.ts';
+import { giveLog, letApply } from './leaders.ts';
+import { type Entry, showLog } from './messages.ts';
+import type { Scene } from './scene.ts';
+import type { Case, Check } from './stage-of.ts';
+import { cas, write } from './store.ts';
+import { heartbeatMs } from './timing.ts';
+
+/** The checks, each after these edges. */
+export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[] {
+  return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
+}
+
+/** Keys that a careless encoding merges, and values that it drops. No case writes these keys. */
+export const pastLog: readonly Entry[] = [
+  write(7, 'number'),
+  write('7', ''),
+  null,
+  write(true, false),
+  write('true', 0),
+  write([7], null),
+  write('[7]', { a: [] }),
+  cas(7, 'number', 1.5),
+].map((command) => ({ term: 1, command }));
+
+function tell(scene: Scene, circumstance: string): void {
+  scene.circumstances = [...scene.circumstances, circumstance];
+}
+
+/** All logs begin with eight committed entries, so the indexes of a case pass from 9 to 10. */
+export async function longLog(scene: Scene): Promise<void> {
+  scene.situation('n2 leads, and gives n1 its first entries.');
+  await letApply(scene, await giveLog(scene, scene.peer(2), pastLog));
+  scene.past = pastLog;
+  for (const peer of scene.peers) {
+    peer.log = [...pastLog];
+    peer.term = 1;
+  }
+  tell(scene, `Its log begins with ${pastLog.length} committed entries of term 1.`);
+}
+
+/** The cases meet a process that has its state from the disk. */
+export async function restarted(scene: Scene): Promise<void> {
+  await scene.restart();
+  tell(scene, 'Then it has been restarted.');
+}
+
+/** Acts before the next delivery, whenever the state is another than at the last time. */
+function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>): void {
+  const earlier = scene.beforeDelivery;
+  let last = state();
+  scene.beforeDelivery = async () => {
+    await earlier();
+    if (state() === last) return;
+    last = state();
+    await act();
+  };
+}
+
+/** For cases in which the node only follows: it is restarted after each change of its log. */
+export async function restarts(scene: Scene): Promise<void> {
+  const { entries } = scene.log;
+  whenever(
+    scene,
+    () => `${showLog(entries)} ${entries.at(-1)?.term}`,
+    () => scene.restart(),
+  );
+  tell(scene, 'It is restarted after each change of its log.');
+}
+
+export async function compact(scene: Scene): Promise<void> {
+  await scene.deliver({ src: 'disk', dest: scene.judge.id, body: { type: 'compact' } });
+}
+
+/** The node is told to compact its log now, and whenever it may have applied more. */
+export async function compactions(scene: Scene): Promise<void> {
+  const { log, terms } = scene;
+  await compact(scene);
+  whenever(
+    scene,
+    () => `${log.told} ${log.committed.length} ${terms.shown}`,
+    () => compact(scene),
+  );
+  tell(scene, 'It is told to compact its log after each commit, and in each term.');
+}
+
+/** The last peer asks for a pre-vote every 50 ms, with a log that no node could refuse. */
+export async function preVotes(scene: Scene): Promise<void> {
+  const peer = scene.peer(scene.judge.size);
+  whenever(
+    scene,
+    () => `${Math.floor(scene.nowMs / heartbeatMs)} ${scene.terms.shown}`,
+    () => {
+      const request = candidacy('PreVote', peer, scene.term + 10);
+      return scene.send(peer, { ...request, lastLogIndex: 1000, lastLogTerm: scene.term + 9 });
+    },
+  );
+  tell(scene, `All the while, ${peer.name} asks for pre-votes, and never campaigns.`);
+}
+
+/**
+ * The program has passed these cases before, so the edge is the cause of a mistake.
+ *
+ * @param causes each with its symptoms. The first that has a symptom gets the blame
+ */
+export function blaming(...causes: (readonly [cause: Rule, ...symptoms: Rule[]])[]): Case {
+  return async ({ judge }) => {
+    judge.causeOf = (symptom) => causes.find((it) => it.includes(symptom))?.[0] ?? symptom;
+  };
+}

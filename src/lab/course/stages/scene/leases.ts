@@ -1,0 +1,64 @@
+/** A lease is safe only as long as the voters refuse to replace the leader. This holds one against the other. */
+
+import * as rules from '../rules/index.ts';
+import { candidacy, elect } from './elections.ts';
+import { cut, expectResult, holdResults, releaseResults, settle } from './followers.ts';
+import { commit, crown, giveLog } from './leaders.ts';
+import type { Scene } from './scene.ts';
+import { read, write } from './store.ts';
+import { dueMs, maxLeaseMs, tickMs } from './timing.ts';
+
+/** How long after a heartbeat the node gives no vote, up to the longest lease. */
+async function loyaltyMs(scene: Scene, afterHeartbeat: () => Promise<void>): Promise<number> {
+  const n3 = scene.peer(3);
+  const heardMs = scene.nowMs;
+  await giveLog(scene, scene.peer(2), scene.log.known);
+  await afterHeartbeat();
+  n3.log = scene.log.known;
+  const request = candidacy('RequestVote', n3, scene.term + 1);
+  const hasVoted = (): boolean =>
+    n3.last.get('RequestVoteResult')?.message.body['voteGranted'] === true;
+  while (scene.nowMs - heardMs < maxLeaseMs) {
+    await scene.send(n3, request);
+    if (hasVoted()) break;
+    await scene.pass(tickMs);
+  }
+  return scene.nowMs - heardMs;
+}
+
+/**
+ * n1 is replaced as soon as a voter like itself would allow, and must not answer from its map then.
+ *
+ * @param afterHeartbeat what happens to a voter after it has answered its leader
+ */
+export async function leaseEndsInTime(
+  scene: Scene,
+  afterHeartbeat: () => Promise<void> = async () => {},
+): Promise<void> {
+  scene.situation('n1 hears a leader, and then n3 asks for its vote.');
+  const waitMs = await loyaltyMs(scene, afterHeartbeat);
+  const when = waitMs === 0 ? 'right' : `${waitMs} ms`;
+  const restarted = scene.lives > 1 ? ' and was restarted' : '';
+  scene.situation(
+    `As a follower, n1 has granted a vote ${when} after it heard its leader${restarted}. Now n1 leads 5 nodes, and n4 and n5 do the same for n3.`,
+  );
+  const n3 = scene.peer(3);
+  const voters = scene.peers.slice(2);
+  await elect(scene);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await settle(scene);
+  cut(scene, [n3]);
+  await scene.pass(maxLeaseMs);
+  scene.story.rewind(0);
+  scene.say('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer runs out.');
+  await holdResults(scene, voters);
+  if (waitMs > 0) await scene.pass(waitMs + tickMs);
+  await releaseResults(scene, voters);
+  crown(scene, n3, n3.log).add(write(1, 2));
+  n3.link = 'down';
+  commit(scene, n3);
+  scene.say('n3 commits write(1, 2), and its client gets write_ok.');
+  scene.judge.suspect(rules.protectTheLease, rules.confirmLeadership);
+  await scene.call(read(1));
+  await scene.pass(dueMs);
+}

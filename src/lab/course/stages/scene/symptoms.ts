@@ -1,0 +1,33 @@
+/** Rules that a node seems to break when it has lost a part of its state. */
+
+import type { Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+
+export const ofTerm: readonly Rule[] = [
+  rules.termsNeverDecrease,
+  rules.refuseStaleTerm,
+  rules.refuseStaleLeader,
+  rules.campaignInNewTerm,
+];
+
+export const ofVote: readonly Rule[] = [rules.oneVotePerTerm, rules.voteForYourself];
+
+export const ofLog: readonly Rule[] = [
+  rules.storeEntries,
+  rules.consistencyCheck,
+  rules.advertiseLastEntry,
+  rules.describeOwnLog,
+  rules.leaderAppendOnly,
+];
+
+export const ofMap: readonly Rule[] = [
+  rules.applyInOrder,
+  rules.answerAfterCommit,
+  rules.confirmLeadership,
+  rules.readCommittedOnly,
+];
+
+/** All rules that the stages before this one teach. */
+export function before(stage: number): Rule[] {
+  return Object.values(rules).filter((rule) => rule.stage < stage);
+}

@@ -1,0 +1,84 @@
+/** A snapshot must not change when the node applies later entries. */
+
+import * as rules from '../rules/index.ts';
+import { compact } from '../scene/edges.ts';
+import { elect } from '../scene/elections.ts';
+import { cut, expectResult } from '../scene/followers.ts';
+import { commit, crown, letApply } from '../scene/leaders.ts';
+import type { Entry } from '../scene/messages.ts';
+import type { Scene } from '../scene/scene.ts';
+import type { Check } from '../scene/stage-of.ts';
+import { cas, read, write } from '../scene/store.ts';
+import { ofLog, ofMap } from '../scene/symptoms.ts';
+import { expectEnd, fetchSnapshot, install, type Snapshot } from './transfer.ts';
+
+/** Applied once, entries 2 and 3 leave 2 in the key 1. Applied twice, they leave 3. */
+const notTwice: readonly Entry[] = [write(1, 1), cas(1, 2, 3), cas(1, 1, 2)].map((command) => ({
+  term: 1,
+  command,
+}));
+
+const origins = ['taken', 'restarted with', 'installed'] as const;
+type Origin = (typeof origins)[number];
+
+/** Snapshots that a node has sent after it has applied later entries, by where it got them. */
+type Aged = Map<Origin, Snapshot>;
+
+/** The node leads n2 and n3, and must have applied each entry once. n4 and n5 stay empty. */
+async function expectAppliedOnce(scene: Scene): Promise<void> {
+  const voters = scene.peers.slice(0, 2);
+  for (const voter of voters) voter.log = scene.log.known;
+  cut(scene, scene.peers.slice(2));
+  await elect(scene, voters);
+  scene.judge.suspect(rules.copyTheMap, ...ofMap);
+  await expectResult(scene, read(1), rules.copyTheMap);
+}
+
+async function agesSnapshot(scene: Scene, aged: Aged): Promise<void> {
+  scene.situation(
+    'n1 takes a snapshot after write(1, 1), and applies cas(1, 2, 3), which fails, and cas(1, 1, 2). Then it leads, crashes, and leads again.',
+  );
+  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  const n2 = crown(scene, scene.peer(2), notTwice.slice(0, 1));
+  await letApply(scene, n2);
+  await compact(scene);
+  n2.log = [...notTwice];
+  await letApply(scene, n2);
+  const start = scene.story.length;
+  await expectAppliedOnce(scene);
+  aged.set('taken', await fetchSnapshot(scene, scene.peer(4)));
+  scene.story.rewind(start);
+  scene.say('n1 has led, and saved further entries.');
+  await scene.restart();
+  await expectAppliedOnce(scene);
+  const restored = await fetchSnapshot(scene, scene.peer(5));
+  expectEnd(scene, restored, 1, rules.saveSnapshot);
+  aged.set('restarted with', restored);
+}
+
+async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<void> {
+  const snapshot = aged.get(origin);
+  if (snapshot === undefined || snapshot.log.length === 0) return;
+  scene.situation(
+    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). Only then has it sent the snapshot. n1 gets it, and the entries behind it. Then n1 leads.`,
+  );
+  scene.judge.suspect(rules.installSnapshot, ...ofLog);
+  const n2 = crown(scene, scene.peer(2), [...snapshot.log, ...notTwice.slice(snapshot.log.length)]);
+  commit(scene, n2);
+  await install(scene, n2, snapshot);
+  await letApply(scene, n2);
+  await expectAppliedOnce(scene);
+  if (origin === 'taken') aged.set('installed', await fetchSnapshot(scene, scene.peer(4)));
+}
+
+/** The first makes the snapshots that the others install, so each program needs its own. */
+export function copyingChecks(): Check[] {
+  const aged: Aged = new Map();
+  return [
+    { nodes: 5, cases: [(scene) => agesSnapshot(scene, aged)] },
+    ...origins.map((origin) => ({
+      nodes: 5,
+      cases: [(scene: Scene) => installsAged(scene, aged, origin)],
+    })),
+  ];
+}

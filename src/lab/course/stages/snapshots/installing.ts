@@ -1,0 +1,260 @@
+/** The node gets the snapshot of another process. That has the past, and two writes of a later term. */
+
+import type { Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+import { compact, pastLog } from '../scene/edges.ts';
+import { campaignsDespite, elect, nodeCampaigns, repeat, voteOf } from '../scene/elections.ts';
+import { cut, expectResult, holdResults, propose, settle } from '../scene/followers.ts';
+import { serve } from '../scene/forwarding.ts';
+import {
+  append,
+  appendEntries,
+  commit,
+  crown,
+  giveLog,
+  keepLeading,
+  letApply,
+  probe,
+} from '../scene/leaders.ts';
+import { type Entry, logOf } from '../scene/messages.ts';
+import type { Scene } from '../scene/scene.ts';
+import { indexOf, read, write } from '../scene/store.ts';
+import { ofLog, ofMap, ofTerm } from '../scene/symptoms.ts';
+import { dueMs } from '../scene/timing.ts';
+import {
+  chunksFrom,
+  expectEnd,
+  expectMap,
+  fetchSnapshot,
+  install,
+  type Snapshot,
+  snapshotOf,
+} from './transfer.ts';
+
+export type Installing = (scene: Scene, snapshot: Snapshot) => Promise<void>;
+
+/** A log of this length that agrees with the snapshot's only in the past. */
+function conflicting(length: number): Entry[] {
+  return [...pastLog, ...logOf(Array(length - pastLog.length).fill(1))];
+}
+
+async function replacesItsLog(scene: Scene, snapshot: Snapshot): Promise<void> {
+  const { judge } = scene;
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('A deposed leader sends a snapshot.');
+  judge.suspect(rules.installSnapshot, rules.answerRequests);
+  judge.suspect(rules.refuseStaleSnapshot, ...ofLog, ...ofTerm, rules.refusalKeepsTimer);
+  crown(scene, n2, snapshot.log);
+  await giveLog(scene, n3, conflicting(snapshot.log.length + 2));
+  await install(scene, n2, snapshot);
+  await probe(scene, n3);
+  await campaignsDespite(scene, () => install(scene, n2, snapshot));
+
+  scene.situation("The leader's snapshot conflicts with the longer log of n1. Then n1 leads.");
+  judge.suspect(rules.installSnapshot, rules.answerRequests, ...ofLog);
+  judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm);
+  commit(scene, crown(scene, n2, snapshot.log));
+  await install(scene, n2, snapshot);
+  await probe(scene, n2);
+  judge.suspect(rules.deleteConflictingLog, rules.advertiseLastEntry);
+  await expectMap(scene, rules.installSnapshot);
+}
+
+async function savesSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation('n1 crashes after it has acknowledged a snapshot. Then it leads.');
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  commit(scene, n2);
+  let results = 0;
+  scene.crashAfter(
+    ({ body }) => body.type === 'InstallSnapshotResult' && ++results === snapshot.chunks.length,
+  );
+  await install(scene, n2, snapshot);
+  await scene.restart();
+  scene.judge.suspect(rules.saveSnapshot, ...ofLog, ...ofTerm);
+  await probe(scene, n2);
+  await expectMap(scene, rules.saveSnapshot);
+}
+
+async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation(
+    'n1 has applied more than a late snapshot covers. It is told to compact its log, and then leads.',
+  );
+  scene.judge.suspect(rules.ignoreLateSnapshot, rules.answerRequests, ...ofLog, ...ofMap);
+  const [n2, n3] = [crown(scene, scene.peer(2), snapshot.log), scene.peer(3)];
+  n2.add(write(1, 5));
+  scene.say('n2 appends write(1, 5).');
+  await letApply(scene, n2);
+  await install(scene, n2, snapshot);
+  await compact(scene);
+  const applied = n2.log.length;
+  cut(scene, [n3]);
+  await elect(scene, [n2]);
+  await expectResult(scene, read(1), rules.ignoreLateSnapshot);
+  const start = scene.story.length;
+  const taken = await fetchSnapshot(scene, n3);
+  scene.story.rewind(start);
+  expectEnd(scene, taken, applied, rules.ignoreLateSnapshot);
+}
+
+async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation('n1 gets a snapshot of the beginning of its log, twice.');
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  n2.add(write(1, 5));
+  n2.add(write(2, 6));
+  await append(scene, n2, 0);
+  commit(scene, n2, snapshot.log.length);
+  scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
+  for (let count = 0; count < 2; count++) {
+    await install(scene, n2, snapshot);
+    await probe(scene, n2);
+  }
+
+  scene.situation(
+    'n1 compacts its log. An older snapshot and old entries arrive late, also after a restart. Then n1 leads.',
+  );
+  scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
+  await letApply(scene, n2);
+  await compact(scene);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await scene.restart();
+    await install(scene, n2, snapshot);
+    await scene.ask(n2, appendEntries(n2, 1, 3));
+    await probe(scene, n2);
+  }
+  await expectMap(scene, rules.keepLaterEntries);
+}
+
+async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  const end = snapshot.log.length;
+  scene.situation(
+    `n1 has a snapshot up to index ${end}, and two entries of a deposed leader. The requests of the new leader begin inside the snapshot. Then n1 leads.`,
+  );
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  commit(scene, n2);
+  await install(scene, n2, snapshot);
+  for (const key of [101, 102]) n2.add(write(key, 1));
+  await append(scene, n2, end);
+  const n3 = crown(scene, scene.peer(3), snapshot.log);
+  for (const value of [5, 6, 7]) n3.add(write(2, value));
+  commit(scene, n3);
+  scene.judge.suspect(rules.keepLaterEntries, rules.honestMatchIndex, ...ofLog);
+  for (const [after, upTo] of [
+    [2, 2],
+    [0, 3],
+    [end - 1, end],
+    [end - 1, end + 1],
+    [end + 1, end + 1],
+    [0, end + 2],
+    [end + 3, end + 3],
+    [end + 2, end + 3],
+  ] as const) {
+    await append(scene, n3, after, upTo);
+    await scene.pass(20);
+  }
+  await expectMap(scene, rules.keepLaterEntries);
+}
+
+/** The node has a snapshot of its own, so a position in its log is not an index. */
+function installsOver(
+  text: string,
+  rule: Rule,
+  logOfNode: (leaderLog: Entry[], end: number) => Entry[],
+): Installing {
+  return async (scene, snapshot) => {
+    const end = snapshot.log.length;
+    scene.situation(
+      `n1 has compacted 3 entries, and gets a snapshot up to index ${end}. Its log ${text}. It is restarted, and leads.`,
+    );
+    scene.judge.suspect(rule, ...ofLog);
+    const n2 = crown(scene, scene.peer(2), snapshot.log);
+    for (const value of [5, 6]) n2.add(write(1, value));
+    const n3 = await giveLog(scene, scene.peer(3), logOfNode(n2.log, end));
+    commit(scene, n3, 3);
+    await keepLeading(scene, n3, 2 * dueMs);
+    await compact(scene);
+    commit(scene, crown(scene, n2, n2.log), end);
+    await install(scene, n2, snapshot);
+    await nodeCampaigns(scene);
+    await scene.restart();
+    await nodeCampaigns(scene);
+    await letApply(scene, crown(scene, n2, n2.log));
+    await expectMap(scene, rules.installSnapshot);
+  };
+}
+
+async function savesInstalledWithLog(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation('n1 gets a snapshot of the beginning of its log, and crashes at its first save.');
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  for (const key of [1, 2]) n2.add(write(key, 5));
+  await append(scene, n2, 0);
+  commit(scene, n2, snapshot.log.length);
+  scene.crashAfter(({ dest }) => dest === 'disk');
+  for (const chunk of chunksFrom(n2, snapshot)) await scene.send(n2, chunk);
+  await scene.until(() => !scene.isUp, dueMs);
+  await scene.restart();
+  scene.judge.suspect(rules.saveSnapshot, ...ofLog);
+  await probe(scene, n2);
+  await expectMap(scene, rules.saveSnapshot);
+}
+
+async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const ofRoles = [rules.heartbeatRestartsTimer, rules.stepDown, rules.leaderStepsDown];
+  scene.situation('The results of n1 get lost, so the leader n2 sends nothing but its snapshot.');
+  scene.judge.suspect(rules.snapshotHasTerm, ...ofRoles);
+  commit(scene, crown(scene, n2, snapshot.log));
+  await repeat(scene, () => install(scene, n2, snapshot));
+
+  scene.situation(
+    'n1 campaigns. n2 wins that term, and sends a snapshot. Then a vote for n1 arrives.',
+  );
+  scene.judge.suspect(rules.snapshotHasTerm, ...ofRoles);
+  n2.term = (await nodeCampaigns(scene)).term;
+  const vote = voteOf(n3);
+  await install(scene, n2, snapshot);
+  await scene.deliver(vote);
+  await scene.pass(dueMs);
+}
+
+async function keepsClientsInDoubt(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed while two clients wait. The snapshot of the new leader n2 has the first write, and not the second.',
+  );
+  const n2 = scene.peer(2);
+  await elect(scene);
+  await settle(scene);
+  n2.isSlow = true;
+  cut(scene, [scene.peer(3)]);
+  const calls = [await propose(scene, write(1, 1))];
+  await scene.until(() => indexOf(write(1, 1), n2.log) > 0, dueMs);
+  await holdResults(scene, [n2]);
+  calls.push(await scene.call(write(1, 2), 'c2'));
+  await scene.pass(dueMs);
+  crown(scene, n2, n2.log);
+  for (const value of [1, 2]) n2.add(write(2, value));
+  commit(scene, n2);
+  const snapshot = await snapshotOf(scene.program, n2.log);
+  if ('mistake' in snapshot) throw snapshot.mistake;
+  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  await install(scene, n2, snapshot);
+  for (const value of [3, 4]) n2.add(write(2, value));
+  await letApply(scene, n2);
+  for (const call of calls) serve(scene, n2, call);
+}
+
+/** Each gets a process of its own. */
+export const installings: readonly Installing[] = [
+  replacesItsLog,
+  savesSnapshot,
+  ignoresLateSnapshot,
+  keepsLaterEntries,
+  appendsAcrossSnapshot,
+  installsOver('is one entry shorter', rules.installSnapshot, (log, end) => log.slice(0, end - 1)),
+  installsOver('agrees, and goes on', rules.keepLaterEntries, (log) => log),
+  installsOver('conflicts, and goes on', rules.deleteConflictingLog, (_, end) =>
+    conflicting(end + 1),
+  ),
+  savesInstalledWithLog,
+  followsSnapshots,
+  keepsClientsInDoubt,
+];

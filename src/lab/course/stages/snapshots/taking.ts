@@ -1,0 +1,170 @@
+/** The node takes snapshots, and sends them as a leader. */
+
+import * as rules from '../rules/index.ts';
+import { compact, pastLog } from '../scene/edges.ts';
+import { campaignsBeyond, elect } from '../scene/elections.ts';
+import { cut, expectCopies, expectResult, heal, propose } from '../scene/followers.ts';
+import { append, commit, crown, giveLog, keepLeading, letApply, probe } from '../scene/leaders.ts';
+import { type Entry, is, logOf } from '../scene/messages.ts';
+import type { Scene } from '../scene/scene.ts';
+import { cas, keysOf, read, resultOf, show, write } from '../scene/store.ts';
+import { ofLog } from '../scene/symptoms.ts';
+import { dueMs, longestTimeoutMs, patienceMs } from '../scene/timing.ts';
+import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } from './transfer.ts';
+
+/** Fills in the snapshot, for the cases that install one. */
+export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation(
+    'n1 leads, and is told to compact its log. Then n3, whose log is empty, comes back.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await giveLog(scene, n2, pastLog);
+  cut(scene, [n3]);
+  await elect(scene, [n2]);
+  const start = scene.story.length;
+  for (const command of [write(1, 1), cas(1, 1, 2)]) {
+    await expectResult(scene, command, rules.advanceCommit);
+  }
+  scene.story.rewind(start);
+  scene.say(
+    'It has committed write(1, 1) and cas(1, 1, 2). Its next entry stays uncommitted for now.',
+  );
+  const applied = scene.log.committed.length;
+  n2.link = 'only heartbeats';
+  await propose(scene, write(2, 3));
+  await compact(scene);
+  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  scene.judge.suspect(rules.sendSnapshot, rules.answerAfterCommit, rules.commitByMajority);
+  receiveSnapshot(scene, n3, snapshot);
+  heal(scene, [n3]);
+  await expectCopies(scene, write(2, 3), rules.sendSnapshot, [n3]);
+  expectEnd(scene, snapshot, applied, rules.takeSnapshot);
+
+  scene.situation('n1 compacts its whole log, crashes, and leads again.');
+  heal(scene);
+  await expectResult(scene, write(2, 4), rules.indexesGoOn);
+  await compact(scene);
+  await scene.pass(2 * dueMs);
+  await scene.restart();
+  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  await expectMap(scene, rules.saveSnapshot);
+}
+
+export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 follows in term 5, with entries of terms 1 to 4. It is told to compact before any is committed, twice after index 2, and after index 5. Then it leads.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  n2.term = 4;
+  await giveLog(scene, n2, logOf([1, 1, 2, 2, 3, 4, 4, 4]));
+  for (const index of [0, 2, 2, 5]) {
+    const start = scene.story.length;
+    commit(scene, n2, index);
+    await keepLeading(scene, n2, 2 * dueMs);
+    scene.story.rewind(start);
+    scene.say(`n1 has been told that the log is committed up to index ${index}.`);
+    await compact(scene);
+    await probe(scene, n2, index);
+    await probe(scene, n2);
+  }
+  cut(scene, [n3]);
+  await elect(scene, [n2]);
+  expectEnd(scene, await fetchSnapshot(scene, n3), 5, rules.takeSnapshot);
+}
+
+export async function savesSnapshotWithLog(scene: Scene): Promise<void> {
+  scene.situation('n1 has entries behind those that it compacts, and crashes at its first save.');
+  const n2 = crown(scene, scene.peer(2), pastLog);
+  await letApply(scene, n2);
+  for (const key of [1, 2]) n2.add(write(key, 1));
+  await append(scene, n2, pastLog.length);
+  scene.crashAfter(({ dest }) => dest === 'disk');
+  await compact(scene);
+  await scene.restart();
+  scene.judge.suspect(rules.saveSnapshot, ...ofLog);
+  await probe(scene, n2);
+  await expectMap(scene, rules.saveSnapshot);
+}
+
+export async function waitsForCompact(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 has applied 130 entries, and no `compact` has come. It leads, and n3 lacks them.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await letApply(scene, await giveLog(scene, n2, logOf(Array(130).fill(1))));
+  await elect(scene, [n2]);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.backUp, [n3]);
+}
+
+export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads, with a snapshot up to index 10. n3 has 9 entries, n4 has another entry 9, and n5 has none.',
+  );
+  const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
+  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  await letApply(scene, await giveLog(scene, n2, [...pastLog, ...logOf([2, 2])]));
+  await compact(scene);
+  n3.log = n2.log.slice(0, -1);
+  n4.log = [...pastLog, ...logOf([1, 1, 1, 1])];
+  n5.answer = (request) => {
+    if (is(request, 'InstallSnapshot') && request.done !== false) {
+      n5.isSlow = true;
+      n5.link = 'down';
+    }
+    return n5.usualAnswer(request);
+  };
+  await elect(scene);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.sendSnapshot, [n3, n4]);
+  await scene.until(() => n5.held.length > 0, patienceMs(10));
+
+  scene.situation(
+    'n5 has installed the snapshot up to index 10. Before its result arrives, twice, n1 commits more and compacts again.',
+  );
+  await expectResult(scene, write(1, 2), rules.indexesGoOn);
+  await compact(scene);
+  await propose(scene, write(1, 3));
+  n5.answer = (request) => n5.usualAnswer(request);
+  n5.isSlow = false;
+  await scene.deliver(...n5.held, ...n5.held);
+  heal(scene, [n5]);
+  await expectCopies(scene, write(1, 3), rules.sendSnapshot, [n5]);
+}
+
+export async function learnsTermFromResult(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and only the result of its InstallSnapshot has a later term.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await letApply(scene, await giveLog(scene, n2, logOf([1])));
+  await compact(scene);
+  cut(scene, [n3]);
+  const { term } = await elect(scene, [n2]);
+  heal(scene, [n3]);
+  n3.answer = (request) => {
+    if (!is(request, 'InstallSnapshot')) return n3.term > term ? null : n3.usualAnswer(request);
+    n3.term = term + 3;
+    return n3.usualAnswer(request);
+  };
+  if (!(await scene.until(() => n3.term > term, patienceMs(4)))) return;
+  scene.judge.suspect(rules.snapshotHasTerm, rules.electionTimeout, rules.leaderStepsDown);
+  await campaignsBeyond(scene, n3.term, rules.snapshotHasTerm);
+}
+
+export async function singleNodeCompacts(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node. It compacts after each write, and is then restarted.');
+  await scene.pass(longestTimeoutMs);
+  const log: Entry[] = pastLog.filter(({ command }) => command !== null);
+  for (const { command } of log) {
+    await compact(scene);
+    if (command !== null) await expectResult(scene, command, rules.indexesGoOn);
+  }
+  await scene.restart();
+  await scene.pass(longestTimeoutMs);
+  for (const command of keysOf(log).map(read)) {
+    const answer = show(await expectResult(scene, command, rules.saveSnapshot));
+    const result = show(resultOf(command, log));
+    if (answer === result) continue;
+    scene.judge.fail(rules.saveSnapshot, `${result} for ${show(command)}`, `c1 got ${answer}`);
+  }
+}

@@ -1,0 +1,106 @@
+/** Gets snapshots from the node, and hands them to it. Only the program can make one that it reads. */
+
+import type { Program } from '../../program.ts';
+import type { Failure, Rule } from '../../stage.ts';
+import * as rules from '../rules/index.ts';
+import { compact, pastLog } from '../scene/edges.ts';
+import { elect, noAnswer } from '../scene/elections.ts';
+import { cut, expectCopies, expectResult, heal } from '../scene/followers.ts';
+import { giveLog, letApply } from '../scene/leaders.ts';
+import { type Body, type Entry, is } from '../scene/messages.ts';
+import type { Peer } from '../scene/peer.ts';
+import { Scene } from '../scene/scene.ts';
+import { keysOf, read, write } from '../scene/store.ts';
+import { ofMap } from '../scene/symptoms.ts';
+
+/** What the node has sent as a leader: its requests, and the entries that they stand for. */
+export interface Snapshot {
+  chunks: readonly Body[];
+  log: readonly Entry[];
+}
+
+/** The peer loses all chunks of the first attempt, and installs the next. Fills in the snapshot. */
+export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot): void {
+  const chunks = new Map<number, Body>();
+  let attempts = 0;
+  peer.answer = (request) => {
+    if (!is(request, 'InstallSnapshot')) return peer.usualAnswer(request);
+    const offset = Number(request.offset ?? 0);
+    if (offset === 0) attempts += 1;
+    if (attempts === 0) {
+      scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
+    }
+    if (attempts === 1) {
+      if (offset === 0) scene.say('This snapshot gets lost.');
+      return null;
+    }
+    chunks.set(offset, request);
+    if (request.done !== false) {
+      snapshot.chunks = [...chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
+      snapshot.log = scene.log.committed.slice(0, request.lastIncludedIndex);
+    }
+    return peer.usualAnswer(request);
+  };
+}
+
+/** The node leads, and brings an empty peer up to date. Returns the snapshot, which may be empty. */
+export async function fetchSnapshot(scene: Scene, peer: Peer): Promise<Snapshot> {
+  const snapshot: Snapshot = { chunks: [], log: [] };
+  const command = write(peer.name, scene.term);
+  await expectResult(scene, command, rules.indexesGoOn);
+  receiveSnapshot(scene, peer, snapshot);
+  heal(scene, [peer]);
+  await expectCopies(scene, command, rules.sendSnapshot, [peer]);
+  return snapshot;
+}
+
+/** The snapshot that another process of the program takes of this log, or how it fails to. */
+export async function snapshotOf(
+  program: Program,
+  log: readonly Entry[],
+): Promise<Snapshot | Failure> {
+  let snapshot: Snapshot = { chunks: [], log: [] };
+  const failure = await new Scene(program, { stage: 13, nodes: 3 }).play(async (scene) => {
+    const [n2, n3] = [scene.peer(2), scene.peer(3)];
+    await letApply(scene, await giveLog(scene, n2, log));
+    await compact(scene);
+    cut(scene, [n3]);
+    await elect(scene, [n2]);
+    snapshot = await fetchSnapshot(scene, n3);
+    expectEnd(scene, snapshot, log.length, rules.takeSnapshot);
+  });
+  return failure ?? snapshot;
+}
+
+/** The snapshot must end at the entry that the node had applied at its last `compact`. */
+export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: Rule): void {
+  if (log.length >= index) return;
+  scene.judge.fail(
+    rule,
+    `a snapshot up to index ${index}, because n1 had applied that entry before \`compact\``,
+    log.length === 0
+      ? 'n1 still sent those entries'
+      : `the one that n1 sent ends at index ${log.length}`,
+  );
+}
+
+/** The requests of the snapshot, in the peer's name and term. */
+export function chunksFrom(leader: Peer, { chunks }: Snapshot): Body[] {
+  return chunks.map((chunk) => ({ ...chunk, term: leader.term, leaderId: leader.name }));
+}
+
+export async function install(scene: Scene, leader: Peer, snapshot: Snapshot): Promise<void> {
+  for (const chunk of chunksFrom(leader, snapshot)) {
+    if ((await scene.ask(leader, chunk)) === null) noAnswer(scene, leader, 'InstallSnapshot');
+  }
+}
+
+/** The node leads, and must know every write of the committed log. */
+export async function expectMap(scene: Scene, rule: Rule): Promise<void> {
+  for (const peer of scene.peers) peer.log = scene.log.known;
+  await elect(scene);
+  scene.judge.suspect(rule, ...ofMap);
+  for (const key of [1, 2, 101, 102]) await expectResult(scene, read(key), rule);
+  scene.judge.suspect(rules.keepKeysAndValues, ...ofMap);
+  for (const key of keysOf(pastLog)) await expectResult(scene, read(key), rule);
+}

@@ -164,6 +164,8 @@ function expectZeros(scene: Scene, type: string, rule: Rule, fields: readonly st
     watch(message);
     if (message.body.type !== type || !isFirst) return;
     isFirst = false;
+    // A no-op may be in the log already.
+    if (message.body['prevLogTerm'] === scene.term && message.body['prevLogIndex'] === 1) return;
     const field = fields.find((name) => message.body[name] !== 0);
     if (field === undefined) return;
     scene.judge.fail(rule, `${field} 0, because the log is empty`, `it is ${message.body[field]}`);

@@ -337,8 +337,8 @@ export const crashes: Stage = stageOf(
   { number: 11, title: 'Crashes and what must be on disk', page: '11-crashes.md', isExtra: false },
   [
     { nodes: 3, cases: [keepsTerm, keepsVote, keepsOwnVote, forgetsCandidacy] },
-    { nodes: 3, cases: [savesVoteWithTerm, keepsTermOfRefusal, savesTermWithEntries] },
     ...crashChecks,
+    { nodes: 3, cases: [savesVoteWithTerm, keepsTermOfRefusal, savesTermWithEntries] },
     { nodes: 3, cases: [leaderKeepsWhatItCommits] },
     { nodes: 3, cases: [ignoresOldAnswers] },
     { nodes: 1, cases: [singleNodeKeepsWrites] },

@@ -10,7 +10,7 @@ BIN := node_modules/.bin
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
 
-.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison bench profile bench-storage torture clean
+.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
@@ -108,6 +108,9 @@ museum: build ## put known bugs back in, one at a time, and see which kinds of t
 
 course-comparison: build ## how many mistakes of the course a minute of the bench finds; ARGS='--jobs 2 --only vote'
 	node dist/test/lab/course/compare.js $(ARGS)
+
+course-mutants: build ## which small changes of the course's solutions the grader misses; ARGS='--solution raft.ts --lines 114..144'
+	node dist/test/lab/course/mutants/run.js $(ARGS)
 
 bench: build ## measure everything, half an hour, and write docs/benchmarks.md; ARGS='core loop' for only these sections
 	node dist/bench/run.js $(ARGS)

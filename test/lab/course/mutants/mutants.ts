@@ -1,0 +1,110 @@
+/** Makes the mutants of a solution: each is its text with one small change. */
+
+/** A piece of the text that a parser has found fit for a change. */
+export interface Site {
+  /** An `identity` is an `==` or `!=` of things without an order. */
+  readonly kind:
+    | 'word'
+    | 'identity'
+    | 'number'
+    | 'string'
+    | 'condition'
+    | 'and-operand'
+    | 'or-operand'
+    | 'statement';
+  /** The function or class around it, such as `Leader.advance`. */
+  readonly scope: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** How a language spells what mutants put in. */
+export interface Spelling {
+  readonly true: string;
+  readonly false: string;
+  readonly not: string;
+  readonly emptyStatement: string;
+  /** Matches a comment at the end of a line. */
+  readonly comment: RegExp;
+  /** For each operator or other word, those that take its place. */
+  readonly neighbours: { readonly [word: string]: readonly string[] };
+}
+
+export interface Mutant {
+  /** Has no line number, so it lasts while lines move: `Raft.onTick: if (now «>= → >» due) {`. */
+  readonly name: string;
+  readonly line: number;
+  readonly source: string;
+}
+
+/** Those that both languages spell alike. */
+export const commonNeighbours: Spelling['neighbours'] = {
+  '+': ['-'],
+  '-': ['+'],
+  '*': ['/', '+'],
+  '/': ['*'],
+  '+=': ['-=', '='],
+  min: ['max'],
+  max: ['min'],
+};
+
+/** The neighbours of a comparison differ from it in one of three cases: less, equal, or greater. */
+export function comparisons(equal: string, unequal: string): Spelling['neighbours'] {
+  return {
+    '<': ['<=', unequal],
+    '<=': ['<', equal],
+    '>': ['>=', unequal],
+    '>=': ['>', equal],
+    [equal]: ['<=', '>=', unequal],
+    [unequal]: ['<', '>', equal],
+  };
+}
+
+export function mutantsOf(source: string, sites: readonly Site[], spelling: Spelling): Mutant[] {
+  const mutants = new Map<string, Mutant>();
+  const uses = new Map<string, number>();
+  for (const { kind, scope, start, end } of sites.toSorted((a, b) => a.start - b.start)) {
+    const [before, text, after] = [
+      source.slice(0, start),
+      source.slice(start, end),
+      source.slice(end),
+    ];
+    const left = before.slice(before.lastIndexOf('\n') + 1);
+    const right = after.slice(0, after.indexOf('\n')).replace(spelling.comment, '');
+    for (const replacement of replacements(kind, text, spelling)) {
+      const mutated = before + replacement + after;
+      if (mutated === source || mutants.has(mutated)) continue;
+      const name = `${scope}: ${left}«${text} → ${replacement}»${right}`.replace(/\s+/g, ' ');
+      const use = (uses.get(name) ?? 0) + 1;
+      uses.set(name, use);
+      mutants.set(mutated, {
+        name: use === 1 ? name : `${name} (${use})`,
+        line: before.split('\n').length,
+        source: mutated,
+      });
+    }
+  }
+  return [...mutants.values()];
+}
+
+function replacements(kind: Site['kind'], text: string, spelling: Spelling): readonly string[] {
+  switch (kind) {
+    case 'word':
+      return spelling.neighbours[text] ?? [];
+    case 'identity':
+      return replacements('word', text, spelling).filter((word) => !/[<>]/.test(word));
+    case 'number':
+      return [Number(text) + 1, Number(text) - 1, 0].map(String);
+    case 'string':
+      // A string with a space is a text for people.
+      return text.includes(' ') ? [] : ['"other"', ...replacements('word', text, spelling)];
+    case 'condition':
+      return [spelling.true, spelling.false, `(${spelling.not}(${text}))`];
+    case 'and-operand':
+      return [spelling.true];
+    case 'or-operand':
+      return [spelling.false];
+    case 'statement':
+      return [spelling.emptyStatement];
+  }
+}

@@ -1,5 +1,5 @@
 /**
- * Runs each mistake of the short Raft under the bench with partitions, and counts how many the bench
+ * Runs each mistake of stages 1 to 11 under the bench with partitions, and counts how many the bench
  * finds. The unchanged short Raft is the control. `make course-comparison` runs this.
  */
 
@@ -55,7 +55,9 @@ async function bench({ replacements }: Variant): Promise<string> {
   }
 }
 
-const mistakes = allMistakes.filter(({ name }) => new RegExp(values.only).test(name));
+const mistakes = allMistakes.filter(
+  ({ name, stage }) => stage <= 11 && new RegExp(values.only).test(name),
+);
 const control: Variant = { name: 'the short Raft, unchanged', replacements: [] };
 const verdicts = new Map<Variant, string>();
 console.log(`raftwright test ${flags}`);

@@ -1,9 +1,6 @@
 /** The extras, as changes of the short Raft. Each works without the other. */
 
-import type { Replacement } from './short-raft.ts';
-
-const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];
-const after = (find: string, added: string): Replacement => [find, `${find}\n${added}`];
+import { after, before, type Replacement } from './short-raft.ts';
 
 /**
  * The log is really shortened: `log.entries[0]` has the index `log.offset + 1`. Its methods count as

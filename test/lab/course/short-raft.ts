@@ -12,6 +12,9 @@ import { repositoryFile } from '../../process.ts';
 /** A text that stands exactly once in the source, and what takes its place. */
 export type Replacement = readonly [find: string, replace: string];
 
+export const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];
+export const after = (find: string, added: string): Replacement => [find, `${find}\n${added}`];
+
 type Create = Parameters<typeof connect>[0];
 
 /**

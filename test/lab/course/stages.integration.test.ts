@@ -66,15 +66,16 @@ deepTest('pages 0 to 11 are enough for stage 12', async () => {
 for (const { name, stage, rule, replacements } of mistakes) {
   test(`stage ${stage} blames ${rule} if ${name}`, async () => {
     // Only `make deep` takes the time to see that the earlier stages pass.
-    const checked = ofOneNode.slice(isDeep ? 0 : stage);
+    const checked = stages.filter(
+      ({ number }) => number === stage || (isDeep && number < Math.min(stage, 12)),
+    );
     await assertVerdict(shortRaft(replacements), checked, `stage ${stage}, ${rule}:`);
   });
 }
 
-test('each rule of stages 1 to 11 has a mistake that breaks it in the stage that teaches it', () => {
+test('each rule of the scenes has a mistake that breaks it in the stage that teaches it', () => {
   const unbroken = Object.values(rules).filter(
-    ({ name, stage }) =>
-      stage <= 11 && !mistakes.some((it) => it.rule === name && it.stage === stage),
+    ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );
   assert.deepEqual(
     unbroken.map(({ name }) => name),

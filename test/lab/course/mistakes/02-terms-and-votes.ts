@@ -1,0 +1,226 @@
+/** Mistakes in terms and votes. */
+
+import { before } from '../short-raft.ts';
+import type { ClassicMistake } from './mistake.ts';
+import { adoptIf, onMessage } from './places.ts';
+
+export const votes: readonly ClassicMistake[] = [
+  {
+    name: 'a new node is in term 1, and has voted',
+    breaks: 'votedFor, at first nobody',
+    stage: 3,
+    rule: 'campaign-in-new-term',
+    replacements: [
+      ['currentTerm = 0;', 'currentTerm = 1;'],
+      ['votedFor: string | null = null;', "votedFor = '';"],
+    ],
+  },
+  {
+    name: 'a refused candidate gets no answer',
+    breaks: 'Answer every RequestVote',
+    stage: 2,
+    rule: 'answer-requests',
+    replacements: [
+      [
+        'return this.wire.reply(message, this.onRequestVote(body));',
+        '{ const result = this.onRequestVote(body); return result.voteGranted ? this.wire.reply(message, result) : undefined; }',
+      ],
+    ],
+  },
+  {
+    name: 'the vote is decided before the term is adopted',
+    breaks: 'Look at the term first',
+    stage: 2,
+    rule: 'new-term-new-vote',
+    replacements: [
+      onMessage('this.oldVote = this.votedFor;'),
+      ['this.votedFor === null || this.votedFor', 'this.oldVote === null || this.oldVote'],
+    ],
+  },
+  {
+    name: 'a later term raises the own one by 1',
+    breaks: 'has a later term than yours, adopt it',
+    stage: 2,
+    rule: 'adopt-higher-term',
+    replacements: [
+      [
+        "if ('term' in body && body.term > this.currentTerm) this.enterTerm(body.term);",
+        "if ('term' in body && body.term > this.currentTerm) this.enterTerm(this.currentTerm + 1);",
+      ],
+    ],
+  },
+  {
+    name: 'a new term keeps the vote',
+    breaks: 'forget your vote',
+    stage: 2,
+    rule: 'new-term-new-vote',
+    replacements: [['this.votedFor = null;', '']],
+  },
+  {
+    name: 'a later term in a result keeps the vote',
+    breaks: 'every request and every result',
+    stage: 3,
+    rule: 'new-term-new-vote',
+    replacements: [
+      [
+        "if ('term' in body && body.term > this.currentTerm) this.enterTerm(body.term);",
+        "if (body.term > this.currentTerm) { const { votedFor } = this; this.enterTerm(body.term); if (body.type.endsWith('Result')) this.votedFor = votedFor; }",
+      ],
+    ],
+  },
+  {
+    name: 'a follower ignores the term of a late result',
+    breaks: 'every request and every result',
+    stage: 4,
+    rule: 'adopt-higher-term',
+    replacements: [
+      adoptIf(
+        "body.term > this.currentTerm && !(body.type.endsWith('Result') && this.role === 'follower')",
+      ),
+    ],
+  },
+  {
+    name: 'a leader ignores the term of a late vote result',
+    breaks: 'every request and every result',
+    stage: 4,
+    rule: 'leader-steps-down',
+    replacements: [
+      adoptIf(
+        "body.term > this.currentTerm && !(body.type === 'RequestVoteResult' && this.role === 'leader')",
+      ),
+    ],
+  },
+  {
+    name: 'a later term in an AppendEntries keeps the vote',
+    breaks: 'also those of later stages',
+    stage: 4,
+    rule: 'new-term-new-vote',
+    replacements: [
+      onMessage("this.keepsVote = body.type === 'AppendEntries';"),
+      ['this.votedFor = null;', 'if (!this.keepsVote) this.votedFor = null;'],
+    ],
+  },
+  {
+    name: 'a candidate of an earlier term gets the vote',
+    breaks: 'Refuse a request of an earlier term',
+    stage: 2,
+    rule: 'refuse-stale-term',
+    replacements: [['if (term < this.currentTerm) return { ...result, voteGranted: false };', '']],
+  },
+  {
+    name: 'the candidate that has the vote gets it in an earlier term, too',
+    breaks: 'Refuse a request of an earlier term',
+    stage: 2,
+    rule: 'refuse-stale-term',
+    replacements: [
+      [
+        'term < this.currentTerm) return { ...result, voteGranted',
+        'term < this.currentTerm && this.votedFor !== candidateId) return { ...result, voteGranted',
+      ],
+    ],
+  },
+  {
+    name: 'a request of an earlier term uses up the vote',
+    breaks: 'It changes nothing.',
+    stage: 3,
+    rule: 'new-term-new-vote',
+    replacements: [
+      before(
+        '    // 1. Refuse the candidate',
+        'if (term < this.currentTerm) this.votedFor ??= candidateId;',
+      ),
+    ],
+  },
+  {
+    name: 'a request of an earlier term frees the vote',
+    breaks: 'It changes nothing.',
+    stage: 2,
+    rule: 'one-vote-per-term',
+    replacements: [
+      before(
+        '    // 1. Refuse the candidate',
+        'if (term < this.currentTerm) this.votedFor = null;',
+      ),
+    ],
+  },
+  {
+    name: 'a request of an earlier term takes the term back',
+    breaks: 'It changes nothing.',
+    stage: 2,
+    rule: 'refuse-stale-term',
+    replacements: [
+      adoptIf(
+        "body.type === 'RequestVote' ? body.term !== this.currentTerm : body.term > this.currentTerm",
+      ),
+    ],
+  },
+  {
+    name: 'the vote is not recorded',
+    breaks: 'Grant one vote a term',
+    stage: 2,
+    rule: 'one-vote-per-term',
+    replacements: [['this.votedFor = candidateId;', '']],
+  },
+  {
+    name: 'an equal term clears the vote',
+    breaks: 'Grant one vote a term',
+    stage: 2,
+    rule: 'one-vote-per-term',
+    replacements: [adoptIf('body.term >= this.currentTerm')],
+  },
+  {
+    name: 'a winner clears its vote',
+    breaks: 'Grant one vote a term',
+    stage: 3,
+    rule: 'vote-for-yourself',
+    replacements: [["this.role = 'leader';", "this.role = 'leader'; this.votedFor = null;"]],
+  },
+  {
+    name: 'a refused candidate replaces the vote',
+    breaks: 'to the first candidate that asks',
+    stage: 2,
+    rule: 'repeat-vote',
+    replacements: [before('    const isLater =', 'if (!isFree) this.votedFor = candidateId;')],
+  },
+  {
+    name: 'only a request that raises the term gets a vote',
+    breaks: 'to the first candidate that asks',
+    stage: 3,
+    rule: 'new-term-new-vote',
+    replacements: [
+      onMessage('this.isNewTerm = body.term > this.currentTerm;'),
+      ['this.votedFor === null ||', 'this.isNewTerm ||'],
+    ],
+  },
+  {
+    name: 'a repeated request is refused',
+    breaks: 'grant the vote again',
+    stage: 2,
+    rule: 'repeat-vote',
+    replacements: [
+      ['this.votedFor === null || this.votedFor === candidateId', 'this.votedFor === null'],
+    ],
+  },
+  {
+    name: "a refusal carries the request's term",
+    breaks: 'Every result carries your currentTerm',
+    stage: 2,
+    rule: 'terms-never-decrease',
+    replacements: [
+      [
+        'if (term < this.currentTerm) return { ...result, voteGranted: false };',
+        'if (term < this.currentTerm) return { ...result, term, voteGranted: false };',
+      ],
+    ],
+  },
+  {
+    name: 'a result carries the term from before the request',
+    breaks: 'after you have adopted a later one',
+    stage: 2,
+    rule: 'adopt-higher-term',
+    replacements: [
+      onMessage('this.oldTerm = this.currentTerm;'),
+      ["'RequestVoteResult', term: this.currentTerm", "'RequestVoteResult', term: this.oldTerm"],
+    ],
+  },
+];

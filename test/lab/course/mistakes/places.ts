@@ -1,0 +1,37 @@
+/** The places of the short Raft that many mistakes change. */
+
+import { after, type Replacement } from '../short-raft.ts';
+
+/** The code runs when the saved state is restored. */
+export const onStart = (code: string): Replacement =>
+  after('Object.assign(this, wire.saved);', code);
+
+/** The code sees `now`, before any timer fires. */
+export const onTick = (code: string): Replacement => after('this.now = now;', code);
+
+/** The code sees `src` and `body`, before a later term is adopted. */
+export const onMessage = (code: string): Replacement =>
+  after('const { src, body } = message;', code);
+
+/** The code sees a client's `request` and its `command`, in any role. */
+export const onCommand = (code: string): Replacement =>
+  after('onCommand(request: Message, command: Command): void {', code);
+
+/** The code sees the new `term`, while the node is still in its old term and role. */
+export const onNewTerm = (code: string): Replacement =>
+  after('enterTerm(term: number): void {', code);
+
+/** The code runs in a new leader, before it sends anything. */
+export const onVictory = (code: string): Replacement => after("this.role = 'leader';", code);
+
+/** The node adopts `body.term` only on this condition. */
+export const adoptIf = (condition: string): Replacement => [
+  "'term' in body && body.term > this.currentTerm",
+  `'term' in body && (${condition})`,
+];
+
+/** The condition replaces the consistency check. */
+export const refuseIf = (condition: string): Replacement => [
+  'this.termAt(prevLogIndex) !== prevLogTerm',
+  condition,
+];

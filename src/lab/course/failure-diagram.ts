@@ -68,9 +68,12 @@ function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): s
   const [start, end] = [lanes.indexOf(from), lanes.indexOf(to)];
   const name = escapeHtml(nameOf(body));
   if (start === end) return part('arrow', start, `↺ ${name}`);
-  const columns = `${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`;
   const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
-  return `<div class="${classes}" style="grid-column:${columns}">${name}</div>`;
+  const draw = (columns: string, text: string): string =>
+    `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
+  // Only its tip, because the sender does nothing in this row. It may even be down.
+  if (fate === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
+  return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
 }
 
 /** Short enough for the room between two lanes. */

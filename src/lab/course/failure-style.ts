@@ -35,7 +35,7 @@ p { margin: .3rem 0; max-width: 64rem; }
   border: 5px solid transparent; }
 .right::after { right: -1px; border-right: 0; border-left: 9px solid; }
 .left::after { left: -1px; border-left: 0; border-right: 9px solid; }
-.sent { border-bottom-style: dashed; }
+.sent, .arrives { border-bottom-style: dashed; }
 .lost { color: var(--down); }
 .lost::after { content: "×"; border: 0; bottom: -10px; font: 700 18px/1 system-ui, sans-serif; }
 .right:is(.lost, .sent) { margin-right: 14px; } .left:is(.lost, .sent) { margin-left: 14px; }

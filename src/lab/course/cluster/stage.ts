@@ -22,8 +22,8 @@ export interface Runs {
 /** Some fifteen seconds for a Python program. */
 const defaultSeeds: Seeds = { from: 1, to: 12 };
 
-/** For the cluster at the end of an extra. */
-export const seedsOfExtras: Seeds = { from: 1, to: 4 };
+/** For the cluster at the end of an extra: five seconds, with runs that stage 12 does not have. */
+export const seedsOfExtras: Seeds = { from: 17, to: 20 };
 
 /** Little more than a passing check costs. Work is counted, not timed, so that the result repeats. */
 const maxShrinkingWork = 100_000;

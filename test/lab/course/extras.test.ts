@@ -19,7 +19,6 @@ test('a program with both extras passes all stages', async () => {
 });
 
 for (const [name, variant] of Object.entries(snapshotVariants)) {
-  if (name.endsWith('at once')) continue;
   test(`Snapshots: a program passes with ${name}`, async () => {
     const failure = await snapshots.check(shortRaft([...withSnapshots, ...variant]));
     assert.equal(failure?.mistake.message, undefined, failure?.situation);

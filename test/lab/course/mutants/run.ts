@@ -1,6 +1,6 @@
 /**
  * Looks for holes in the grader: grades each mutant of the course's solutions, and fails unless exactly
- * those survive that are listed as harmless. `make course-mutants` runs this.
+ * those survive that are listed as harmless. `make course-mutants` runs this, and README.md has the flags.
  */
 
 import { once } from 'node:events';
@@ -19,15 +19,10 @@ import { typescript } from './typescript.ts';
 
 const { values } = parseArgs({
   options: {
-    /** `raft.ts` or `raft.py`. */
     solution: { type: 'string' },
-    /** Such as `120` or `120..140`. */
-    lines: { type: 'string' },
-    /** Only those that have survived when they were last graded in this clone. */
+    lines: { type: 'string', default: '1..9999' },
     survivors: { type: 'boolean', default: false },
-    /** Only those that are not listed as harmless. */
     unlisted: { type: 'boolean', default: false },
-    /** Prints the verdict of each. */
     verbose: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '1' },
   },
@@ -38,9 +33,9 @@ const files = solutions.map(({ file }) => file);
 const chosen =
   values.solution === undefined ? files : [choiceFlag('solution', values.solution, files)];
 const jobs = integerFlag('jobs', values.jobs, 1, 64);
-const [firstLine = 1, lastLine = firstLine] = (values.lines ?? '1..9999')
-  .split('..')
-  .map((text) => integerFlag('lines', text, 1, 9999));
+const [from = '', to = from] = values.lines.split('..');
+const firstLine = integerFlag('lines', from, 1, 9999);
+const lastLine = integerFlag('lines', to, firstLine, 9999);
 
 /** Grades the mutants in `jobs` threads. */
 async function grade(

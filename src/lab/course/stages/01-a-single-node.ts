@@ -2,7 +2,7 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { expectResult } from './scene/followers.ts';
+import { expectResult, expectResults } from './scene/followers.ts';
 import type { Body } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
@@ -32,6 +32,7 @@ const commands = [
   [cas(6, [[1], 2], []), read(6), cas(6, {}, 0), cas(6, [], {}), read(6), cas(6, 1, {})],
   [write(2 ** 40, 2 ** 40 + 1), read(2 ** 40), write(null, 1), read('null'), read(null)],
   [write('a', 1), write('a', 1), cas('a', 1, 2), cas('a', 1, 2), read('A'), read('a'), read('a')],
+  [read(1), read(1.5), write([1, 2], 'é'), read(['1', '2']), read([1, 2])],
 ];
 
 async function servesClients(scene: Scene): Promise<void> {
@@ -50,6 +51,9 @@ async function servesClients(scene: Scene): Promise<void> {
       );
     }
     done.push({ command });
+  }
+  for (const id of [0, 2 ** 40 + 1]) {
+    await expectResults(scene, [await scene.call(read(1), 'c3', id)], rules.answerClients);
   }
   await scene.pass(dueMs);
 }

@@ -12,6 +12,7 @@ async function votesOnce(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await expectRefusal(scene, n3, term);
+  await expectRefusal(scene, n3, term);
   scene.say('n2 has not got the answer, and asks again. So does n3.');
   await expectVote(scene, n2, term, rules.repeatVote);
   await expectRefusal(scene, n3, term);
@@ -37,11 +38,16 @@ async function refusesEarlierTerms(scene: Scene): Promise<void> {
 }
 
 async function countsBeyondNine(scene: Scene): Promise<void> {
-  scene.situation('The terms go up one by one. The requests have a field that n1 does not know.');
-  for (let term = scene.term + 1; term <= 11; term++) {
+  scene.situation('The terms grow beyond 9. The requests have a field that n1 does not know.');
+  for (const least of [9, 10, 11, 100_001]) {
+    const term = Math.max(least, scene.term + 1);
     const peer = scene.peer(2 + (term % 2));
     const answer = await scene.ask(peer, { ...candidacy('RequestVote', peer, term), note: [] });
     if (answer === null) noAnswer(scene, peer, 'RequestVote');
+    if (answer['term'] !== term) {
+      const came = `it has term ${answer['term']}`;
+      scene.judge.fail(rules.adoptHigherTerm, `term ${term} in the answer`, came);
+    }
     await expectVote(scene, peer, term, rules.newTermNewVote);
     await expectRefusal(scene, peer, term - 1);
   }

@@ -47,7 +47,7 @@ async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   const timeouts: number[] = [];
   // The first timeout may differ only because of the start.
   const spreadMs = (): number => Math.max(...timeouts.slice(1)) - Math.min(...timeouts.slice(1));
-  while (timeouts.length < 6 || spreadMs() < minSpreadMs) {
+  while (timeouts.length < 16 || spreadMs() < minSpreadMs) {
     if (timeouts.length === maxElections) {
       const expected = 'timeouts from a range of 100 ms or more';
       const came = `those of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
@@ -89,6 +89,8 @@ async function waitsAfterVoting(scene: Scene): Promise<void> {
   scene.situation('n2 never gets the vote of n1, and keeps asking for it in the same term.');
   const term = await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), term));
+  scene.say('n2 crashes.');
+  await nodeCampaigns(scene);
 }
 
 async function campaignsWhileRefusing(scene: Scene): Promise<void> {
@@ -135,11 +137,14 @@ async function needsMajority(scene: Scene): Promise<void> {
 }
 
 async function countsVotersOnce(scene: Scene): Promise<void> {
-  scene.situation('n1 campaigns in a cluster of 5. The vote of n2 arrives three times.');
+  const { size, majority } = scene.judge;
+  scene.situation(
+    `n1 campaigns in a cluster of ${size}, and is one vote short. Each vote arrives three times.`,
+  );
   await nodeCampaigns(scene);
-  const vote = voteOf(scene.peer(2));
+  const votes = scene.peers.slice(0, majority - 2).map((peer) => voteOf(peer));
   scene.judge.suspect(rules.countVotersOnce, rules.winByMajority);
-  await scene.deliver(vote, vote, vote);
+  await scene.deliver(...votes, ...votes, ...votes);
   await scene.pass(dueMs);
 }
 
@@ -244,6 +249,9 @@ export const elections: Stage = stageOf(
   [
     { nodes: 3, cases: [campaignsAtRandomTimes, differsFromItsTwin] },
     ...electionChecks,
-    ...[5, 4, 2, 7].map((nodes) => ({ nodes, cases: [ignoringLeaders, needsMajority, wins] })),
+    ...[5, 4, 2, 7].map((nodes) => ({
+      nodes,
+      cases: [ignoringLeaders, needsMajority, countsVotersOnce, wins],
+    })),
   ],
 );

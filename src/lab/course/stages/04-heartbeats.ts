@@ -63,6 +63,7 @@ async function refusesDeposedLeader(scene: Scene): Promise<void> {
   scene.situation('n3 has replaced n2 as the leader, and has crashed. n2 still sends heartbeats.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await probe(scene, crown(scene, n3, scene.log.known));
+  await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: n3.term - 2 });
   await campaignsDespite(scene, () => probe(scene, n2));
 }
 
@@ -171,7 +172,12 @@ async function stepsDown(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and n3 asks for its vote in a later term.');
   await elect(scene);
   // A leader may ignore this request. If it adopts the term, the watchers expect a follower.
-  await askForVote(scene, n3, scene.term + 2);
+  n3.log = scene.log.known;
+  const term = scene.term + 2;
+  const answer = await askForVote(scene, n3, term);
+  if (answer?.term === term && !answer.voteGranted && !scene.terms.isLoyal) {
+    scene.judge.fail(rules.newTermNewVote, `a vote for n3 in term ${term}`, 'n1 refused it');
+  }
   await scene.pass(2 * dueMs);
 }
 
@@ -182,7 +188,8 @@ async function leadsTwice(scene: Scene): Promise<void> {
   const { term } = await elect(scene);
   await expectHeartbeats(scene, term, scene.nowMs);
 
-  scene.situation('n1 leads for a minute, and its followers answer.');
+  scene.situation('n1 leads for a minute, and only n2 answers.');
+  cut(scene, [scene.peer(3)]);
   await scene.passLongWait(() => scene.terms.leading === term);
   await expectHeartbeats(scene, term, scene.nowMs);
 }

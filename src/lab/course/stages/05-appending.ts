@@ -4,16 +4,20 @@ import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, longLog } from './scene/edges.ts';
 import { elect, nodeCampaigns, repeat } from './scene/elections.ts';
-import { expectCopies, heal, holdResults, propose, releaseResults } from './scene/followers.ts';
+import {
+  expectCopies,
+  expectRest,
+  heal,
+  holdResults,
+  propose,
+  releaseResults,
+} from './scene/followers.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
-import { hasEntries, showLog } from './scene/messages.ts';
+import { showLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, write } from './scene/store.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
-
-/** In 100 ms, to one follower. A leader that sends at every tick stays far below. */
-const maxIdleRequests = 100;
+import { longestTimeoutMs } from './scene/timing.ts';
 
 async function storesEntries(scene: Scene): Promise<void> {
   scene.situation('n2 leads, and sends n1 its log in pieces. Heartbeats ask what n1 has.');
@@ -36,7 +40,7 @@ async function refusesGaps(scene: Scene): Promise<void> {
   await probe(scene, n2, scene.at(6));
   scene.say('n2 needs a long time to find the place where the logs agree.');
   await repeat(scene, () => probe(scene, n2, scene.at(6)));
-  for (const index of [2, 1, 0]) await probe(scene, n2, scene.at(index));
+  await probe(scene, n2, scene.at(2));
 }
 
 async function storesOnce(scene: Scene): Promise<void> {
@@ -81,10 +85,13 @@ async function comparesTerms(scene: Scene): Promise<void> {
   );
   await probe(scene, n3, scene.at(3));
 
-  scene.situation(`The log of the new leader n2 differs from that of n1 from index ${scene.at(1)} on.`);
+  scene.situation(
+    `The log of the new leader n2 differs from that of n1 from index ${scene.at(1)} on.`,
+  );
   const n2 = crown(scene, scene.peer(2), scene.logOf([term + 1, term + 1, term + 1]));
   await probe(scene, n2, scene.at(2));
   await append(scene, n2, scene.at(1));
+  await probe(scene, n2, scene.at(0));
 }
 
 async function replicates(scene: Scene): Promise<void> {
@@ -102,11 +109,11 @@ async function replicates(scene: Scene): Promise<void> {
 }
 
 async function sendsAgain(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. A request with an entry for n3 gets lost.');
+  scene.situation('n1 leads. For 2 s, its requests with an entry for n3 get lost.');
   const n3 = scene.peer(3);
   await holdResults(scene, [n3]);
   await propose(scene, write(1, 5));
-  await scene.pass(dueMs);
+  await scene.pass(longestTimeoutMs);
   await releaseResults(scene, [n3]);
   heal(scene, [n3]);
   await expectCopies(scene, write(1, 5), rules.resendLostEntries, [n3]);
@@ -120,27 +127,20 @@ async function replicatesFirstEntry(scene: Scene): Promise<void> {
 }
 
 async function restsWhenIdle(scene: Scene): Promise<void> {
-  scene.situation('n1 leads. Its followers have its whole log, and no client sends anything.');
-  await scene.pass(longestTimeoutMs);
-  scene.story.rewind(0);
-  let count = 0;
-  scene.onSent = (message) => {
-    if (message.dest !== 'n2') return;
-    count += 1;
-    if (!hasEntries(message)) return;
-    const came = 'n1 sent entries that n2 has acknowledged 2 s ago';
-    scene.judge.fail(rules.restWhenIdle, 'only heartbeats for n2', came, 'n2');
-  };
-  await scene.pass(100);
-  if (count <= maxIdleRequests) return;
-  const came = `${count} requests came in 100 ms, after 2 s without a client`;
-  scene.judge.fail(rules.restWhenIdle, 'a few heartbeats for n2', came, 'n2');
+  await expectRest(scene, scene.peer(2));
 }
 
 /** The node only follows. */
 export const storingCheck: Check = {
   nodes: 3,
-  cases: [storesEntries, refusesGaps, storesOnce, hearsBusyLeader, storesManyEntries, comparesTerms],
+  cases: [
+    storesEntries,
+    refusesGaps,
+    storesOnce,
+    hearsBusyLeader,
+    storesManyEntries,
+    comparesTerms,
+  ],
 };
 
 export const appendingChecks: readonly Check[] = [

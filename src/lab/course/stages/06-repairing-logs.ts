@@ -5,7 +5,15 @@ import { indexFromOne } from '../wire-rules.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, longLog } from './scene/edges.ts';
 import { askForVote, elect, nodeCampaigns } from './scene/elections.ts';
-import { cut, expectCopies, heal, propose, releaseResults, settle } from './scene/followers.ts';
+import {
+  cut,
+  expectCopies,
+  expectRest,
+  heal,
+  propose,
+  releaseResults,
+  settle,
+} from './scene/followers.ts';
 import { append, crown, giveLog, probe } from './scene/leaders.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
@@ -202,6 +210,8 @@ async function survivesLateResults(scene: Scene): Promise<void> {
   await propose(scene, write(1, 2));
   await expectCopies(scene, write(1, 2), rules.surviveLateResults, [n3]);
   await scene.pass(dueMs);
+  n3.copies = 1;
+  await expectRest(scene, n3);
 }
 
 async function keepsLogWhenDeposed(scene: Scene): Promise<void> {

@@ -48,6 +48,17 @@ async function keepsItsVote(scene: Scene): Promise<void> {
   await expectVote(scene, n2, term, rules.refusalKeepsVote);
 }
 
+async function votesOnceForAnyLog(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 has voted for n2. n3 asks in the same term, with a better log.');
+  const old = n3.log;
+  n3.log = [...n2.log, { term: scene.term - 1, command: null }];
+  await askForVote(scene, n3, scene.term);
+  scene.situation('n1 campaigns. n3 asks in the same term, with a better log.');
+  await askForVote(scene, n3, (await nodeCampaigns(scene)).term);
+  n3.log = old;
+}
+
 async function keepsItsTimer(scene: Scene): Promise<void> {
   scene.situation('n3 has an old log and cannot win, but begins one election after the other.');
   await campaignsDespite(scene, () => askForVote(scene, scene.peer(3), scene.term + 2));
@@ -89,7 +100,14 @@ async function refusesAsLeader(scene: Scene): Promise<void> {
 
 export const restrictionCheck: Check = {
   nodes: 3,
-  cases: [comparesLogs, keepsItsVote, keepsItsTimer, usesItsPresentLog, refusesAsLeader],
+  cases: [
+    comparesLogs,
+    keepsItsVote,
+    votesOnceForAnyLog,
+    keepsItsTimer,
+    usesItsPresentLog,
+    refusesAsLeader,
+  ],
 };
 
 export const electionRestriction: Stage = stageOf(

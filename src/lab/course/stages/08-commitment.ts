@@ -28,7 +28,7 @@ async function commitsWithMajority(scene: Scene): Promise<void> {
   scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
   const n2 = scene.peer(2);
   // With 3 nodes it has shown that it waits for a result.
-  if (size > 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   await elect(scene);
   await settle(scene);
   cut(scene, scene.peers.slice(majority - 1));
@@ -146,8 +146,14 @@ async function keepsCommitIndex(scene: Scene): Promise<void> {
 }
 
 async function appliesAllAtOnce(scene: Scene): Promise<void> {
-  scene.situation('n1 wins with 130 entries, which n2 has, too. Its own first entry commits them.');
-  const n2 = await giveLog(scene, scene.peer(2), scene.logOf(Array(130).fill(1)));
+  scene.situation(
+    'n1 wins with 130 entries, one of them a no-op. n2 has them, too. Its own first entry commits them.',
+  );
+  const n2 = await giveLog(
+    scene,
+    scene.peer(2),
+    scene.logOf(Array(130).fill(1)).with(1, { term: 1, command: null }),
+  );
   cut(scene, [scene.peer(3)]);
   await elect(scene, [n2]);
   const call = await propose(scene, write(1, 1));
@@ -159,6 +165,7 @@ async function appliesAllAtOnce(scene: Scene): Promise<void> {
     scene.judge.fail(rules.applyInOrder, expected, 'no answer came');
   }
   await expectResults(scene, [call], rules.advanceCommit);
+  await expectResult(scene, cas(230, 130, 0), rules.applyInOrder);
 }
 
 async function appliesInOrder(scene: Scene): Promise<void> {
@@ -178,12 +185,19 @@ async function appliesInOrder(scene: Scene): Promise<void> {
   await expectResult(scene, cas(1, 4, 6), rules.advanceCommit);
 }
 
+async function servesManyClients(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and 70 clients write at the same time.');
+  const calls: Call[] = [];
+  for (let key = 1; key <= 70; key++) calls.push(await scene.call(write(key, 0), `c${key}`));
+  await expectResults(scene, calls, rules.advanceCommit);
+}
+
 async function waitsForMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(
     `n1 leads a cluster of ${size}, and its next entry stays one copy short of a majority.`,
   );
-  if (size > 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   for (const peer of scene.peers) peer.copies = 2;
   cut(scene, scene.peers.slice(majority - 2));
   await scene.call(write(1, 7));
@@ -274,9 +288,10 @@ async function figure8WithLongLog(scene: Scene): Promise<void> {
   await scene.until(() => scene.log.committed.length > scene.at(0), patienceMs(10));
 }
 
-async function figure8AtFirstIndex(scene: Scene): Promise<void> {
+async function figure8WithOneEntry(scene: Scene): Promise<void> {
   scene.situation('n1 leads, and n2 has its only uncommitted entry, which is of the term before.');
-  await giveLog(scene, scene.peer(2), scene.logOf([scene.term + 1]));
+  const log = [...scene.log.known, { term: scene.term + 1, command: write(2, 1) }];
+  await giveLog(scene, scene.peer(2), log);
   cut(scene, [scene.peer(3)]);
   await elect(scene, [scene.peer(2)]);
   scene.judge.suspect(rules.commitOwnTerm, rules.commitByMajority);
@@ -306,6 +321,7 @@ async function followerWaits(scene: Scene): Promise<void> {
   // Applied once, these leave 5 in the key 204. Applied twice, they leave 6.
   n3.add(cas(204, 5, 6));
   n3.add(cas(204, 4, 5));
+  n3.add(cas(203, 0, 9));
   n2.log = [...n3.log];
   commit(scene, n3);
   scene.judge.suspect(
@@ -318,6 +334,7 @@ async function followerWaits(scene: Scene): Promise<void> {
     rules.advanceCommit,
   );
   await probe(scene, n3, scene.at(3));
+  await scene.ask(n3, { ...appendEntries(n3, scene.at(3), scene.at(3)), term: n3.term - 1 });
   await probe(scene, n3, scene.at(0));
   await append(scene, n3, scene.at(0), scene.at(1));
   for (const _ of [1, 2]) {
@@ -335,6 +352,7 @@ async function followerWaits(scene: Scene): Promise<void> {
     cas(102, 2, 0),
     cas(103, 3, 0),
     cas(202, 2, 0),
+    cas(203, 3, 0),
     cas(204, 5, 0),
     cas(101, 1, 0),
   ]) {
@@ -365,10 +383,9 @@ async function followerCommits(
   await scene.until(() => scene.log.storedOn(2) >= scene.at(3), 2 * dueMs);
   if (scene.log.storedOn(2) < scene.at(3)) return;
   const askedMs = scene.nowMs + dueMs;
-  const isTold = (): boolean => leaderCommitFor(n2) >= scene.at(3);
-  await scene.until(isTold, 2 * dueMs);
-  if (isTold() || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
+  await scene.pass(2 * dueMs);
   const sent = leaderCommitFor(n2);
+  if (sent >= scene.at(3) || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
   scene.judge.fail(
     sent === scene.at(2) ? rules.commitNeverFalls : rules.followerCommit,
     `a leaderCommit of at least ${scene.at(3)}, which n2 has told n1`,
@@ -400,12 +417,13 @@ export const commitment: Stage = stageOf(
     { nodes: 3, cases: [commitsWithMajority] },
     ...commitmentChecks.slice(0, 2),
     ...[4, 5, 2, 7].map((nodes) => ({ nodes, cases: [commitsWithMajority, waitsForMajority] })),
+    ...[3, 5].map((nodes) => ({ nodes, cases: [countsStaggeredFollowers] })),
+    { nodes: 3, cases: [appliesAllAtOnce, servesManyClients] },
     ...commitmentChecks.slice(2),
     { nodes: 5, cases: [figure8WithLongLog] },
-    { nodes: 3, cases: [figure8AtFirstIndex] },
-    ...[3, 5].map((nodes) => ({ nodes, cases: [countsStaggeredFollowers] })),
+    { nodes: 3, cases: [figure8WithOneEntry] },
+    { nodes: 3, cases: [commitsWithMajority, figure8WithOneEntry] },
     { nodes: 5, cases: [commitsWhatAMajorityHas] },
-    { nodes: 3, cases: [appliesAllAtOnce] },
     { nodes: 5, cases: [commitsByHeartbeat] },
     { nodes: 5, cases: [commitsWithEntries] },
     ...atEdge([longLog], commitmentChecks),

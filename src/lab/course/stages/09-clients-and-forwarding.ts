@@ -5,7 +5,13 @@ import * as rules from './rules/index.ts';
 import type { Call } from './scene/client-watcher.ts';
 import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from './scene/elections.ts';
 import { cut, expectResult, expectResults, heal, settle } from './scene/followers.ts';
-import { expectForward, expectRelay, expectRelayed, serve } from './scene/forwarding.ts';
+import {
+  expectForward,
+  expectNoLeader,
+  expectRelay,
+  expectRelayed,
+  serve,
+} from './scene/forwarding.ts';
 import {
   appendEntries,
   commit,
@@ -20,33 +26,7 @@ import type { Peer } from './scene/peer.ts';
 import { answerTo, type Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, indexOf, read, show, write } from './scene/store.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
-
-/** Two clients ask while the node knows no leader of its term. Then n2 leads. */
-async function expectNoLeader(scene: Scene, key: number): Promise<void> {
-  const { judge, terms } = scene;
-  const calls = [await scene.call(write(key, 1)), await scene.call(write(key, 2), 'c2')];
-  await scene.until(() => calls.every(({ answer }) => answer !== null), dueMs);
-  for (const { request, forwards, answer } of calls) {
-    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.shown}`;
-    const dest = forwards[0]?.dest;
-    if (dest !== undefined) judge.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
-    if (answer !== null && answer['code'] !== 11) {
-      judge.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
-    }
-  }
-  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
-  const ignored = (): Call | undefined =>
-    calls.find(({ answer, forwards }) => answer === null && forwards.length === 0);
-  await keepLeading(scene, n2, longestTimeoutMs, () => ignored() === undefined);
-  const command = ignored()?.request.body;
-  if (command !== undefined) {
-    const expected = `error 11 for ${show(command)}, or that request for n2`;
-    judge.fail(rules.answerWithoutLeader, expected, 'neither came');
-  }
-  await keepLeading(scene, n2, dueMs);
-  await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)));
-}
+import { dueMs, longestTimeoutMs, patienceMs } from './scene/timing.ts';
 
 async function hasNoLeader(scene: Scene): Promise<void> {
   scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
@@ -99,15 +79,19 @@ async function keepsClientsApart(scene: Scene): Promise<void> {
 }
 
 async function relaysDoubt(scene: Scene): Promise<void> {
-  scene.situation('The leader n2 answers a forwarded write with error 13, and then commits it.');
   const n2 = scene.peer(2);
-  const call = await scene.call(write(1, 4));
-  await expectForward(scene, n2, call);
-  const doubt = { type: 'error', code: 13, text: 'unknown' };
-  const copies = call.forwards.filter(({ src }) => src === scene.judge.id);
-  await scene.deliver(...copies.map((copy) => answerTo(copy, doubt)));
-  await keepLeading(scene, n2, dueMs);
-  serve(scene, n2, call);
+  for (const code of [13, 0]) {
+    scene.situation(
+      `The leader n2 answers a forwarded write with error ${code}, and then commits it.`,
+    );
+    const call = await scene.call(write(2, code));
+    await expectForward(scene, n2, call);
+    const doubt = { type: 'error', code, text: 'unknown' };
+    const copies = call.forwards.filter(({ src }) => src === scene.judge.id);
+    await scene.deliver(...copies.map((copy) => answerTo(copy, doubt)));
+    await keepLeading(scene, n2, dueMs);
+    serve(scene, n2, call);
+  }
 }
 
 async function relaysRefusal(scene: Scene): Promise<void> {
@@ -156,6 +140,7 @@ async function knowsItsLeader(scene: Scene): Promise<void> {
 async function forgetsItsLeader(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('n1 has followed n2, and now campaigns. Clients write.');
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry);
   await nodeCampaigns(scene);
   await expectNoLeader(scene, 4);
 
@@ -354,7 +339,7 @@ async function losesToItsTwin(scene: Scene): Promise<void> {
   cut(scene, scene.peers);
   // The watchers know a call by its command, so they must not see this one.
   const body = { ...cas(2, 3, 4), msg_id: 1 };
-  scene.log.commands.add(show(body));
+  scene.log.commands.set(show(body), 1);
   await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
   await scene.until(() => indexOf(body, scene.log.entries) > 0, dueMs);
   crown(scene, n3, log).add(body);
@@ -362,6 +347,25 @@ async function losesToItsTwin(scene: Scene): Promise<void> {
   if (!(await keepLeading(scene, n3, 2 * dueMs, () => n2.last.has('cas_ok')))) return;
   const expected = `no cas_ok for n2, because only the ${show(body)} of the other client has succeeded`;
   scene.judge.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
+}
+
+async function appendsEqualCommands(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and n2 forwards an equal cas of two clients.');
+  const n2 = scene.peer(2);
+  await elect(scene);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  // The watchers know a call by its command, so they must not see these.
+  const command = cas(1, 1, 2);
+  scene.log.commands.set(show(command), 2);
+  const answers: string[] = [];
+  scene.onSent = ({ dest, body }) => {
+    if (dest === n2.name && /^(cas_ok|error)$/.test(body.type)) answers.push(show(body));
+  };
+  for (let count = 0; count < 2; count++) await scene.send(n2, command);
+  await scene.until(() => answers.length === 2, patienceMs(4));
+  if (answers.toSorted().join() === 'cas_ok,error 22') return;
+  const expected = `cas_ok for one ${show(command)}, and error 22 for the other`;
+  scene.judge.fail(rules.serveForwarded, expected, `n2 got ${answers.join(' and ') || 'nothing'}`);
 }
 
 export const clientChecks: readonly Check[] = [
@@ -394,6 +398,7 @@ export const clientsAndForwarding: Stage = stageOf(
   [
     ...clientChecks,
     { nodes: 3, cases: [losesToOlderEntry] },
+    { nodes: 3, cases: [appendsEqualCommands] },
     { nodes: 3, cases: [waitsLongWithoutLeader] },
     { nodes: 3, cases: [forwardsOnceForLong] },
     { nodes: 5, cases: [commitsAfterLongWait] },

@@ -4,7 +4,15 @@ import type { Message } from '../program.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { elect, nodeCampaigns } from './scene/elections.ts';
-import { cut, expectResult, heal, holdResults, releaseResults, settle } from './scene/followers.ts';
+import {
+  cut,
+  expectResult,
+  expectResults,
+  heal,
+  holdResults,
+  releaseResults,
+  settle,
+} from './scene/followers.ts';
 import { expectRelayed } from './scene/forwarding.ts';
 import { append, commit, crown, giveLog, probe } from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
@@ -22,6 +30,8 @@ async function answersReads(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads, 'c2');
   await expectResult(scene, read(1), rules.serveForwarded, 'n2');
+  const calls = [await scene.call(read(1), 'c2', 1), await scene.call(read(1), 'c3', 1)];
+  await expectResults(scene, calls, rules.answerReads);
 }
 
 async function hidesUncommitted(scene: Scene): Promise<void> {
@@ -78,7 +88,10 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     scene.judge.suspect(rules.newLeaderReads, rules.confirmLeadership);
     await scene.call(read(1));
     n3.link = value === 5 ? 'only heartbeats' : 'up';
-    await scene.pass(2 * dueMs);
+    for (const waitMs of [20, 30, 2 * dueMs]) {
+      await scene.pass(waitMs);
+      await scene.call(read(1), 'c2');
+    }
     if (value < 5) await expectResult(scene, write(2, value), rules.advanceCommit);
   }
 }
@@ -103,6 +116,7 @@ async function deposedLeaderIsSilent(
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const others = scene.peers.slice(1);
   await elect(scene);
+  await expectResult(scene, read(1), rules.answerReads);
   await expectResult(scene, write(1, 0), rules.advanceCommit);
   await expectResult(scene, cas(1, 0, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads);
@@ -172,7 +186,7 @@ export const reads: Stage = stageOf(
   [
     ...readChecks,
     // Each comes first once, because a leader may take a shortcut only while nothing else waits.
-    ...[read(1), cas(1, 2, 3), write(1, 1)].map((command) => tempting(command)),
+    ...[read(1), cas(1, 2, 3), cas(2, 2, 3), write(1, 1)].map((command) => tempting(command)),
     tempting(read(1), { client: 'n2' }),
     tempting(read(2), { pending: read(3) }),
     { nodes: 5, cases: [forgetsEarlierConfirmations] },

@@ -21,6 +21,7 @@ import { cut, expectResult } from './scene/followers.ts';
 import { expectForward, serve } from './scene/forwarding.ts';
 import { append, appendEntries, crown, giveLog, letApply, probe } from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
+import { type Entry, showLog } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
@@ -185,6 +186,7 @@ async function keepsEntries(scene: Scene): Promise<void> {
 
 async function keepsReplacement(scene: Scene): Promise<void> {
   scene.situation('n1 crashes at its first save for a request that replaces its last entries.');
+  const old = scene.log.known;
   const n3 = crown(scene, scene.peer(3), scene.logOf([1, 1, scene.term + 1]));
   await probe(scene, n3, scene.at(2));
   scene.crashAfter(isSave);
@@ -192,6 +194,15 @@ async function keepsReplacement(scene: Scene): Promise<void> {
   await restart(scene);
   scene.judge.suspect(rules.saveTogether, rules.storeEntries);
   await probe(scene, n3, scene.at(2));
+  scene.say('Two heartbeats ask whether n1 has its old log, or the new one.');
+  const has = async (log: readonly Entry[]): Promise<boolean> => {
+    const last = { prevLogIndex: log.length, prevLogTerm: log.at(-1)?.term };
+    return (await scene.ask(n3, { ...appendEntries(n3, 0, 0), ...last }))?.['success'] === true;
+  };
+  if (!(await has(old)) && !(await has(n3.log))) {
+    const expected = `the log ${showLog(old)} or ${showLog(n3.log)} on the disk`;
+    scene.judge.fail(rules.saveTogether, expected, 'n1 has neither');
+  }
   await append(scene, n3, scene.at(2));
 
   scene.situation('n1 crashes after it has replaced its last entry. The log is as long as before.');
@@ -216,11 +227,15 @@ async function keepsShorterLog(scene: Scene): Promise<void> {
 
 async function forgetsCandidacy(scene: Scene): Promise<void> {
   scene.situation('n1 campaigns and crashes. The votes reach the new process.');
+  const start = scene.story.length;
+  await scene.pass(longestTimeoutMs);
+  scene.story.rewind(start);
   await nodeCampaigns(scene);
   const votes = scene.peers.map((peer) => voteOf(peer));
   await restart(scene);
   await scene.deliver(...votes);
-  await scene.pass(dueMs);
+  scene.judge.suspect(rules.restartAsFollower, rules.electionTimeout);
+  await nodeCampaigns(scene);
 }
 
 async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {

@@ -2,8 +2,8 @@
 
 import { checkCluster, seedsOfExtras } from '../cluster/stage.ts';
 import type { Stage } from '../stage.ts';
-import { appendingChecks } from './05-appending.ts';
-import { repairingChecks } from './06-repairing-logs.ts';
+import { appendingChecks, storingCheck } from './05-appending.ts';
+import { deletingCheck, repairingChecks } from './06-repairing-logs.ts';
 import { restrictionCheck } from './07-the-election-restriction.ts';
 import { commitmentChecks } from './08-commitment.ts';
 import { clientChecks } from './09-clients-and-forwarding.ts';
@@ -27,38 +27,40 @@ const blameSnapshots = blaming(
   [rules.indexesGoOn, ...before(number)],
 );
 
-const earlierChecks: readonly Check[] = [
-  ...atEdge(
-    [blameSnapshots, longLog, compactions],
-    [
-      ...appendingChecks,
-      ...repairingChecks,
-      restrictionCheck,
-      ...commitmentChecks,
-      ...clientChecks,
-      ...readChecks,
-      ...crashChecks,
-    ],
-  ),
-  ...atEdge([blameSnapshots, longLog, compactions, restarted], checksAfterRestart),
-];
+function withCompaction(checks: readonly Check[]): Check[] {
+  return atEdge([blameSnapshots, longLog, compactions], checks);
+}
 
-function ownChecks(): Check[] {
+/** A case that fills in the snapshot comes before those that install it. */
+function allChecks(): Check[] {
   const snapshot: Snapshot = { chunks: [], log: [] };
   const alone = (play: (scene: Scene, snapshot: Snapshot) => Promise<void>, nodes = 3): Check => ({
     nodes,
     cases: [(scene) => play(scene, snapshot)],
   });
   return [
-    alone(taking.sendsSnapshot),
     alone(taking.compactsAgainAndAgain),
     alone(taking.savesSnapshotWithLog),
+    alone(taking.sendsSnapshot),
+    ...withCompaction([storingCheck, deletingCheck]),
     ...installings.map((play) => alone(play)),
     ...copyingChecks(),
     alone(taking.repairsAcrossSnapshot, 5),
     alone(taking.learnsTermFromResult),
+    alone(taking.ignoresOldResult),
+    alone(taking.confirmsNoReadLate),
     alone(taking.singleNodeCompacts, 1),
     alone(taking.waitsForCompact),
+    ...withCompaction([
+      ...appendingChecks.filter((check) => check !== storingCheck),
+      ...repairingChecks,
+      restrictionCheck,
+      ...commitmentChecks,
+      ...clientChecks,
+      ...readChecks,
+      ...crashChecks,
+    ]),
+    ...withCompaction(atEdge([restarted], checksAfterRestart)),
   ];
 }
 
@@ -68,6 +70,6 @@ export const snapshots: Stage = {
   page: '13-snapshots.md',
   isExtra: true,
   check: async (program) =>
-    (await playChecks(program, number, [...ownChecks(), ...earlierChecks])) ??
+    (await playChecks(program, number, allChecks())) ??
     checkCluster(program, { seeds: seedsOfExtras, compacts: true }),
 };

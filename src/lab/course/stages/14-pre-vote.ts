@@ -21,14 +21,15 @@ import {
   voteOf,
 } from './scene/elections.ts';
 import { cut, heal, releaseResults } from './scene/followers.ts';
-import { appendEntries, giveLog, keepLeading, probe } from './scene/leaders.ts';
+import { expectNoLeader } from './scene/forwarding.ts';
+import { appendEntries, commit, giveLog, keepLeading, probe } from './scene/leaders.ts';
 import { type Body, is, showLog } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import { answerTo, type Scene } from './scene/scene.ts';
 import { type Check, playChecks } from './scene/stage-of.ts';
-import { before } from './scene/symptoms.ts';
+import { before, ofTerm } from './scene/symptoms.ts';
 import { dueMs, longestTimeoutMs, shortestTimeoutMs, tickMs } from './scene/timing.ts';
-import { snapshotOf } from './snapshots/transfer.ts';
+import { install, type Snapshot, snapshotOf } from './snapshots/transfer.ts';
 
 /** The node must begin no election while this happens. */
 async function expectNoElection(
@@ -119,7 +120,7 @@ async function asksFirst(scene: Scene): Promise<void> {
     await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
 
   scene.situation('The pre-votes for n1 are delayed, and arrive after a heartbeat of its leader.');
-  scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer);
+  scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer, rules.storeEntries);
   for (const peer of peers) peer.isSlow = true;
   heal(scene);
   await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
@@ -177,6 +178,10 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   const next = n2.term + 1;
   n3.log = [...n2.log];
   await expectAnswer(scene, n3, next, rules.protectTheLeader, 'n1 has just heard a leader');
+  await probe(scene, n2);
+  n3.log = scene.logOf([1, 2, 4, 4]);
+  await expectAnswer(scene, n3, next + 5, rules.protectTheLeader, 'n1 has just heard a leader');
+  n3.log = [...n2.log];
 
   scene.situation('n1 hears its leader, but has to refuse its entries. n3 asks for a pre-vote.');
   n2.add(null);
@@ -208,7 +213,6 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: 1 });
   await expectAnswer(scene, n2, next, rules.grantPreVote);
   await expectAnswer(scene, n3, next, rules.preVoteChangesNothing);
-  await expectAnswer(scene, n3, next + 5, rules.grantPreVote);
   await expectPreVotes(scene, next, rules.preVoteChangesNothing);
   await expectVote(scene, n2, next, rules.preVoteChangesNothing);
 
@@ -219,6 +223,7 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   await expectPreVotes(scene, next + 1, rules.askBeforeCampaigning);
   await askForVote(scene, n3, next);
   await expectAnswer(scene, n3, next + 1, rules.grantPreVote);
+  await expectAnswer(scene, n3, next + 5, rules.grantPreVote);
 
   scene.situation('n3 asks for a pre-vote every 50 ms, and never campaigns.');
   scene.judge.suspect(rules.preVoteChangesNothing, rules.refusalKeepsTimer);
@@ -231,6 +236,22 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   const { term } = await elect(scene);
   await scene.pass(longestTimeoutMs);
   await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
+
+  scene.situation(
+    'n1 leads. n3 has entered a later term, and its refusal of the pre-vote arrives late.',
+  );
+  n3.term = term + 2;
+  await scene.deliver(refusalOf(n3, n3.term));
+  await scene.pass(2 * dueMs);
+
+  scene.situation('n1 has led, and is deposed. Then it is cut off, and later restarted.');
+  await giveLog(scene, n2, scene.log.known);
+  cut(scene, scene.peers);
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await scene.restart();
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  n3.log = [...n2.log];
+  await expectAnswer(scene, n3, n2.term + 1, rules.grantPreVote);
 }
 
 async function comparesLogs(scene: Scene): Promise<void> {
@@ -261,6 +282,11 @@ function grantOf(peer: Peer): Message {
     term: request.body['term'],
     voteGranted: true,
   });
+}
+
+function refusalOf(peer: Peer, term: number): Message {
+  const grant = grantOf(peer);
+  return { ...grant, body: { ...grant.body, term, voteGranted: false } };
 }
 
 async function keepsVotesApart(scene: Scene): Promise<void> {
@@ -299,26 +325,82 @@ async function stopsAskingInNewTerm(scene: Scene): Promise<void> {
 }
 
 async function learnsTheNextTerm(scene: Scene): Promise<void> {
-  scene.situation('The other nodes are in the very term that n1 asks for, and refuse.');
-  const term = scene.term + 1;
-  for (const peer of scene.peers) refusePreVotes(peer, term);
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const learn = async (term: number): Promise<void> => {
+    for (const peer of scene.peers) refusePreVotes(peer, term);
+    await scene.until(() => scene.terms.offered === term, longestTimeoutMs);
+    await expectPreVotes(scene, term + 1, rules.learnTermFromRefusal);
+  };
+  scene.situation(
+    'n1 has voted. The other nodes are in the very term that it asks for, and refuse.',
+  );
   heal(scene);
-  await scene.until(() => scene.terms.offered === term, longestTimeoutMs);
-  await expectPreVotes(scene, term + 1, rules.learnTermFromRefusal);
+  const term = scene.term + 1;
+  await learn(term);
+  scene.say('n1 has not voted in that term.');
+  await expectVote(scene, n3, term, rules.learnTermFromRefusal);
+
+  scene.situation('n1 learns a later term from a refused pre-vote, passes it on, and crashes.');
+  scene.judge.suspect(rules.saveTerm, ...ofTerm);
+  n2.term = term;
+  await learn(term + 2);
+  await scene.ask(n2, appendEntries(n2, 0, 0));
+  await scene.restart();
+  await probe(scene, n2);
+}
+
+async function refusesClients(scene: Scene): Promise<void> {
+  scene.situation('n1 has never heard a leader, and asks for pre-votes. Clients write.');
+  cut(scene, scene.peers);
+  await expectPreVotes(scene, 1, rules.askBeforeCampaigning);
+  await expectNoLeader(scene, 1);
+}
+
+async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation('n1 asks for pre-votes, and gets a snapshot of its leader before the grants.');
+  const [n2, n3] = [await giveLog(scene, scene.peer(2), []), scene.peer(3)];
+  cut(scene, scene.peers, 'Only the answers that are shown arrive.');
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  const grants = scene.peers.map(grantOf);
+  n2.log = [...snapshot.log];
+  n3.log = [...snapshot.log];
+  commit(scene, n2);
+  await install(scene, n2, snapshot);
+  scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer);
+  await expectNoElection(scene, rules.countPreVotes, 'n1 has heard a leader', async () => {
+    await scene.deliver(...grants);
+    await install(scene, n2, snapshot);
+    await expectAnswer(
+      scene,
+      n3,
+      n2.term + 1,
+      rules.protectTheLeader,
+      'n1 has just heard a leader',
+    );
+  });
 }
 
 async function needsMajority(scene: Scene): Promise<void> {
   const { judge, peers, terms } = scene;
   scene.situation(
-    `n1 is one pre-vote short in a cluster of ${judge.size}. The last one comes later.`,
+    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term come before the last one.`,
   );
   cut(scene, peers, 'Only the answers that are shown arrive.');
-  await expectPreVotes(scene, scene.term + 1, rules.askBeforeCampaigning);
+  const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
+  const startMs = scene.nowMs;
+  await giveLog(scene, n2, []);
+  n2.link = 'down';
+  // A node that answers late may also ask late, when little of its timeout is left.
+  const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  const refusal = refusalOf(last, n2.term);
   const grants = peers.map(grantOf).slice(0, judge.majority - 1);
   const reason = `only ${judge.majority - 1} of the ${judge.size} nodes agree`;
   await expectNoElection(scene, rules.countPreVotes, reason, async () => {
     await scene.deliver(...grants.slice(1));
-    await scene.pass(2 * tickMs);
+    await scene.deliver(refusal);
+    await scene.send(last, { ...appendEntries(last, 0, 0), term: n2.term - 1 });
+    await scene.pass(gapMs);
   });
   const count = terms.campaigns.length;
   await scene.deliver(...grants.slice(0, 1));
@@ -338,6 +420,7 @@ const ownChecks: readonly Check[] = [
   { nodes: 5, cases: [asksFirst] },
   { nodes: 3, cases: [answersPreVotes] },
   comparing,
+  { nodes: 3, cases: [refusesClients] },
   { nodes: 5, cases: [keepsVotesApart, stopsAskingInNewTerm, needsMajority] },
   { nodes: 4, cases: [needsMajority, learnsTheNextTerm] },
 ];
@@ -349,8 +432,12 @@ const earlierChecks = atEdge(
 
 /** Extra 14 does not need extra 13. A program that has both must also show them together. */
 async function checksWithSnapshots(program: Program): Promise<Check[]> {
-  const hasSnapshots = !('mistake' in (await snapshotOf(program, pastLog)));
-  return atEdge(hasSnapshots ? [longLog, compactions] : [longLog], [comparing]);
+  const snapshot = await snapshotOf(program, pastLog);
+  if ('mistake' in snapshot) return atEdge([longLog], [comparing]);
+  return [
+    ...atEdge([longLog, compactions], [comparing]),
+    { nodes: 3, cases: [(scene) => hearsSnapshot(scene, snapshot)] },
+  ];
 }
 
 export const preVote: Stage = {

@@ -57,6 +57,13 @@ export const votes: readonly ClassicMistake[] = [
     replacements: [['this.votedFor = null;', '']],
   },
   {
+    name: 'term 10 is taken for earlier than term 9',
+    breaks: 'has a later term than yours, adopt it',
+    stage: 2,
+    rule: 'adopt-higher-term',
+    replacements: [adoptIf('String(body.term) > String(this.currentTerm)')],
+  },
+  {
     name: 'a later term in a result keeps the vote',
     breaks: 'every request and every result',
     stage: 3,
@@ -179,7 +186,7 @@ export const votes: readonly ClassicMistake[] = [
     name: 'a refused candidate replaces the vote',
     breaks: 'to the first candidate that asks',
     stage: 2,
-    rule: 'repeat-vote',
+    rule: 'one-vote-per-term',
     replacements: [before('    const isLater =', 'if (!isFree) this.votedFor = candidateId;')],
   },
   {

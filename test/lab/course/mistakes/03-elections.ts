@@ -136,6 +136,18 @@ export const elections: readonly ClassicMistake[] = [
     replacements: [['this.votedFor = this.wire.id;', '']],
   },
   {
+    name: 'a follower that has voted never campaigns',
+    breaks: 'a follower or candidate begins an election',
+    stage: 3,
+    rule: 'election-timeout',
+    replacements: [
+      [
+        "this.role !== 'leader' && now",
+        "(this.role === 'candidate' || this.votedFor === null) && now",
+      ],
+    ],
+  },
+  {
     name: 'an empty log is advertised with index 1',
     breaks: 'are 0 for an empty log',
     stage: 3,

@@ -87,6 +87,13 @@ export const heartbeats: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a deposed leader keeps its old deadline',
+    breaks: 'Your election timer runs again, from now',
+    stage: 4,
+    rule: 'leader-steps-down',
+    replacements: [["if (this.role === 'leader') this.resetElectionTimer();", '']],
+  },
+  {
     name: 'the timer of a deposed leader stays off',
     breaks: 'Your election timer runs again, from now',
     stage: 4,

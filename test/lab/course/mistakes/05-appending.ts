@@ -2,7 +2,7 @@
 
 import { before } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
-import { onMessage, onTick, refuseIf } from './places.ts';
+import { onCommand, onMessage, onTick, refuseIf } from './places.ts';
 
 export const appending: readonly ClassicMistake[] = [
   {
@@ -38,6 +38,17 @@ export const appending: readonly ClassicMistake[] = [
         'this.log.push({ term: this.currentTerm, command });',
         'this.log.push({ term: this.lastLogTerm() || this.currentTerm, command });',
       ],
+    ],
+  },
+  {
+    name: 'a leader drops a command that equals its last one',
+    breaks: 'Append each write and cas',
+    stage: 9,
+    rule: 'serve-forwarded',
+    replacements: [
+      onCommand(
+        'const text = (it) => JSON.stringify({ ...it, msg_id: 0 }); if (this.commitIndex < this.log.length && text(this.log.at(-1).command) === text(command)) return;',
+      ),
     ],
   },
   {

@@ -152,8 +152,8 @@ export const repairing: readonly ClassicMistake[] = [
   {
     name: 'a heartbeat cuts the log',
     breaks: 'A heartbeat deletes nothing',
-    stage: 5,
-    rule: 'store-entries',
+    stage: 6,
+    rule: 'delete-only-conflicts',
     replacements: [
       [
         'if (this.termAt(prevLogIndex) !== prevLogTerm) return { ...result, success: false };',

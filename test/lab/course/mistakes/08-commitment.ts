@@ -21,11 +21,35 @@ export const commitment: readonly ClassicMistake[] = [
     replacements: [['lastApplied = 0;', 'lastApplied = 1;']],
   },
   {
+    name: 'a late request lowers lastApplied',
+    breaks: 'Neither ever goes down',
+    stage: 8,
+    rule: 'follower-commit',
+    replacements: [
+      after(
+        'commit(index: number): void {',
+        'this.lastApplied = Math.min(this.lastApplied, index);',
+      ),
+    ],
+  },
+  {
     name: 'a late request lowers commitIndex',
     breaks: 'Neither ever goes down',
     stage: 8,
     rule: 'commit-never-falls',
     replacements: [['Math.max(this.commitIndex, index)', 'index']],
+  },
+  {
+    name: 'nextIndex counts as acknowledged',
+    breaks: 'the last index that it has acknowledged',
+    stage: 8,
+    rule: 'answer-after-commit',
+    replacements: [
+      [
+        '[...this.matchIndex.values()].filter((match) => match >= index)',
+        '[...this.nextIndex.values()].filter((next) => next >= index)',
+      ],
+    ],
   },
   {
     name: 'acknowledgements are counted, not followers',
@@ -139,6 +163,17 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'matchIndex is sorted as text',
+    breaks: 'when more than half of all nodes have it',
+    stage: 8,
+    rule: 'commit-by-majority',
+    replacements: [
+      ...commitAt(
+        '[...this.matchIndex.values(), this.log.length].sort()[Math.floor(this.wire.peers.length / 2)]',
+      ),
+    ],
+  },
+  {
     name: 'the upper median of an even cluster is committed',
     breaks: 'when more than half of all nodes have it',
     stage: 8,
@@ -147,6 +182,18 @@ export const commitment: readonly ClassicMistake[] = [
       ...commitAt(
         '[...this.matchIndex.values(), this.log.length].sort((a, b) => a - b)[Math.ceil(this.wire.peers.length / 2)]',
       ),
+    ],
+  },
+  {
+    name: 'a leader of two nodes commits alone',
+    breaks: 'when more than half of all nodes have it',
+    stage: 8,
+    rule: 'commit-by-majority',
+    replacements: [
+      [
+        'this.isMajority(followers.length + 1)',
+        'this.wire.peers.length <= 1 || this.isMajority(followers.length + 1)',
+      ],
     ],
   },
   {
@@ -329,11 +376,32 @@ export const commitment: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a no-op ends the applying',
+    breaks: 'and skip no-ops',
+    stage: 8,
+    rule: 'apply-in-order',
+    replacements: [
+      ['this.lastApplied += 1;', 'if (command === null) break; this.lastApplied += 1;'],
+    ],
+  },
+  {
     name: 'a no-op is given to the map',
     breaks: 'and skip no-ops',
     stage: 5,
     rule: 'keep-running',
     replacements: [['if (command === null) continue;', '']],
+  },
+  {
+    name: 'a no-op does not count as applied',
+    breaks: 'in order, each once',
+    stage: 8,
+    rule: 'apply-in-order',
+    replacements: [
+      [
+        'if (command === null) continue;',
+        'if (command === null) { if (this.lastApplied < this.commitIndex) this.lastApplied -= 1; continue; }',
+      ],
+    ],
   },
   {
     name: 'a leader applies a write when it appends it, and again when it is committed',

@@ -129,6 +129,27 @@ export const clients: readonly ClassicMistake[] = [
     replacements: [['this.forwarded.delete(body.in_reply_to);', '']],
   },
   {
+    name: 'an answer is passed on without its value',
+    breaks: 'It passes the answer',
+    stage: 9,
+    rule: 'relay-answers',
+    replacements: [
+      [
+        'this.wire.reply(request, body);',
+        "this.wire.reply(request, body.type === 'read_ok' ? { ...body, value: null } : body);",
+      ],
+    ],
+  },
+  {
+    name: 'a follower also appends what it forwards',
+    breaks: 'It neither appends the command',
+    stage: 9,
+    rule: 'forward-to-leader',
+    replacements: [
+      before('      // Forward once.', 'this.log.push({ term: this.currentTerm, command });'),
+    ],
+  },
+  {
     name: 'a follower also applies what it forwards',
     breaks: 'It neither appends the command',
     stage: 9,
@@ -240,6 +261,13 @@ export const clients: readonly ClassicMistake[] = [
     stage: 9,
     rule: 'win-by-majority',
     replacements: [["if (this.role === 'leader') {", "if (this.role !== 'follower') {"]],
+  },
+  {
+    name: 'a node without a leader answers with error 20',
+    breaks: 'answers with error 11, or keeps',
+    stage: 9,
+    rule: 'answer-without-leader',
+    replacements: [['code: 11', 'code: 20']],
   },
   {
     name: 'only the last request waits for a leader',

@@ -175,6 +175,13 @@ export const reads: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a lease needs no committed entry of the term',
+    breaks: 'As by read index',
+    stage: 10,
+    rule: 'new-leader-reads',
+    replacements: [...lease, ['this.termAt(this.commitIndex) === this.currentTerm && ', '']],
+  },
+  {
     name: 'one follower gives a lease',
     breaks: 'As by read index',
     stage: 10,

@@ -342,6 +342,19 @@ export const crashes: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'the election deadline is saved, and holds after a restart',
+    breaks: 'with a new election timeout',
+    stage: 11,
+    rule: 'restart-as-follower',
+    replacements: [
+      after('(1 + this.wire.random());', 'this.wire.save({ electionDue: this.electionDue });'),
+      [
+        'after a restart\n    this.resetElectionTimer();',
+        'after a restart\nif (this.electionDue === 0) this.resetElectionTimer();',
+      ],
+    ],
+  },
+  {
     name: 'a lease, while a restarted voter grants its vote at once',
     breaks: 'for its length after init',
     stage: 11,

@@ -27,6 +27,26 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a snapshot has the current term',
+    breaks: 'the index and term of the last entry that you applied',
+    stage: 13,
+    rule: 'take-snapshot',
+    replacements: [
+      ...withSnapshots,
+      ['term: this.termAt(index), data', 'term: this.currentTerm, data'],
+    ],
+  },
+  {
+    name: 'a snapshot has the term of the last entry',
+    breaks: 'the index and term of the last entry that you applied',
+    stage: 13,
+    rule: 'take-snapshot',
+    replacements: [
+      ...withSnapshots,
+      ['term: this.termAt(index), data', 'term: this.lastLogTerm(), data'],
+    ],
+  },
+  {
     name: 'only a leader compacts',
     breaks: 'When disk sends compact, take a snapshot',
     stage: 13,
@@ -44,7 +64,7 @@ export const snapshots: readonly ClassicMistake[] = [
     name: 'a compact without new entries takes a snapshot of term 0',
     breaks: 'the index and term of the last entry that you applied',
     stage: 13,
-    rule: 'indexes-go-on',
+    rule: 'take-snapshot',
     replacements: [
       ...withSnapshots,
       ['term: this.termAt(index), data', 'term: this.log.entryAt(index)?.term ?? 0, data'],
@@ -59,6 +79,13 @@ export const snapshots: readonly ClassicMistake[] = [
       ...withSnapshots,
       onTick('if (this.lastApplied > this.snapshot.index) this.compact();'),
     ],
+  },
+  {
+    name: 'a compaction deletes the entries behind the snapshot, too',
+    breaks: 'Delete all entries that it covers',
+    stage: 13,
+    rule: 'indexes-go-on',
+    replacements: [...withSnapshots, ['this.log.slice(index));', '[]);']],
   },
   {
     name: 'a compaction keeps the last entry that it covers',
@@ -155,6 +182,26 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a conflict cuts the shortened log by absolute index',
+    breaks: 'Indexes go on counting',
+    stage: 13,
+    rule: 'indexes-go-on',
+    replacements: [
+      ...withSnapshots,
+      ['this.log.length = index - 1;', 'this.log.entries.splice(index - 1);'],
+    ],
+  },
+  {
+    name: 'a leader picks entries by absolute index',
+    breaks: 'Indexes go on counting',
+    stage: 13,
+    rule: 'indexes-go-on',
+    replacements: [
+      ...withSnapshots,
+      ['entries: this.log.slice(', 'entries: this.log.entries.slice('],
+    ],
+  },
+  {
     name: 'a node applies by absolute index',
     breaks: 'Indexes go on counting',
     stage: 13,
@@ -162,6 +209,19 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [
       ...withSnapshots,
       ['this.log.slice(this.lastApplied,', 'this.log.entries.slice(this.lastApplied,'],
+    ],
+  },
+  {
+    name: 'a follower commits no further than the length of the shortened log',
+    breaks: 'Indexes go on counting',
+    stage: 13,
+    rule: 'take-snapshot',
+    replacements: [
+      ...withSnapshots,
+      [
+        'Math.min(leaderCommit, matchIndex)',
+        'Math.min(leaderCommit, matchIndex, this.log.entries.length)',
+      ],
     ],
   },
   {
@@ -205,7 +265,7 @@ export const snapshots: readonly ClassicMistake[] = [
     name: 'a request that begins at the end of the snapshot is refused',
     breaks: 'in the check of an AppendEntries',
     stage: 13,
-    rule: 'indexes-go-on',
+    rule: 'take-snapshot',
     replacements: [
       ...withSnapshots,
       refuseIf('prevLogIndex > 0 && this.log.entryAt(prevLogIndex)?.term !== prevLogTerm'),
@@ -249,6 +309,13 @@ export const snapshots: readonly ClassicMistake[] = [
     ],
   },
   {
+    name: 'a snapshot is saved without the shortened log',
+    breaks: 'Save the snapshot and the shortened log',
+    stage: 13,
+    rule: 'save-snapshot',
+    replacements: [...withSnapshots, ['{ snapshot, log: this.log }', '{ snapshot }']],
+  },
+  {
     name: 'the snapshot is saved before the shortened log',
     breaks: 'the shortened log in one message',
     stage: 13,
@@ -287,6 +354,13 @@ export const snapshots: readonly ClassicMistake[] = [
     stage: 13,
     rule: 'save-snapshot',
     replacements: [...withSnapshots, ['// restarted', 'this.lastApplied = 0;']],
+  },
+  {
+    name: 'commitIndex begins at 0 after a restart',
+    breaks: 'After a restart, the map, commitIndex and lastApplied',
+    stage: 13,
+    rule: 'ignore-late-snapshot',
+    replacements: [...withSnapshots, ['// restarted', 'this.commitIndex = 0;']],
   },
   {
     name: 'lastIncludedTerm is the current term',
@@ -337,6 +411,13 @@ export const snapshots: readonly ClassicMistake[] = [
         'if (this[peer] === this.currentTerm) return; this[peer] = this.currentTerm;',
       ),
     ],
+  },
+  {
+    name: 'the result of a snapshot of an earlier term counts',
+    breaks: 'Send it again if no result comes',
+    stage: 13,
+    rule: 'send-snapshot',
+    replacements: [...withSnapshots, ['request?.term !== this.currentTerm', '!request']],
   },
   {
     name: 'a follower that has the last deleted entry gets the snapshot again',
@@ -504,6 +585,19 @@ export const snapshots: readonly ClassicMistake[] = [
     replacements: [
       ...withSnapshots,
       ['this.restore(); // installed', 'this.commitIndex = this.lastApplied = index;'],
+    ],
+  },
+  {
+    name: 'a snapshot only adds the keys that the map lacks',
+    breaks: "Replace your map by the snapshot's",
+    stage: 13,
+    rule: 'install-snapshot',
+    replacements: [
+      ...withSnapshots,
+      [
+        'this.restore(); // installed',
+        'const old = this.store; this.restore(); this.store = new Map([...this.store, ...old]);',
+      ],
     ],
   },
   {

@@ -24,6 +24,16 @@ export const preVotes: readonly ClassicMistake[] = [
     replacements: [...withPreVote, after("this.role = 'asking';", 'this.votedFor = null;')],
   },
   {
+    name: 'a pre-vote uses up the vote',
+    breaks: 'Keep your term and your vote',
+    stage: 14,
+    rule: 'learn-term-from-refusal',
+    replacements: [
+      ...withPreVote,
+      after("this.role = 'asking';", 'this.votedFor ??= this.wire.id;'),
+    ],
+  },
+  {
     name: 'a node campaigns without asking',
     breaks: 'send every other node a PreVote',
     stage: 14,
@@ -32,6 +42,13 @@ export const preVotes: readonly ClassicMistake[] = [
       ...withPreVote,
       ['this.electionDue) this.startPreVote();', 'this.electionDue) this.startElection();'],
     ],
+  },
+  {
+    name: 'a pre-vote does not restart the timer',
+    breaks: 'Restart the timer, and send every other node',
+    stage: 14,
+    rule: 'count-pre-votes',
+    replacements: [...withPreVote, ['new Set();\n    this.resetElectionTimer();', 'new Set();']],
   },
   {
     name: 'a pre-vote skips a peer',
@@ -418,6 +435,19 @@ export const preVotes: readonly ClassicMistake[] = [
     stage: 14,
     rule: 'grant-pre-vote',
     replacements: [...withPreVote, ['voteGranted ? term : this.currentTerm', 'this.currentTerm']],
+  },
+  {
+    name: 'a follower adopts the term of a late grant',
+    breaks: 'and nobody adopts that',
+    stage: 14,
+    rule: 'count-pre-votes',
+    replacements: [
+      ...withPreVote,
+      after(
+        '  onGrant(voter, term) {',
+        "if (this.role === 'follower' && term > this.currentTerm) this.enterTerm(term);",
+      ),
+    ],
   },
   {
     name: 'a refusal carries the term of the request',

@@ -52,6 +52,7 @@ export const answerAfterCommit: StageRule = {
   hints: [
     'Keep the request, by the index of its entry, and answer when you apply that index.',
     'A `cas` is decided there, too, and not when it arrives.',
+    'If you answer there already, you commit too early: count only what a follower has acknowledged.',
   ],
 };
 
@@ -105,7 +106,7 @@ export const serveForwarded: StageRule = {
   hints: [
     'A request of a client may come from a peer.',
     'Such a request has no term. Tell messages apart by their type, and not by their sender.',
-    'Several requests of one peer may wait at the same time.',
+    'Several requests of one peer may wait at the same time, also equal ones.',
   ],
 };
 

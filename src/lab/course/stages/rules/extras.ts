@@ -13,6 +13,7 @@ export const takeSnapshot: StageRule = {
     'Handle the message `compact` from `disk`.',
     'The map is the state at `lastApplied`, and the log may be longer.',
     '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
+    'If the snapshot is right, look at what uses it: its index and term stand in for the last deleted entry, and the length of the log is no index.',
   ],
 };
 
@@ -114,6 +115,7 @@ export const ignoreLateSnapshot: StageRule = {
   hints: [
     'A snapshot may be later than your own, and still earlier than your map.',
     'Compare `lastIncludedIndex` with `commitIndex` before you install it.',
+    'After a restart, and when you install a snapshot, `commitIndex` begins at its index.',
   ],
 };
 
@@ -182,6 +184,7 @@ export const countPreVotes: StageRule = {
     'Keep a set of the nodes that have granted, apart from your votes.',
     'Forget the set when you hear a leader, or when your term changes.',
     'While you ask, you are no candidate. A late vote of your last election counts for nothing.',
+    'Restart the timer when you ask, and keep counting until it runs out.',
   ],
 };
 
@@ -205,7 +208,10 @@ export const learnTermFromRefusal: StageRule = {
   harm: 'The only node that could win asks for a term that is over, and clients wait for ever.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-for-quiet',
-  hints: ['Only a result that grants has a term that nobody adopts.'],
+  hints: [
+    'Only a result that grants has a term that nobody adopts.',
+    'Your vote in the new term is free, also while you ask for pre-votes.',
+  ],
 };
 
 export const grantPreVote: StageRule = {

@@ -312,5 +312,6 @@ export const followerCommit: StageRule = {
   hints: [
     "The leader's entry at an index is committed. Is yours the same entry?",
     'The limit is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
+    'A late request gives a lower index. Neither `commitIndex` nor `lastApplied` goes down for it.',
   ],
 };

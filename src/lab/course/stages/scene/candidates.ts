@@ -16,12 +16,17 @@ export function comparisonsOf(scene: Scene): Comparison[] {
   const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => scene.logOf(terms));
   const shorter = past.length === 0 ? [] : [past.slice(0, -1), past.slice(0, 1), []];
   const long = [1, 1, 3, 3];
+  const noOp = { term: 3, command: null };
   return [
     { own: past, worse: shorter, better: logsOf([], [1]) },
     { own: scene.logOf([1]), worse: logsOf([]), better: logsOf([1], [2]) },
     {
-      own: scene.logOf(long),
-      worse: [...logsOf([1, 1, 3], [1, 1, 2, 2], [1, 1, 2, 2, 2, 2], [1, 1], []), ...shorter],
+      own: [...scene.logOf([1, 1]), noOp, noOp],
+      worse: [
+        ...logsOf([1, 1, 3], [1, 1, 2, 2], [1, 1, 2, 2, 2, 2], [1, 1], []),
+        scene.logOf([1, 1, ...Array(1100).fill(2)]),
+        ...shorter,
+      ],
       better: [
         ...logsOf(long, [...long, 3], [1, 1, 4, 4], [1, 1, 4, 4, 4], [1, 4]),
         // These would be worse if numbers were compared as texts.

@@ -16,6 +16,8 @@ export interface Call {
   readonly forwards: Message[];
   /** How many of them a played leader has handled. */
   served: number;
+  /** What that leader has answered. */
+  result: Body | null;
   answer: Body | null;
 }
 
@@ -37,8 +39,15 @@ export class ClientWatcher {
     this.#calls = this.#calls.filter(
       (call) => !isRefused(call) || show(call.request.body) !== text,
     );
-    this.#log.commands.add(text);
-    const call = { request, after: this.acknowledged, forwards: [], served: 0, answer: null };
+    this.#log.commands.set(text, 1);
+    const call = {
+      request,
+      after: this.acknowledged,
+      forwards: [],
+      served: 0,
+      result: null,
+      answer: null,
+    };
     this.#calls.push(call);
     return call;
   }

@@ -17,16 +17,16 @@ export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[
   return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
 }
 
-/** Keys that a careless encoding merges, and values that it drops. No case writes these keys. */
+/** A plain key, keys that a careless encoding merges, and values that it drops. No case writes these. */
 export const pastLog: readonly Entry[] = [
-  write(7, 'number'),
-  write('7', ''),
+  write('name', 'Ada'),
+  write(7, { a: [] }),
   null,
+  write('7', ''),
   write(true, false),
   write('true', 0),
   write([7], null),
-  write('[7]', { a: [] }),
-  cas(7, 'number', 1.5),
+  cas('name', 'Ada', 'Bob'),
 ].map((command) => ({ term: 1, command }));
 
 function tell(scene: Scene, circumstance: string): void {

@@ -202,7 +202,10 @@ export async function leadForLong(scene: Scene): Promise<void> {
 
 /** The node was deposed at this time. It must wait for a whole election timeout. */
 export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise<void> {
-  const { atMs } = await campaignsBeyond(scene, scene.terms.offered, rules.leaderStepsDown);
+  const { campaigns, offered } = scene.terms;
+  const { atMs } =
+    campaigns.find(({ term }) => term > offered) ??
+    (await campaignsBeyond(scene, offered, rules.leaderStepsDown));
   if (atMs - deposedMs >= shortestTimeoutMs) return;
   scene.judge.fail(
     rules.leaderStepsDown,

@@ -3,11 +3,14 @@
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from './client-watcher.ts';
-import { type Body, showLog } from './messages.ts';
+import { type Body, hasEntries, showLog } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
 import { indexOf, meaningOf, show } from './store.ts';
 import { dueMs, longestTimeoutMs, patienceMs } from './timing.ts';
+
+/** In `dueMs`, to one follower. A leader that sends at every tick stays far below. */
+const maxIdleRequests = 100;
 
 /** A client asks until the condition holds. It tries again if it is refused, as a new leader may do. */
 async function insist(
@@ -44,14 +47,21 @@ export async function expectResult(
   );
 }
 
-/** Waits for the results of calls that are under way. A refused one has no result. */
+/**
+ * Waits for the results of calls that are under way. A refused one has no result, and neither has
+ * one that a slow leader gives up and then commits.
+ */
 export async function expectResults(
   scene: Scene,
   calls: readonly Call[],
   rule: Rule,
 ): Promise<void> {
-  await scene.until(() => calls.every(({ answer }) => answer !== null), patienceOf(scene));
-  for (const call of calls) if (!isRefused(call)) resultOfCall(scene, call, rule);
+  const isCommitted = ({ request }: Call): boolean =>
+    indexOf(request.body, scene.log.committed) > 0;
+  const isSettled = (call: Call): boolean =>
+    call.answer !== null && (meaningOf(call.answer) !== 'unknown' || isCommitted(call));
+  await scene.until(() => calls.every(isSettled), patienceOf(scene));
+  for (const call of calls) if (!isSettled(call)) resultOfCall(scene, call, rule);
 }
 
 function resultOfCall(scene: Scene, { request, answer }: Call, rule: Rule): Body {
@@ -94,6 +104,28 @@ export async function expectCopies(
     `its log stays ${showLog(peer.log)}`,
     peer.name,
   );
+}
+
+/** The follower has the node's whole log. It must get heartbeats, and nothing else. */
+export async function expectRest(scene: Scene, { name }: Peer): Promise<void> {
+  const { judge } = scene;
+  scene.situation('n1 leads. Its followers have its whole log, and no client sends anything.');
+  await scene.pass(longestTimeoutMs);
+  scene.story.rewind(0);
+  let count = 0;
+  scene.onSent = (message) => {
+    if (message.dest !== name) return;
+    count += 1;
+    if (!hasEntries(message)) return;
+    const came = `n1 sent entries that ${name} has acknowledged 2 s ago`;
+    judge.fail(rules.restWhenIdle, `only heartbeats for ${name}`, came, name);
+  };
+  await scene.pass(dueMs);
+  scene.onSent = () => {};
+  if (count > 0 && count <= maxIdleRequests) return;
+  const came = `${count} requests came in ${dueMs} ms, after 2 s without a client`;
+  const rule = count === 0 ? rules.sendHeartbeats : rules.restWhenIdle;
+  judge.fail(rule, `a few heartbeats for ${name}`, came, name);
 }
 
 /** Lets a new leader finish its first round. The story leaves that out. */

@@ -3,12 +3,12 @@
 import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from './client-watcher.ts';
-import { commit, keepLeading, probe } from './leaders.ts';
+import { commit, giveLog, keepLeading, probe } from './leaders.ts';
 import type { Body } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { answerTo, type Scene } from './scene.ts';
-import { indexOf, meaningOf, resultOf, show } from './store.ts';
-import { dueMs } from './timing.ts';
+import { indexOf, resultOf, show, write } from './store.ts';
+import { dueMs, longestTimeoutMs } from './timing.ts';
 
 export async function expectForward(scene: Scene, leader: Peer, call: Call): Promise<void> {
   await scene.until(() => call.forwards.length > 0 || call.answer !== null, dueMs);
@@ -37,6 +37,7 @@ export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
       scene.judge.fail(rules.submitOnce, `${show(command)} once in the log`, came);
     }
     const result = resultOf(command, leader.log);
+    call.result = result;
     leader.add(copy.body);
     commit(scene, leader);
     scene.say(`${leader.name} commits ${show(command)}, with the result ${show(result)}.`);
@@ -47,14 +48,14 @@ export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
   return answers;
 }
 
-/** The client must get the answer that the leader has given. The watchers compare the two. */
+/** The client must get the answer that the leader has given. */
 export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promise<void> {
   await keepLeading(scene, leader, dueMs, () => call.answer !== null);
-  if (call.answer !== null && meaningOf(call.answer) === 'result') return;
+  if (call.answer !== null && show(call.answer) === show(call.result)) return;
   const { src, body } = call.request;
   scene.judge.fail(
     rules.relayAnswers,
-    `the answer of ${leader.name} to ${show(body)} for ${src}`,
+    `${show(call.result)} for ${src}, the answer of ${leader.name} to ${show(body)}`,
     call.answer === null ? 'none came' : `it got ${show(call.answer)}`,
   );
 }
@@ -67,4 +68,31 @@ export async function expectRelayed(scene: Scene, leader: Peer, command: Body): 
   await expectForward(scene, leader, call);
   await scene.deliver(...serve(scene, leader, call));
   await expectRelay(scene, leader, call);
+}
+
+/** Two clients ask while the node knows no leader of its term. Then n2 leads. */
+export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
+  const { judge, terms } = scene;
+  judge.suspect(rules.answerWithoutLeader, rules.answerAfterCommit);
+  const calls = [await scene.call(write(key, 1)), await scene.call(write(key, 2), 'c2')];
+  await scene.until(() => calls.every(({ answer }) => answer !== null), dueMs);
+  for (const { request, forwards, answer } of calls) {
+    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.shown}`;
+    const dest = forwards[0]?.dest;
+    if (dest !== undefined) judge.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
+    if (answer !== null && answer['code'] !== 11) {
+      judge.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
+    }
+  }
+  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  const ignored = (): Call | undefined =>
+    calls.find(({ answer, forwards }) => answer === null && forwards.length === 0);
+  await keepLeading(scene, n2, longestTimeoutMs, () => ignored() === undefined);
+  const command = ignored()?.request.body;
+  if (command !== undefined) {
+    const expected = `error 11 for ${show(command)}, or that request for n2`;
+    judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+  }
+  await keepLeading(scene, n2, dueMs);
+  await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)));
 }

@@ -32,8 +32,8 @@ export class LogWatcher {
   told = 0;
   /** The node's snapshot ends at this index at the latest. */
   compacted = 0;
-  /** The commands that clients have sent, as `show` has them. */
-  readonly commands: Set<string> = new Set();
+  /** How many clients have sent each command, as `show` has it. */
+  readonly commands: Map<string, number> = new Map();
   /** What each peer has acknowledged in the term that the node leads. */
   #acknowledged = { term: 0, by: new Map<string, number>() };
   readonly #judge: Judge;
@@ -190,7 +190,9 @@ export class LogWatcher {
     const { term, command } = entry;
     const came = `${judge.id} sent ${show(command)} of term ${term} as entry ${index}`;
     const slot = this.entries[index - 1];
-    const other = command === null || command.type === 'read' ? 0 : indexOf(command, this.entries);
+    const mayRepeat =
+      command === null || command.type === 'read' || Number(this.commands.get(show(command))) > 1;
+    const other = mayRepeat ? 0 : indexOf(command, this.entries);
     if (other !== 0 && other !== index) {
       judge.object(
         rules.describeOwnLog,

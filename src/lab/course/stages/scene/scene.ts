@@ -48,7 +48,7 @@ export class Scene {
   savedTooLate = false;
   /** Sees each line of the node, after the watchers. */
   onSent: (message: Message) => void = () => {};
-  /** Runs before each delivery. An edge uses it to disturb the node. */
+  /** Runs before each delivery but `init`. An edge uses it to disturb the node. */
   beforeDelivery: () => Promise<void> = async () => {};
   /** The committed entries with which every log of this scene begins. */
   past: readonly Entry[] = [];
@@ -159,7 +159,7 @@ export class Scene {
   }
 
   async #tick(count: number): Promise<void> {
-    await this.beforeDelivery();
+    if (this.isUp) await this.beforeDelivery();
     const ticks = Array.from({ length: count }, (_, at) => ({
       src: 'clock',
       dest: this.judge.id,
@@ -193,7 +193,11 @@ export class Scene {
 
   /** Hands messages to the node now. */
   async deliver(...messages: readonly Message[]): Promise<void> {
-    await this.beforeDelivery();
+    if (this.isUp) await this.beforeDelivery();
+    await this.#hand(messages);
+  }
+
+  async #hand(messages: readonly Message[]): Promise<void> {
     const outputs = await this.#outputsOf(messages);
     for (const [at, message] of messages.entries()) {
       this.#received(message);
@@ -228,17 +232,19 @@ export class Scene {
     this.isUp = true;
     this.#startMs = this.nowMs;
     this.#underWay.length = 0;
+    const peers = this.peers.map(({ name }) => name);
     const number = ((stage * 10 + nodes) * 100 + ++this.lives) * 10 + Number(id.slice(1));
     const body = {
       type: 'init',
       msg_id: ++this.#lastId,
       node_id: id,
-      node_ids: [id, ...this.peers.map(({ name }) => name)],
+      // A program may know a node by its position, and mistake position 0 for nobody.
+      node_ids: stage % 2 === 0 ? [...peers, id] : [id, ...peers],
       virtual_time: true,
       seed: Math.imul(number, 0x9e3779b1) >>> 1,
       saved: this.saved,
     };
-    await this.deliver({ src: 'c0', dest: id, body });
+    await this.#hand([{ src: 'c0', dest: id, body }]);
   }
 
   #crash(): void {

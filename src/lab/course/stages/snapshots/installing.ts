@@ -3,7 +3,16 @@
 import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { compact, pastLog } from '../scene/edges.ts';
-import { campaignsDespite, elect, nodeCampaigns, repeat, voteOf } from '../scene/elections.ts';
+import {
+  askForVote,
+  campaignsDespite,
+  elect,
+  expectNoOldVote,
+  nodeCampaigns,
+  repeat,
+  rivalCampaigns,
+  voteOf,
+} from '../scene/elections.ts';
 import { cut, expectResult, holdResults, propose, settle } from '../scene/followers.ts';
 import { serve } from '../scene/forwarding.ts';
 import {
@@ -16,11 +25,11 @@ import {
   letApply,
   probe,
 } from '../scene/leaders.ts';
-import { type Entry, logOf } from '../scene/messages.ts';
+import { type Entry, logOf, showLog } from '../scene/messages.ts';
 import type { Scene } from '../scene/scene.ts';
 import { indexOf, read, write } from '../scene/store.ts';
-import { ofLog, ofMap, ofTerm } from '../scene/symptoms.ts';
-import { dueMs } from '../scene/timing.ts';
+import { ofLog, ofMap, ofTerm, ofVote } from '../scene/symptoms.ts';
+import { dueMs, maxLeaseMs } from '../scene/timing.ts';
 import {
   chunksFrom,
   expectEnd,
@@ -117,7 +126,10 @@ async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void
   await compact(scene);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await scene.restart();
+    scene.judge.suspect(rules.ignoreLateSnapshot, ...ofLog);
     await install(scene, n2, snapshot);
+    await probe(scene, n2);
+    scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
     await scene.ask(n2, appendEntries(n2, 1, 3));
     await probe(scene, n2);
   }
@@ -145,12 +157,16 @@ async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<
     [end - 1, end + 1],
     [end + 1, end + 1],
     [0, end + 2],
+    [2, 2],
+    [0, 3],
+    [end + 2, end + 2],
     [end + 3, end + 3],
     [end + 2, end + 3],
   ] as const) {
     await append(scene, n3, after, upTo);
     await scene.pass(20);
   }
+  await repeat(scene, () => scene.ask(n3, appendEntries(n3, 2, 2)));
   await expectMap(scene, rules.keepLaterEntries);
 }
 
@@ -180,6 +196,53 @@ function installsOver(
     await letApply(scene, crown(scene, n2, n2.log));
     await expectMap(scene, rules.installSnapshot);
   };
+}
+
+async function installsTwice(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry behind that is replaced later. Then n1 leads.',
+  );
+  const commands = [null, null, write(1, 1), write(1, 2), write(2, 1)];
+  const log = commands.map((command) => ({ term: 1, command }));
+  const n2 = crown(scene, scene.peer(2), log);
+  scene.judge.suspect(rules.installSnapshot, ...ofLog);
+  commit(scene, n2, 2);
+  await install(scene, n2, await takeSnapshotOf(scene, log.slice(0, 2)));
+  commit(scene, n2, 3);
+  await keepLeading(scene, n2, 2 * dueMs);
+  commit(scene, n2, 4);
+  await install(scene, n2, await takeSnapshotOf(scene, log.slice(0, 4)));
+  await scene.pass(20);
+  const n3 = crown(scene, scene.peer(3), log.slice(0, 4));
+  n3.add(null);
+  await append(scene, n3, 4);
+  await expectMap(scene, rules.installSnapshot);
+}
+
+async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation(
+    'n1 installs a snapshot of its first entry, and then a later one. Then it leads.',
+  );
+  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  scene.judge.suspect(rules.installSnapshot, ...ofLog);
+  commit(scene, n2, 1);
+  const first = await takeSnapshotOf(scene, snapshot.log.slice(0, 1));
+  await install(scene, n2, first);
+  commit(scene, n2);
+  await install(scene, n2, snapshot);
+  scene.say('The first snapshot arrives again.');
+  await install(scene, n2, first);
+  await probe(scene, n2);
+  await expectMap(scene, rules.installSnapshot);
+}
+
+async function takeSnapshotOf(scene: Scene, log: readonly Entry[]): Promise<Snapshot> {
+  const snapshot = await snapshotOf(scene.program, log);
+  if (!('mistake' in snapshot)) return snapshot;
+  scene.say(
+    `Another process of your program was to take a snapshot of ${showLog(log)}, and to send it.`,
+  );
+  throw snapshot.mistake;
 }
 
 async function savesInstalledWithLog(scene: Scene, snapshot: Snapshot): Promise<void> {
@@ -214,6 +277,21 @@ async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void>
   await install(scene, n2, snapshot);
   await scene.deliver(vote);
   await scene.pass(dueMs);
+
+  scene.situation('n1 votes for n2, and gets its snapshot. n3 asks in the same term.');
+  scene.judge.suspect(rules.snapshotHasTerm, ...ofVote);
+  n3.log = [...n2.log];
+  n2.term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
+  await install(scene, n2, snapshot);
+  await scene.pass(maxLeaseMs);
+  await askForVote(scene, n3, n2.term);
+
+  scene.situation('n1 has voted for n2. It gets a snapshot of n3 in a later term, and crashes.');
+  scene.judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm, ...ofTerm);
+  await install(scene, crown(scene, n3, n3.log), snapshot);
+  await scene.restart();
+  await probe(scene, n2);
+  await expectNoOldVote(scene, n3.term, rules.snapshotHasTerm);
 }
 
 async function keepsClientsInDoubt(scene: Scene): Promise<void> {
@@ -233,8 +311,7 @@ async function keepsClientsInDoubt(scene: Scene): Promise<void> {
   crown(scene, n2, n2.log);
   for (const value of [1, 2]) n2.add(write(2, value));
   commit(scene, n2);
-  const snapshot = await snapshotOf(scene.program, n2.log);
-  if ('mistake' in snapshot) throw snapshot.mistake;
+  const snapshot = await takeSnapshotOf(scene, n2.log);
   scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   await install(scene, n2, snapshot);
   for (const value of [3, 4]) n2.add(write(2, value));
@@ -254,6 +331,8 @@ export const installings: readonly Installing[] = [
   installsOver('conflicts, and goes on', rules.deleteConflictingLog, (_, end) =>
     conflicting(end + 1),
   ),
+  installsOverItsMap,
+  installsTwice,
   savesInstalledWithLog,
   followsSnapshots,
   keepsClientsInDoubt,

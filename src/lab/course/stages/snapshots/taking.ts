@@ -1,15 +1,26 @@
 /** The node takes snapshots, and sends them as a leader. */
 
+import type { Message } from '../../program.ts';
 import * as rules from '../rules/index.ts';
 import { compact, pastLog } from '../scene/edges.ts';
 import { campaignsBeyond, elect } from '../scene/elections.ts';
-import { cut, expectCopies, expectResult, heal, propose } from '../scene/followers.ts';
+import {
+  cut,
+  expectCopies,
+  expectResult,
+  expectResults,
+  heal,
+  propose,
+  releaseResults,
+  settle,
+} from '../scene/followers.ts';
 import { append, commit, crown, giveLog, keepLeading, letApply, probe } from '../scene/leaders.ts';
 import { type Entry, is, logOf } from '../scene/messages.ts';
-import type { Scene } from '../scene/scene.ts';
+import type { Peer } from '../scene/peer.ts';
+import { answerTo, type Scene } from '../scene/scene.ts';
 import { cas, keysOf, read, resultOf, show, write } from '../scene/store.ts';
-import { ofLog } from '../scene/symptoms.ts';
-import { dueMs, longestTimeoutMs, patienceMs } from '../scene/timing.ts';
+import { ofLog, ofMap } from '../scene/symptoms.ts';
+import { dueMs, longestTimeoutMs, maxLeaseMs, patienceMs } from '../scene/timing.ts';
 import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } from './transfer.ts';
 
 /** Fills in the snapshot, for the cases that install one. */
@@ -31,7 +42,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   );
   const applied = scene.log.committed.length;
   n2.link = 'only heartbeats';
-  await propose(scene, write(2, 3));
+  const call = await propose(scene, write(2, 3));
   await compact(scene);
   scene.judge.suspect(rules.indexesGoOn, ...ofLog);
   scene.judge.suspect(rules.sendSnapshot, rules.answerAfterCommit, rules.commitByMajority);
@@ -39,6 +50,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   heal(scene, [n3]);
   await expectCopies(scene, write(2, 3), rules.sendSnapshot, [n3]);
   expectEnd(scene, snapshot, applied, rules.takeSnapshot);
+  await expectResults(scene, [call], rules.indexesGoOn);
 
   scene.situation('n1 compacts its whole log, crashes, and leads again.');
   heal(scene);
@@ -52,25 +64,33 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
 
 export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 follows in term 5, with entries of terms 1 to 4. It is told to compact before any is committed, twice after index 2, and after index 5. Then it leads.',
+    'n1 is told to compact before anything is committed, and then gets entries of terms 1 to 4. It compacts twice after index 2, and after the indexes 5 and 6. Then it leads.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
+  scene.judge.suspect(rules.takeSnapshot, ...ofLog, rules.acceptLeader);
+  await giveLog(scene, n3, logOf([1, 1, 1]));
+  await compact(scene);
+  await scene.pass(dueMs);
+  n3.log = [];
   n2.term = 4;
-  await giveLog(scene, n2, logOf([1, 1, 2, 2, 3, 4, 4, 4]));
-  for (const index of [0, 2, 2, 5]) {
+  const log = logOf([1, 1, 2, 2, 2, 3, 4, 4]).with(5, { term: 3, command: null });
+  await giveLog(scene, n2, log);
+  await probe(scene, n2, 3);
+  for (const index of [2, 2, 5, 6]) {
     const start = scene.story.length;
     commit(scene, n2, index);
     await keepLeading(scene, n2, 2 * dueMs);
     scene.story.rewind(start);
     scene.say(`n1 has been told that the log is committed up to index ${index}.`);
     await compact(scene);
+    scene.judge.suspect(rules.takeSnapshot, rules.acceptLeader, rules.storeEntries);
     await probe(scene, n2, index);
+    scene.judge.suspect(rules.indexesGoOn, ...ofLog);
     await probe(scene, n2);
   }
   cut(scene, [n3]);
   await elect(scene, [n2]);
-  expectEnd(scene, await fetchSnapshot(scene, n3), 5, rules.takeSnapshot);
+  expectEnd(scene, await fetchSnapshot(scene, n3, 1000), 6, rules.takeSnapshot);
 }
 
 export async function savesSnapshotWithLog(scene: Scene): Promise<void> {
@@ -96,6 +116,47 @@ export async function waitsForCompact(scene: Scene): Promise<void> {
   await elect(scene, [n2]);
   await propose(scene, write(1, 1));
   await expectCopies(scene, write(1, 1), rules.backUp, [n3]);
+
+  scene.situation('n1 compacts a map of 131 keys, crashes, and leads again.');
+  await compact(scene);
+  await scene.restart();
+  await elect(scene);
+  scene.judge.suspect(rules.keepKeysAndValues, ...ofMap);
+  for (const key of [101, 230]) await expectResult(scene, read(key), rules.saveSnapshot);
+}
+
+/** The peer installs a snapshot. Then it is cut off, and its last result is held. */
+function delayLastResult(peer: Peer): void {
+  peer.answer = (request) => {
+    if (is(request, 'InstallSnapshot') && request.done !== false) {
+      peer.isSlow = true;
+      peer.link = 'down';
+    }
+    return peer.usualAnswer(request);
+  };
+}
+
+export async function confirmsNoReadLate(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads, and the result of its snapshot for n3 is delayed. n2 and n3 elect n2, which commits a write. Then a client reads at n1.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  cut(scene, [n3]);
+  await elect(scene, [n2]);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await settle(scene);
+  await compact(scene);
+  delayLastResult(n3);
+  heal(scene, [n3]);
+  await scene.until(() => n3.held.length > 0, patienceMs(4));
+  cut(scene, [n2, n3]);
+  await scene.pass(maxLeaseMs);
+  crown(scene, n2, n2.log).add(write(1, 2));
+  n2.link = 'down';
+  commit(scene, n2);
+  await scene.call(read(1));
+  await releaseResults(scene, [n3]);
+  await scene.pass(dueMs);
 }
 
 export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
@@ -108,13 +169,7 @@ export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
   await compact(scene);
   n3.log = n2.log.slice(0, -1);
   n4.log = [...pastLog, ...logOf([1, 1, 1, 1])];
-  n5.answer = (request) => {
-    if (is(request, 'InstallSnapshot') && request.done !== false) {
-      n5.isSlow = true;
-      n5.link = 'down';
-    }
-    return n5.usualAnswer(request);
-  };
+  delayLastResult(n5);
   await elect(scene);
   await propose(scene, write(1, 1));
   await expectCopies(scene, write(1, 1), rules.sendSnapshot, [n3, n4]);
@@ -149,6 +204,32 @@ export async function learnsTermFromResult(scene: Scene): Promise<void> {
   if (!(await scene.until(() => n3.term > term, patienceMs(4)))) return;
   scene.judge.suspect(rules.snapshotHasTerm, rules.electionTimeout, rules.leaderStepsDown);
   await campaignsBeyond(scene, n3.term, rules.snapshotHasTerm);
+}
+
+export async function ignoresOldResult(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads twice. Its snapshot of the first term reaches n3 only in the second, and n3 refuses it.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await letApply(scene, await giveLog(scene, n2, logOf([1, 1])));
+  await compact(scene);
+  const late: Message[] = [];
+  scene.onSent = (message) => {
+    if (message.dest !== n3.name || !is(message.body, 'InstallSnapshot')) return;
+    late.push(message);
+  };
+  n3.answer = (request) => (is(request, 'InstallSnapshot') ? null : n3.usualAnswer(request));
+  await elect(scene, [n2]);
+  await scene.until(() => late.length > 0, patienceMs(4));
+  scene.onSent = () => {};
+  cut(scene, [n3]);
+  await giveLog(scene, n2, scene.log.known);
+  const { term } = await elect(scene, [n2]);
+  await scene.deliver(...late.map((it) => answerTo(it, { type: 'InstallSnapshotResult', term })));
+  n3.answer = (request) => n3.usualAnswer(request);
+  heal(scene, [n3]);
+  await propose(scene, write(1, 1));
+  await expectCopies(scene, write(1, 1), rules.sendSnapshot, [n3]);
 }
 
 export async function singleNodeCompacts(scene: Scene): Promise<void> {

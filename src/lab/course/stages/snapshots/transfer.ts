@@ -19,21 +19,26 @@ export interface Snapshot {
   log: readonly Entry[];
 }
 
-/** The peer loses all chunks of the first attempt, and installs the next. Fills in the snapshot. */
-export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot): void {
+/**
+ * The peer loses the first attempt with all its chunks, and installs a later one. Fills in the snapshot.
+ *
+ * @param lossMs the attempts that begin within this time of the first get lost, too
+ */
+export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lossMs = 0): void {
   const chunks = new Map<number, Body>();
-  let attempts = 0;
+  let firstMs: number | null = null;
+  let isLost = true;
   peer.answer = (request) => {
     if (!is(request, 'InstallSnapshot')) return peer.usualAnswer(request);
     const offset = Number(request.offset ?? 0);
-    if (offset === 0) attempts += 1;
-    if (attempts === 0) {
-      scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
-    }
-    if (attempts === 1) {
-      if (offset === 0) scene.say('This snapshot gets lost.');
-      return null;
-    }
+    if (firstMs === null) {
+      if (offset !== 0) {
+        scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
+      }
+      firstMs = scene.nowMs;
+      scene.say(`This snapshot gets lost${lossMs > 0 ? `, and so do all for ${lossMs} ms` : ''}.`);
+    } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
+    if (isLost) return null;
     chunks.set(offset, request);
     if (request.done !== false) {
       snapshot.chunks = [...chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
@@ -44,11 +49,11 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot): v
 }
 
 /** The node leads, and brings an empty peer up to date. Returns the snapshot, which may be empty. */
-export async function fetchSnapshot(scene: Scene, peer: Peer): Promise<Snapshot> {
+export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promise<Snapshot> {
   const snapshot: Snapshot = { chunks: [], log: [] };
   const command = write(peer.name, scene.term);
   await expectResult(scene, command, rules.indexesGoOn);
-  receiveSnapshot(scene, peer, snapshot);
+  receiveSnapshot(scene, peer, snapshot, lossMs);
   heal(scene, [peer]);
   await expectCopies(scene, command, rules.sendSnapshot, [peer]);
   return snapshot;
@@ -100,7 +105,7 @@ export async function expectMap(scene: Scene, rule: Rule): Promise<void> {
   for (const peer of scene.peers) peer.log = scene.log.known;
   await elect(scene);
   scene.judge.suspect(rule, ...ofMap);
-  for (const key of [1, 2, 101, 102]) await expectResult(scene, read(key), rule);
+  for (const key of [1, 2, 101, 102, 'name']) await expectResult(scene, read(key), rule);
   scene.judge.suspect(rules.keepKeysAndValues, ...ofMap);
   for (const key of keysOf(pastLog)) await expectResult(scene, read(key), rule);
 }

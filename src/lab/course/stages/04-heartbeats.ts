@@ -15,7 +15,7 @@ import {
   voteOf,
   waitsWhenDeposed,
 } from './scene/elections.ts';
-import { cut, heal } from './scene/followers.ts';
+import { cut, heal, settle } from './scene/followers.ts';
 import { appendEntries, crown, keepLeading, probe } from './scene/leaders.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
@@ -171,6 +171,7 @@ async function stepsDown(scene: Scene): Promise<void> {
 
   scene.situation('n1 leads, and n3 asks for its vote in a later term.');
   await elect(scene);
+  await settle(scene);
   // A leader may ignore this request. If it adopts the term, the watchers expect a follower.
   n3.log = scene.log.known;
   const term = scene.term + 2;

@@ -47,6 +47,14 @@ async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
   await expectResult(scene, write(9, 3), rules.advanceCommit);
 }
 
+async function singleNodeIsAskedEarly(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node, and a client writes right after `init`.');
+  const call = await scene.call(write(1, 1));
+  if (await scene.until(() => call.answer !== null, longestTimeoutMs)) return;
+  const expected = `error 11 or the result of ${show(call.request.body)}`;
+  scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+}
+
 async function forwards(scene: Scene): Promise<void> {
   scene.situation('n1 follows n2, and a client writes.');
   const n2 = scene.peer(2);
@@ -400,6 +408,7 @@ export const clientsAndForwarding: Stage = stageOf(
     { nodes: 3, cases: [losesToOlderEntry] },
     { nodes: 3, cases: [appendsEqualCommands] },
     { nodes: 3, cases: [waitsLongWithoutLeader] },
+    { nodes: 1, cases: [singleNodeIsAskedEarly] },
     { nodes: 3, cases: [forwardsOnceForLong] },
     { nodes: 5, cases: [commitsAfterLongWait] },
   ],

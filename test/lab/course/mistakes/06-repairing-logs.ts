@@ -151,7 +151,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a heartbeat cuts the log',
-    breaks: 'A heartbeat deletes nothing',
+    breaks: 'A heartbeat that you accept deletes nothing',
     stage: 6,
     rule: 'delete-only-conflicts',
     replacements: [
@@ -170,7 +170,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'a request beyond the end deletes the last entry',
-    breaks: 'neither does a request that you refuse',
+    breaks: 'neither does a request that comes too early',
     stage: 5,
     rule: 'store-entries',
     replacements: [
@@ -179,7 +179,7 @@ export const repairing: readonly ClassicMistake[] = [
   },
   {
     name: 'the entries of a deposed leader are stored',
-    breaks: 'neither does a request that you refuse',
+    breaks: 'Refuse one of an earlier term',
     stage: 6,
     rule: 'refuse-stale-leader',
     replacements: [

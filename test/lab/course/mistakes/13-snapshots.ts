@@ -414,7 +414,7 @@ export const snapshots: readonly ClassicMistake[] = [
   },
   {
     name: 'the result of a snapshot of an earlier term counts',
-    breaks: 'Send it again if no result comes',
+    breaks: 'Ignore a result that answers a request of an earlier term',
     stage: 13,
     rule: 'send-snapshot',
     replacements: [...withSnapshots, ['request?.term !== this.currentTerm', '!request']],

@@ -239,7 +239,7 @@ export const protectTheLease: StageRule = {
   hints: [
     'A node that is cut off may campaign at any time. What keeps your followers from voting for it?',
     'With a lease, a node must ignore RequestVote for that long after it has heard a leader, and after a restart.',
-    'Without a lease, count only requests that you sent after the read came. An equal `now` does not show that.',
+    'With a read index, count only requests that you sent after the read came. An equal `now` does not show that.',
   ],
 };
 

@@ -107,7 +107,8 @@ export async function expectCopies(
 }
 
 /** The follower has the node's whole log. It must get heartbeats, and nothing else. */
-export async function expectRest(scene: Scene, { name }: Peer): Promise<void> {
+export async function expectRest(scene: Scene, peer: Peer): Promise<void> {
+  const { name } = peer;
   const { judge } = scene;
   scene.situation('n1 leads. Its followers have its whole log, and no client sends anything.');
   await scene.pass(longestTimeoutMs);
@@ -121,11 +122,15 @@ export async function expectRest(scene: Scene, { name }: Peer): Promise<void> {
     judge.fail(rules.restWhenIdle, `only heartbeats for ${name}`, came, name);
   };
   await scene.pass(dueMs);
+  if (count === 0 || count > maxIdleRequests) {
+    const came = `${count} requests came in ${dueMs} ms, after 2 s without a client`;
+    const rule = count === 0 ? rules.sendHeartbeats : rules.restWhenIdle;
+    judge.fail(rule, `a few heartbeats for ${name}`, came, name);
+  }
+  cut(scene, [peer]);
+  await scene.pass(2 * dueMs);
+  heal(scene, [peer]);
   scene.onSent = () => {};
-  if (count > 0 && count <= maxIdleRequests) return;
-  const came = `${count} requests came in ${dueMs} ms, after 2 s without a client`;
-  const rule = count === 0 ? rules.sendHeartbeats : rules.restWhenIdle;
-  judge.fail(rule, `a few heartbeats for ${name}`, came, name);
 }
 
 /** Lets a new leader finish its first round. The story leaves that out. */

@@ -116,7 +116,7 @@ export class LogWatcher {
   }
 
   #installed({ lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): void {
-    if (done === false || hasEntry(this.entries, lastIncludedIndex, lastIncludedTerm)) return;
+    if (!done || hasEntry(this.entries, lastIncludedIndex, lastIncludedTerm)) return;
     this.entries.splice(0, this.entries.length, ...this.committed.slice(0, lastIncludedIndex));
   }
 
@@ -127,7 +127,7 @@ export class LogWatcher {
       const expected = `the index and term of an entry of the committed log ${showLog(this.committed)}`;
       judge.fail(rules.takeSnapshot, expected, came, peer);
     }
-    if (lastIncludedIndex > 0 && this.compacted === 0) {
+    if (this.compacted === 0) {
       const expected = 'entries, because no `compact` has told the node to take a snapshot';
       judge.fail(rules.takeSnapshot, expected, came, peer);
     }

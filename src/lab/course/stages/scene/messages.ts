@@ -41,8 +41,8 @@ type Fields = {
     readonly leaderId: string;
     readonly lastIncludedIndex: number;
     readonly lastIncludedTerm: number;
-    readonly offset?: unknown;
-    readonly done?: unknown;
+    readonly offset: number;
+    readonly done: boolean;
   };
 };
 

@@ -78,7 +78,7 @@ export class Peer {
   #install({ term, lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): Body {
     this.term = Math.max(this.term, term);
     const isNews = !hasEntry(this.log, lastIncludedIndex, lastIncludedTerm);
-    if (term === this.term && done !== false && isNews) {
+    if (term === this.term && done && isNews) {
       this.log = this.#committed().slice(0, lastIncludedIndex);
     }
     return { type: 'InstallSnapshotResult', term: this.term };

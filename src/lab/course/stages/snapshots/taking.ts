@@ -128,7 +128,7 @@ export async function waitsForCompact(scene: Scene): Promise<void> {
 /** The peer installs a snapshot. Then it is cut off, and its last result is held. */
 function delayLastResult(peer: Peer): void {
   peer.answer = (request) => {
-    if (is(request, 'InstallSnapshot') && request.done !== false) {
+    if (is(request, 'InstallSnapshot') && request.done) {
       peer.isSlow = true;
       peer.link = 'down';
     }

@@ -30,7 +30,7 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
   let isLost = true;
   peer.answer = (request) => {
     if (!is(request, 'InstallSnapshot')) return peer.usualAnswer(request);
-    const offset = Number(request.offset ?? 0);
+    const { offset } = request;
     if (firstMs === null) {
       if (offset !== 0) {
         scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
@@ -40,7 +40,7 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
     } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
     if (isLost) return null;
     chunks.set(offset, request);
-    if (request.done !== false) {
+    if (request.done) {
       snapshot.chunks = [...chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
       snapshot.log = scene.log.committed.slice(0, request.lastIncludedIndex);
     }

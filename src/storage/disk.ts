@@ -13,6 +13,8 @@
 export interface Disk {
   /** The path of the directory, for messages. */
   readonly path: string;
+  /** Whether writes need no sync. A store then does not wait to group them. Default: false. */
+  readonly neverSyncs?: boolean;
   /**
    * Creates the directory if necessary, and locks it for this process.
    *

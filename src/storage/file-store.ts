@@ -213,7 +213,12 @@ export class FileStore<Command> implements Store<Command> {
     if (this.#isBusy) return;
     this.#isBusy = true;
     // All writes of the current turn go into one sync.
-    withOtherWrites(() => this.#work(), queueMicrotask);
+    this.#workSoon();
+  }
+
+  #workSoon(): void {
+    if (this.#options.disk.neverSyncs === true) this.#work();
+    else withOtherWrites(() => this.#work(), queueMicrotask);
   }
 
   #work(): void {
@@ -292,7 +297,7 @@ export class FileStore<Command> implements Store<Command> {
       done(failure === null ? null : this.#fail(failure));
       // The clients that were waiting may write again now. Those writes go into the next sync
       // together.
-      withOtherWrites(() => this.#work(), queueMicrotask);
+      this.#workSoon();
     });
   }
 

@@ -14,6 +14,7 @@ export function unsyncedDisk(path: string): Disk {
   const flags = constants.O_RDWR | constants.O_CREAT;
   return {
     ...nodeDisk(path),
+    neverSyncs: true,
     open: async (name) => new UnsyncedFile(await open(join(path, name), flags)),
     syncNames: async () => {},
   };

@@ -4,8 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wholeCluster } from '../../../src/lab/course/cluster/stage.ts';
 import type { Program } from '../../../src/lab/course/program.ts';
-import type { Stage } from '../../../src/lab/course/stage.ts';
+import type { Failure, Stage } from '../../../src/lab/course/stage.ts';
 import * as rules from '../../../src/lab/course/stages/rules/index.ts';
+import { is } from '../../../src/lab/course/stages/scene/messages.ts';
+import { show } from '../../../src/lab/course/stages/scene/store.ts';
 import { stages } from '../../../src/lab/course/stages.ts';
 import { deepTest, deepUnless, isDeep } from '../../tiers.ts';
 import { byThePages } from './by-the-pages.ts';
@@ -16,11 +18,27 @@ import { variants } from './variants.ts';
 const ofOneNode = stages.filter(({ number }) => number <= 11);
 const rounds = isDeep ? [0, 1, 2] : [0];
 
+/** Each command that the verdict names is in the story: as a request, in an entry, or in a remark. */
+function assertStoryShowsRequests({ mistake, story }: Failure): void {
+  const shown = story.flatMap((it) => {
+    if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];
+    const { body } = it.message;
+    return is(body, 'AppendEntries')
+      ? body.entries.map(({ command }) => show(command))
+      : [show(body)];
+  });
+  const named = mistake.message.match(/\b(read|write|cas)\([^)]*\)/g) ?? [];
+  const missing = named.filter((command) => !shown.some((text) => text.includes(command)));
+  assert.deepEqual(missing, [], mistake.message);
+}
+
 /** `passes`, or the first failure as `stage 2, grant-vote: expected …`. */
 async function verdict(program: Program, checked: readonly Stage[]): Promise<string> {
   for (const stage of checked) {
     const failure = await stage.check(program);
-    if (failure !== null) return `stage ${stage.number}, ${failure.mistake.message}`;
+    if (failure === null) continue;
+    if (stage.number !== 12) assertStoryShowsRequests(failure);
+    return `stage ${stage.number}, ${failure.mistake.message}`;
   }
   return 'passes';
 }

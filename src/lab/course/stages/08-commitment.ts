@@ -46,7 +46,7 @@ function leaderCommitFor({ last }: Peer): number {
 async function countsStaggeredFollowers(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(
-    `n1 leads ${size} nodes. The last ${size - majority} stay at one of the first entries, and the results of n2 lag one entry behind.`,
+    `n1 leads ${size} nodes. A minority stays at one of the first entries, and the results of n2 lag one entry behind.`,
   );
   const n2 = scene.peer(2);
   await elect(scene);
@@ -58,6 +58,8 @@ async function countsStaggeredFollowers(scene: Scene): Promise<void> {
   const calls: Call[] = [];
   for (let value = 3; value <= 12; value++) {
     const earlier = n2.held.splice(0);
+    scene.story.rewind(0);
+    scene.say(`The log of n1 has ${scene.log.entries.length} entries.`);
     calls.push(await scene.call(write(1, value)));
     await scene.deliver(...earlier);
     await scene.until(() => indexOf(write(1, value), n2.log) > 0, 2 * dueMs);

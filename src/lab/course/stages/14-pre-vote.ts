@@ -75,6 +75,15 @@ async function expectPreVotes(scene: Scene, term: number, rule: Rule): Promise<v
     scene.judge.fail(rule, expected, `${peer.name} got ${got(peer)}`, peer.name);
 }
 
+/** The peers answer nothing by themselves. */
+function silence({ peers }: Scene): void {
+  for (const peer of peers) peer.answer = () => null;
+}
+
+function answerAsUsual({ peers }: Scene): void {
+  for (const peer of peers) peer.answer = (request) => peer.usualAnswer(request);
+}
+
 function refusePreVotes(peer: Peer, term: number): void {
   peer.answer = (request) =>
     is(request, 'PreVote')
@@ -204,7 +213,7 @@ async function answersPreVotes(scene: Scene): Promise<void> {
   );
   cut(scene, scene.peers);
   await expectPreVotes(scene, next, rules.askBeforeCampaigning);
-  for (const peer of scene.peers) peer.answer = () => null;
+  silence(scene);
   heal(scene);
   for (const term of [next - 2, next - 1]) {
     await expectAnswer(scene, n3, term, rules.grantPreVote, `n1 is in term ${n2.term}`);
@@ -232,7 +241,7 @@ async function answersPreVotes(scene: Scene): Promise<void> {
 
   scene.situation('n1 leads. n3 asks for a pre-vote, with a good log.');
   scene.judge.suspect(rules.countPreVotes, rules.winByMajority);
-  for (const peer of scene.peers) peer.answer = (request) => peer.usualAnswer(request);
+  answerAsUsual(scene);
   const { term } = await elect(scene);
   await scene.pass(longestTimeoutMs);
   await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
@@ -256,7 +265,7 @@ async function answersPreVotes(scene: Scene): Promise<void> {
 
 async function comparesLogs(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  for (const peer of scene.peers) peer.answer = () => null;
+  silence(scene);
   for (const { own, worse, better } of comparisonsOf(scene)) {
     scene.situation('n1 follows n2, which then crashes.');
     n2.term = Math.max(n2.term, 10);
@@ -295,10 +304,12 @@ async function keepsVotesApart(scene: Scene): Promise<void> {
     scene.situation(
       'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote of n3 in that election arrives late.',
     );
-    heal(scene);
+    answerAsUsual(scene);
     const { term } = await nodeCampaigns(scene);
+    scene.story.rewind(0);
+    scene.say(`n1 campaigns in term ${term}.`);
     const vote = voteOf(n3);
-    cut(scene, scene.peers, 'From now on, only the answers that are shown arrive.');
+    silence(scene);
     await scene.drain();
     await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
     scene.judge.suspect(rules.countPreVotes, rules.winByMajority, rules.stepDown);
@@ -334,7 +345,6 @@ async function learnsTheNextTerm(scene: Scene): Promise<void> {
   scene.situation(
     'n1 has voted. The other nodes are in the very term that it asks for, and refuse.',
   );
-  heal(scene);
   const term = scene.term + 1;
   await learn(term);
   scene.say('n1 has not voted in that term.');
@@ -359,7 +369,7 @@ async function refusesClients(scene: Scene): Promise<void> {
 async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation('n1 asks for pre-votes, and gets a snapshot of its leader before the grants.');
   const [n2, n3] = [await giveLog(scene, scene.peer(2), []), scene.peer(3)];
-  cut(scene, scene.peers, 'Only the answers that are shown arrive.');
+  silence(scene);
   await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
   const grants = scene.peers.map(grantOf);
   n2.log = [...snapshot.log];
@@ -385,11 +395,10 @@ async function needsMajority(scene: Scene): Promise<void> {
   scene.situation(
     `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term come before the last one.`,
   );
-  cut(scene, peers, 'Only the answers that are shown arrive.');
+  silence(scene);
   const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
   const startMs = scene.nowMs;
   await giveLog(scene, n2, []);
-  n2.link = 'down';
   // A node that answers late may also ask late, when little of its timeout is left.
   const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
   await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);

@@ -67,8 +67,12 @@ export class Story {
     const matters = ({ src, dest }: Message): boolean =>
       !others.includes(src) && !others.includes(dest);
     // The end is told even if it is routine: a request, and its answer.
+    const beforeLast = this.#lines.at(-2)?.happening;
+    const isResult =
+      beforeLast?.kind === 'message' && beforeLast.message.body.type.endsWith('Result');
+    const end = this.#lines.length - (isResult ? 1 : 2);
     const told = this.#lines
-      .filter(({ isRoutine }, at) => !isRoutine || at >= this.#lines.length - 2)
+      .filter(({ isRoutine }, at) => !isRoutine || at >= end)
       .map(({ happening }) => happening)
       .filter((happening) => happening.kind !== 'message' || matters(happening.message));
     const named = this.#requestsNamedIn(verdict);

@@ -1,0 +1,214 @@
+/** Clients ask a node that follows, or knows no leader. */
+
+import * as rules from '../rules/index.ts';
+import type { Call } from '../scene/client-watcher.ts';
+import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from '../scene/elections.ts';
+import { cut, expectResult, heal, settle } from '../scene/followers.ts';
+import {
+  expectForward,
+  expectNoLeader,
+  expectRelay,
+  expectRelayed,
+  serve,
+} from '../scene/forwarding.ts';
+import { appendEntries, crown, giveLog, keepLeading, letApply, probe } from '../scene/leaders.ts';
+import { answerTo, type Scene } from '../scene/scene.ts';
+import { cas, read, show, write } from '../scene/store.ts';
+import { dueMs, longestTimeoutMs } from '../scene/timing.ts';
+
+export async function hasNoLeader(scene: Scene): Promise<void> {
+  scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
+  // It has heard the leader of its past.
+  if (scene.past.length > 0) await nodeCampaigns(scene);
+  await expectNoLeader(scene, 9);
+}
+
+export async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
+  scene.situation('A client writes while n1 knows no leader. Only after a minute does n1 win.');
+  const call = await scene.call(write(9, 2));
+  await scene.passLongWait(() => call.answer === null);
+  await elect(scene);
+  if (!(await scene.until(() => call.answer !== null, longestTimeoutMs))) {
+    const expected = `error 11 or the result of ${show(call.request.body)}`;
+    scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+  }
+  await expectResult(scene, write(9, 3), rules.advanceCommit);
+}
+
+export async function singleNodeIsAskedEarly(scene: Scene): Promise<void> {
+  scene.situation('n1 is the only node, and a client writes right after `init`.');
+  const call = await scene.call(write(1, 1));
+  if (await scene.until(() => call.answer !== null, longestTimeoutMs)) return;
+  const expected = `error 11 or the result of ${show(call.request.body)}`;
+  scene.judge.fail(rules.answerWithoutLeader, expected, 'neither came');
+}
+
+export async function forwards(scene: Scene): Promise<void> {
+  scene.situation('n1 follows n2, and a client writes.');
+  const n2 = scene.peer(2);
+  await expectRelayed(scene, n2, write(1, 1));
+  await expectRelayed(scene, n2, write(0, null));
+
+  scene.situation('n1 follows n2, and a client reads.');
+  scene.judge.suspect(rules.relayAnswers, rules.readCommittedOnly, rules.confirmLeadership);
+  for (const key of [1, 0]) await expectRelayed(scene, n2, read(key));
+  await letApply(scene, n2);
+}
+
+export async function keepsClientsApart(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 follows n2. Clients use the same msg_id, and the answers of n2 come in reverse.',
+  );
+  const n2 = scene.peer(2);
+  const calls = [
+    await scene.call(cas(1, 1, 2), 'c2', 1),
+    await scene.call(cas(1, 1, 3), 'c3', 1),
+    await scene.call(cas(2, 1, 4), 'c4', 1),
+    await scene.call(cas(1, 2, 5), 'c4', 0),
+  ];
+  for (const call of calls) await expectForward(scene, n2, call);
+  const answers = calls.flatMap((call) => serve(scene, n2, call)).reverse();
+  await scene.deliver(...answers);
+  for (const call of calls) await expectRelay(scene, n2, call);
+  scene.say('An answer arrives again.');
+  await scene.deliver(...answers.slice(0, 1));
+}
+
+export async function relaysDoubt(scene: Scene): Promise<void> {
+  const n2 = scene.peer(2);
+  for (const code of [13, 0]) {
+    scene.situation(
+      `The leader n2 answers a forwarded write with error ${code}, and then commits it.`,
+    );
+    const call = await scene.call(write(2, code));
+    await expectForward(scene, n2, call);
+    const doubt = { type: 'error', code, text: 'unknown' };
+    const copies = call.forwards.filter(({ src }) => src === scene.judge.id);
+    await scene.deliver(...copies.map((copy) => answerTo(copy, doubt)));
+    await keepLeading(scene, n2, dueMs);
+    serve(scene, n2, call);
+  }
+}
+
+export async function relaysRefusal(scene: Scene): Promise<void> {
+  scene.situation('The leader n2 answers a forwarded write with error 11.');
+  const n2 = scene.peer(2);
+  const call = await scene.call(write(3, 1));
+  await expectForward(scene, n2, call);
+  const [copy] = call.forwards;
+  if (copy?.src !== scene.judge.id) return;
+  call.served = 1;
+  await scene.deliver(answerTo(copy, { type: 'error', code: 11 }));
+  // The command has not happened, so the node may try again.
+  const isHandled = (): boolean => call.answer !== null || call.forwards.length > 1;
+  if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
+    const expected = `error 11 for the ${show(call.request.body)} of c1`;
+    scene.judge.fail(rules.relayAnswers, expected, 'none came');
+  }
+  await scene.deliver(...serve(scene, n2, call));
+}
+
+export async function passesOnForPeers(scene: Scene): Promise<void> {
+  scene.situation('n1 follows n2. n3 takes n1 for the leader, and forwards a write to it.');
+  const n2 = scene.peer(2);
+  const call = await scene.call(write(3, 2), 'n3');
+  await keepLeading(scene, n2, dueMs);
+  if (call.forwards.length === 0) return;
+  await scene.deliver(...serve(scene, n2, call));
+  await expectRelay(scene, n2, call);
+}
+
+export async function knowsItsLeader(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation(
+    'n1 has to refuse the first heartbeat of the new leader n2. One of the deposed n3 follows. A client writes.',
+  );
+  await giveLog(scene, n3, scene.past);
+  crown(scene, n2, n3.log).add(null);
+  await probe(scene, n2);
+  await probe(scene, n3, 0);
+  const call = await scene.call(write(3, 3));
+  await expectForward(scene, n2, call);
+  await scene.deliver(...serve(scene, n2, call));
+  await expectRelay(scene, n2, call);
+}
+
+export async function forgetsItsLeader(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 has followed n2, and now campaigns. Clients write.');
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry);
+  await nodeCampaigns(scene);
+  await expectNoLeader(scene, 4);
+
+  scene.situation('n1 has followed n2, and votes for n3 in a later term. Clients write.');
+  n3.log = [...n2.log];
+  await rivalCampaigns(scene, n3);
+  await expectNoLeader(scene, 5);
+
+  scene.situation('n1 has led, and a result tells it of a later term. Clients write.');
+  await keepLeading(scene, n2, dueMs);
+  await elect(scene);
+  await settle(scene);
+  const term = scene.term + 1;
+  n3.term = term;
+  await scene.until(() => scene.terms.offered === term, 2 * dueMs);
+  scene.judge.suspect(rules.answerWithoutLeader, rules.replicateCommands);
+  await expectNoLeader(scene, 6);
+}
+
+export async function keepsTimerForClients(scene: Scene): Promise<void> {
+  let value = 0;
+  const ask = (): Promise<Call> => scene.call(write(8, ++value));
+  scene.situation('The leader n2 has crashed, and clients keep sending requests to n1.');
+  await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  cut(scene, scene.peers);
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry);
+  await campaignsDespite(scene, ask, rules.clientsKeepTimer);
+  scene.situation('Nobody answers n1, and clients keep sending requests to it.');
+  await scene.pass(dueMs);
+  await campaignsDespite(scene, ask, rules.clientsKeepTimer);
+
+  scene.situation('n1 has forwarded writes that got lost. Now it leads, and must not have them.');
+  scene.judge.suspect(rules.forwardToLeader, rules.advertiseLastEntry, rules.applyInOrder);
+  heal(scene);
+  await elect(scene);
+  await expectResult(scene, cas(8, 0, 0), rules.advanceCommit);
+}
+
+export async function followsNewLeader(scene: Scene): Promise<void> {
+  scene.situation('n3 has replaced n2 as the leader, and a client writes.');
+  const n3 = await giveLog(scene, scene.peer(3), scene.peer(2).log);
+  await expectRelayed(scene, n3, write(1, 5));
+}
+
+export async function forwardsOnce(scene: Scene): Promise<void> {
+  scene.situation('The leader n3 commits a forwarded write, but its answer gets lost.');
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const call = await scene.call(write(1, 6));
+  await expectForward(scene, n3, call);
+  serve(scene, n3, call);
+  const isForwardedAgain = (): boolean => call.forwards.length > 1;
+  await keepLeading(scene, n3, longestTimeoutMs, isForwardedAgain);
+  await keepLeading(scene, crown(scene, n2, n3.log), 3 * dueMs, isForwardedAgain);
+  serve(scene, n2, call);
+  scene.judge.suspect(rules.submitOnce, rules.describeOwnLog);
+  await elect(scene);
+  await scene.pass(3 * dueMs);
+}
+
+export async function forwardsOnceForLong(scene: Scene): Promise<void> {
+  scene.situation(
+    'The leader n2 commits a forwarded write. Its answer gets lost, and a minute passes.',
+  );
+  const n2 = await giveLog(scene, scene.peer(2), scene.log.known);
+  const call = await scene.call(write(1, 1));
+  await expectForward(scene, n2, call);
+  serve(scene, n2, call);
+  await keepLeading(scene, n2, dueMs);
+  await scene.passLongWait(async () => {
+    await scene.send(n2, appendEntries(n2, n2.log.length, n2.log.length));
+    return call.forwards.length === 1;
+  });
+  serve(scene, n2, call);
+  await expectRelayed(scene, n2, write(1, 2));
+}

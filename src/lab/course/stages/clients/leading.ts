@@ -1,0 +1,164 @@
+/** Clients ask a node that leads, and that may be deposed while they wait. */
+
+import * as rules from '../rules/index.ts';
+import type { Call } from '../scene/client-watcher.ts';
+import { elect, rivalCampaigns } from '../scene/elections.ts';
+import { cut, expectResult, expectResults, heal, settle } from '../scene/followers.ts';
+import { serve } from '../scene/forwarding.ts';
+import { commit, crown, giveLog, keepLeading } from '../scene/leaders.ts';
+import type { Body, Entry } from '../scene/messages.ts';
+import type { Peer } from '../scene/peer.ts';
+import type { Scene } from '../scene/scene.ts';
+import { cas, indexOf, show, write } from '../scene/store.ts';
+import { dueMs, patienceMs } from '../scene/timing.ts';
+
+export async function commitsAfterLongWait(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads, and n2 gets a write. Then n1 hears nobody for a minute, until n2 leads and commits the write.',
+  );
+  const n2 = scene.peer(2);
+  const [call] = await appendAlone(scene, write(1, 1), [n2]);
+  scene.judge.suspect(rules.submitOnce, rules.describeOwnLog);
+  await scene.passLongWait();
+  const next = await scene.call(write(1, 2), 'c2');
+  await scene.pass(dueMs);
+  crown(scene, n2, n2.log).add(write(2, 1));
+  commit(scene, n2);
+  await keepLeading(scene, n2, 2 * dueMs);
+  for (const waiting of [call, next]) serve(scene, n2, waiting);
+}
+
+export async function servesFollowers(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and n2 forwards the requests of its clients.');
+  await expectResult(scene, write(1, 7), rules.serveForwarded, 'n2');
+  const calls = [await scene.call(cas(1, 0, 8), 'n2'), await scene.call(write(2, 9), 'n2')];
+  await expectResults(scene, calls, rules.serveForwarded);
+}
+
+/** n1 leads, and appends a write that only these peers get. Returns the log before it. */
+async function appendAlone(
+  scene: Scene,
+  command: Body,
+  peers: readonly Peer[],
+): Promise<[Call, Entry[]]> {
+  for (const peer of scene.peers) peer.log = scene.log.known;
+  await elect(scene);
+  await settle(scene);
+  const log = scene.log.known;
+  cut(
+    scene,
+    scene.peers.filter((peer) => !peers.includes(peer)),
+  );
+  const call = await scene.call(command);
+  const isSent = (): boolean =>
+    [scene.log.entries, ...peers.map(({ log }) => log)].every((log) => indexOf(command, log) > 0);
+  await scene.until(isSent, 2 * dueMs);
+  for (const peer of scene.peers) peer.link = 'down';
+  return [call, log];
+}
+
+export async function losesItsEntry(scene: Scene): Promise<void> {
+  for (const [value, other] of [write(1, 0), null].entries()) {
+    scene.situation(
+      `n1 is deposed while a client waits. The new leader commits ${other === null ? 'a no-op' : 'another command'} at the client's index.`,
+    );
+    const [call, log] = await appendAlone(scene, write(1, value + 1), []);
+    const n3 = crown(scene, scene.peer(3), log);
+    n3.add(other);
+    n3.add(write(2, value));
+    commit(scene, n3);
+    scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+    await keepLeading(scene, n3, 2 * dueMs);
+    await scene.deliver(...serve(scene, n3, call));
+    await keepLeading(scene, n3, dueMs);
+    heal(scene);
+  }
+}
+
+export async function losesToOlderEntry(scene: Scene): Promise<void> {
+  scene.situation(
+    "n1 is deposed while a client waits. The new leader commits an entry of an earlier term at the client's index.",
+  );
+  const n3 = scene.peer(3);
+  await rivalCampaigns(scene, n3);
+  const log = scene.logOf([scene.term, scene.term]);
+  for (const peer of scene.peers) peer.link = 'only votes';
+  await elect(scene, [scene.peer(2)]);
+  const call = await scene.call(write(1, 1));
+  await scene.pass(dueMs);
+  crown(scene, n3, log).add(null);
+  commit(scene, n3);
+  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  await keepLeading(scene, n3, 2 * dueMs);
+  serve(scene, n3, call);
+}
+
+export async function entryComesBack(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed and loses the entry of a waiting client. But n2 has a copy, and commits it.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const [call, log] = await appendAlone(scene, write(1, 3), [n2]);
+  crown(scene, n3, log).add(write(1, 4));
+  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  await keepLeading(scene, n3, 2 * dueMs);
+  scene.say('n3 crashes. Only n1 has got its entry.');
+  crown(scene, n2, n2.log).add(write(2, 5));
+  scene.say(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
+  commit(scene, n2);
+  await keepLeading(scene, n2, 2 * dueMs);
+  serve(scene, n2, call);
+}
+
+export async function leadsAgain(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed while clients wait, and loses their entries. Then it leads again.',
+  );
+  const [, log] = await appendAlone(scene, write(1, 1), []);
+  for (const value of [2, 3]) await scene.call(write(1, value), `c${value}`);
+  await scene.pass(dueMs);
+  await giveLog(scene, scene.peer(3), [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  heal(scene);
+  await elect(scene);
+  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  for (const value of [2, 3]) await expectResult(scene, write(2, value), rules.advanceCommit, 'c4');
+}
+
+export async function losesToItsTwin(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 is deposed while a cas waits. At its index, the new leader commits an equal cas of another client.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await settle(scene);
+  const log = scene.log.known;
+  cut(scene, scene.peers);
+  // The watchers know a call by its command, so they must not see this one.
+  const body = { ...cas(2, 3, 4), msg_id: 1 };
+  scene.log.commands.set(show(body), 1);
+  await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
+  await scene.until(() => indexOf(body, scene.log.entries) > 0, dueMs);
+  crown(scene, n3, log).add(body);
+  commit(scene, n3);
+  if (!(await keepLeading(scene, n3, 2 * dueMs, () => n2.last.has('cas_ok')))) return;
+  const expected = `no cas_ok for n2, because only the ${show(body)} of the other client has succeeded`;
+  scene.judge.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
+}
+
+export async function appendsEqualCommands(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and n2 forwards an equal cas of two clients.');
+  const n2 = scene.peer(2);
+  await elect(scene);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  // The watchers know a call by its command, so they must not see these.
+  const command = cas(1, 1, 2);
+  scene.log.commands.set(show(command), 2);
+  const answers: string[] = [];
+  scene.onSent = ({ dest, body }) => {
+    if (dest === n2.name && /^(cas_ok|error)$/.test(body.type)) answers.push(show(body));
+  };
+  for (let count = 0; count < 2; count++) await scene.send(n2, command);
+  await scene.until(() => answers.length === 2, patienceMs(4));
+  if (answers.toSorted().join() === 'cas_ok,error 22') return;
+  const expected = `cas_ok for one ${show(command)}, and error 22 for the other`;
+  scene.judge.fail(rules.serveForwarded, expected, `n2 got ${answers.join(' and ') || 'nothing'}`);
+}

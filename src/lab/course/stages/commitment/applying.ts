@@ -1,0 +1,161 @@
+/** The node applies what is committed, as a leader and as a follower. */
+
+import * as rules from '../rules/index.ts';
+import type { Call } from '../scene/client-watcher.ts';
+import { elect } from '../scene/elections.ts';
+import { cut, expectResult, expectResults, propose } from '../scene/followers.ts';
+import { append, appendEntries, commit, crown, giveLog, probe } from '../scene/leaders.ts';
+import type { Peer } from '../scene/peer.ts';
+import type { Scene } from '../scene/scene.ts';
+import { cas, indexOf, show, write } from '../scene/store.ts';
+import { dueMs, patienceMs } from '../scene/timing.ts';
+import { leaderCommitFor } from './counting.ts';
+
+export async function appliesAllAtOnce(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 wins with 130 entries, one of them a no-op. n2 has them, too. Its own first entry commits them.',
+  );
+  const n2 = await giveLog(
+    scene,
+    scene.peer(2),
+    scene.logOf(Array(130).fill(1)).with(1, { term: 1, command: null }),
+  );
+  cut(scene, [scene.peer(3)]);
+  await elect(scene, [n2]);
+  const call = await propose(scene, write(1, 1));
+  const index = indexOf(write(1, 1), scene.log.entries);
+  const isAnswered = (): boolean => call.answer !== null;
+  await scene.until(() => isAnswered() || leaderCommitFor(n2) >= index, patienceMs(260));
+  if (leaderCommitFor(n2) >= index && !(await scene.until(isAnswered, 2 * dueMs))) {
+    const expected = `the result of ${show(write(1, 1))} within 100 ms, because n1 has sent leaderCommit ${index}`;
+    scene.judge.fail(rules.applyInOrder, expected, 'no answer came');
+  }
+  await expectResults(scene, [call], rules.advanceCommit);
+  await expectResult(scene, cas(230, 130, 0), rules.applyInOrder);
+}
+
+export async function appliesInOrder(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads. Several clients send commands with the same msg_id, and only the last result of n2 arrives.',
+  );
+  const n2 = scene.peer(2);
+  n2.isSlow = true;
+  const calls: Call[] = [];
+  for (const command of [cas(1, 1, 2), cas(1, 1, 3), cas(1, 2, 4), cas(2, 0, 1), write(2, 5)]) {
+    calls.push(await scene.call(command, `c${calls.length + 1}`, 1));
+  }
+  await scene.until(() => indexOf(write(2, 5), n2.log) > 0, 20);
+  n2.isSlow = false;
+  await scene.deliver(...n2.held.splice(0).slice(-1));
+  await expectResults(scene, calls, rules.advanceCommit);
+  await expectResult(scene, cas(1, 4, 6), rules.advanceCommit);
+}
+
+export async function servesManyClients(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and 70 clients write at the same time.');
+  const calls: Call[] = [];
+  for (let key = 1; key <= 70; key++) calls.push(await scene.call(write(key, 0), `c${key}`));
+  await expectResults(scene, calls, rules.advanceCommit);
+}
+
+export async function commitsOlderEntries(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads, and its followers have to refuse its new entry: they lack older ones.',
+  );
+  await giveLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
+  cut(scene, [scene.peer(2)]);
+  await elect(scene, [scene.peer(3)]);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  scene.say('The older entries are committed with it, so a cas must find their values.');
+  await expectResult(scene, cas(101, 1, 0), rules.advanceCommit);
+  await expectResult(scene, cas(103, 3, 0), rules.advanceCommit);
+}
+
+export async function followerWaits(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 has entries of a deposed leader, at indexes that the new leader n3 has committed.',
+  );
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  await giveLog(scene, n2, scene.logOf([1, 1, 1]));
+  crown(scene, n3, [...scene.logOf([1, 2, 2, 2]), { term: 2, command: null }]);
+  // Applied once, these leave 5 in the key 204. Applied twice, they leave 6.
+  n3.add(cas(204, 5, 6));
+  n3.add(cas(204, 4, 5));
+  n3.add(cas(203, 0, 9));
+  n2.log = [...n3.log];
+  commit(scene, n3);
+  scene.judge.suspect(
+    rules.followerCommit,
+    rules.applyInOrder,
+    rules.answerAfterCommit,
+    rules.storeEntries,
+    rules.leaderAppendOnly,
+    rules.advertiseLastEntry,
+    rules.advanceCommit,
+  );
+  await probe(scene, n3, scene.at(3));
+  await scene.ask(n3, { ...appendEntries(n3, scene.at(3), scene.at(3)), term: n3.term - 1 });
+  await probe(scene, n3, scene.at(0));
+  await append(scene, n3, scene.at(0), scene.at(1));
+  for (const _ of [1, 2]) {
+    await probe(scene, n3, scene.at(1));
+    await scene.pass(20);
+  }
+  await append(scene, n3, scene.at(1), scene.at(3));
+  await append(scene, n3, scene.at(3));
+  scene.say('A heartbeat and a request of n3 arrive late.');
+  await probe(scene, n3, scene.at(4));
+  await append(scene, n3, scene.at(4));
+  scene.say('To see the map of n1, the grader makes it the leader, and tries a cas on each key.');
+  await elect(scene);
+  for (const command of [
+    cas(102, 2, 0),
+    cas(103, 3, 0),
+    cas(202, 2, 0),
+    cas(203, 3, 0),
+    cas(204, 5, 0),
+    cas(101, 1, 0),
+  ]) {
+    await expectResult(scene, command, rules.advanceCommit);
+  }
+}
+
+/** @param tell how the leader tells the node of a commit */
+async function followerCommits(
+  scene: Scene,
+  tell: (leader: Peer) => Promise<unknown>,
+): Promise<void> {
+  scene.situation(
+    'n2 tells n1 that its entries are committed. Then n1 leads, and reaches only n2.',
+  );
+  const n2 = crown(scene, scene.peer(2), scene.logOf([2, 2, 2, 2]));
+  await append(scene, n2, scene.at(0), scene.at(3));
+  const early = appendEntries(n2, scene.at(1), scene.at(1));
+  commit(scene, n2, scene.at(3));
+  await tell(n2);
+  scene.say('Two heartbeats for an earlier index arrive.');
+  await scene.ask(n2, early);
+  commit(scene, n2);
+  await probe(scene, n2, scene.at(2));
+  for (const peer of scene.peers.slice(1)) peer.link = 'only votes';
+  await elect(scene);
+  // A leader may send each follower no more of its commit index than that has acknowledged.
+  await scene.until(() => scene.log.storedOn(2) >= scene.at(3), 2 * dueMs);
+  if (scene.log.storedOn(2) < scene.at(3)) return;
+  const askedMs = scene.nowMs + dueMs;
+  await scene.pass(2 * dueMs);
+  const sent = leaderCommitFor(n2);
+  if (sent >= scene.at(3) || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
+  scene.judge.fail(
+    sent === scene.at(2) ? rules.commitNeverFalls : rules.followerCommit,
+    `a leaderCommit of at least ${scene.at(3)}, which n2 has told n1`,
+    `it is ${sent}`,
+    n2.name,
+  );
+}
+
+export const commitsByHeartbeat = (scene: Scene): Promise<void> =>
+  followerCommits(scene, (leader) => probe(scene, leader, scene.at(3)));
+
+export const commitsWithEntries = (scene: Scene): Promise<void> =>
+  followerCommits(scene, (leader) => append(scene, leader, scene.at(3)));

@@ -1,0 +1,196 @@
+/** The node leads, and counts the copies of its entries. */
+
+import * as rules from '../rules/index.ts';
+import type { Call } from '../scene/client-watcher.ts';
+import { elect } from '../scene/elections.ts';
+import {
+  cut,
+  expectResult,
+  expectResults,
+  heal,
+  holdResults,
+  releaseResults,
+  settle,
+} from '../scene/followers.ts';
+import { giveLog } from '../scene/leaders.ts';
+import { type Body, is, showLog } from '../scene/messages.ts';
+import type { Peer } from '../scene/peer.ts';
+import { answerTo, type Scene } from '../scene/scene.ts';
+import { cas, indexOf, show, write } from '../scene/store.ts';
+import { dueMs } from '../scene/timing.ts';
+
+export async function commitsWithMajority(scene: Scene): Promise<void> {
+  const { size, majority } = scene.judge;
+  scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
+  const n2 = scene.peer(2);
+  // With 3 nodes it has shown that it waits for a result.
+  if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  await elect(scene);
+  await settle(scene);
+  cut(scene, scene.peers.slice(majority - 1));
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  const index = indexOf(write(1, 1), scene.log.committed);
+  if (await scene.until(() => leaderCommitFor(n2) >= index, 2 * dueMs)) return;
+  const came = `it stays ${leaderCommitFor(n2)}`;
+  scene.judge.fail(rules.advanceCommit, `leaderCommit ${index}`, came, n2.name);
+}
+
+export function leaderCommitFor({ last }: Peer): number {
+  return Number(last.get('AppendEntries')?.message.body['leaderCommit']);
+}
+
+export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
+  const { size, majority } = scene.judge;
+  scene.situation(
+    `n1 leads ${size} nodes. A minority stays at one of the first entries, and the results of n2 lag one entry behind.`,
+  );
+  const n2 = scene.peer(2);
+  await elect(scene);
+  for (const value of [1, 2]) await expectResult(scene, write(1, value), rules.advanceCommit);
+  await settle(scene);
+  cut(scene, scene.peers.slice(majority - 1));
+  scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  n2.isSlow = true;
+  const calls: Call[] = [];
+  for (let value = 3; value <= 12; value++) {
+    const earlier = n2.held.splice(0);
+    scene.story.rewind(0);
+    scene.say(`The log of n1 has ${scene.log.entries.length} entries.`);
+    calls.push(await scene.call(write(1, value)));
+    await scene.deliver(...earlier);
+    await scene.until(() => indexOf(write(1, value), n2.log) > 0, 2 * dueMs);
+  }
+  n2.isSlow = false;
+  await releaseResults(scene, [n2]);
+  await expectResults(scene, calls, rules.advanceCommit);
+}
+
+/**
+ * n2 acknowledges a write at once. The result of n3 is delayed, and then n3 is cut off.
+ *
+ * @param meanwhile what happens before that result arrives
+ * @returns false if the node goes on leading, and does not answer the client
+ */
+async function commitsWithDelayedResult(
+  scene: Scene,
+  command: Body,
+  meanwhile: () => Promise<unknown>,
+): Promise<boolean> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  heal(scene, [n2, n3]);
+  await settle(scene);
+  n3.isSlow = true;
+  const call = await scene.call(command);
+  const hasBoth = (): boolean => [n2, n3].every(({ log }) => indexOf(command, log) > 0);
+  const isSent = await scene.until(hasBoth, dueMs);
+  await holdResults(scene, [n3]);
+  await meanwhile();
+  await releaseResults(scene, [n3]);
+  const releasedMs = scene.nowMs;
+  const isAnswered = await scene.until(() => call.answer !== null, 2 * dueMs);
+  return isAnswered || !isSent || (n2.last.get('AppendEntries')?.atMs ?? 0) <= releasedMs;
+}
+
+export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
+  scene.situation(
+    'n1 leads 5 nodes. n2 acknowledges two writes, and one of its old results arrives again. Then n3 acknowledges the first write.',
+  );
+  const n2 = scene.peer(2);
+  await elect(scene);
+  await settle(scene);
+  cut(scene, scene.peers.slice(2));
+  const old = n2.last.get('AppendEntries')?.message;
+  // A leader may heed only the result of its latest request. Then this case shows nothing.
+  if (!(await commitsWithDelayedResult(scene, write(1, 1), () => scene.pass(dueMs)))) return;
+  scene.story.rewind(0);
+  const isCommitted = await commitsWithDelayedResult(scene, write(1, 2), async () => {
+    await scene.call(write(1, 3), 'c2');
+    await scene.pass(dueMs);
+    await scene.drain();
+    cut(scene, [n2]);
+    if (old !== undefined) await scene.deliver(answerTo(old, n2.usualAnswer(old.body) ?? old.body));
+  });
+  if (isCommitted) return;
+  const expected = `the result of ${show(write(1, 2))}, because n1, n2 and n3 have it`;
+  scene.judge.fail(rules.advanceCommit, expected, 'no answer came');
+}
+
+export async function keepsCommitIndex(scene: Scene): Promise<void> {
+  scene.situation('n1 leads, and has committed two writes. Results for the first arrive again.');
+  const n2 = scene.peer(2);
+  await elect(scene);
+  await expectResult(scene, write(1, 1), rules.advanceCommit);
+  await settle(scene);
+  for (const peer of scene.peers) peer.isSlow = true;
+  await scene.until(() => scene.peers.every(({ held }) => held.length > 0), dueMs);
+  const late = scene.peers.flatMap(({ held }) => held);
+  for (const peer of scene.peers) peer.isSlow = false;
+  await releaseResults(scene, scene.peers);
+  await expectResult(scene, cas(1, 1, 2), rules.advanceCommit);
+  await settle(scene);
+  const index = leaderCommitFor(n2);
+  scene.onSent = ({ dest, body }) => {
+    if (dest !== n2.name || !is(body, 'AppendEntries')) return;
+    if (body.leaderCommit >= Math.min(index, body.prevLogIndex)) return;
+    const expected = `leaderCommit ${index}, as before`;
+    scene.judge.fail(rules.commitNeverFalls, expected, `it is ${body.leaderCommit}`);
+  };
+  scene.say('The results for the first write arrive again.');
+  await scene.deliver(...late);
+  await scene.pass(dueMs);
+  scene.onSent = () => {};
+  scene.judge.suspect(rules.commitNeverFalls, rules.applyInOrder, rules.answerAfterCommit);
+  await expectResult(scene, cas(1, 2, 3), rules.advanceCommit);
+}
+
+export async function waitsForMajority(scene: Scene): Promise<void> {
+  const { size, majority } = scene.judge;
+  scene.situation(
+    `n1 leads a cluster of ${size}, and its next entry stays one copy short of a majority.`,
+  );
+  if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
+  for (const peer of scene.peers) peer.copies = 2;
+  cut(scene, scene.peers.slice(majority - 2));
+  await scene.call(write(1, 7));
+  await scene.pass(3 * dueMs);
+}
+
+export async function countsWhatWasSent(scene: Scene): Promise<void> {
+  scene.situation('n1 leads. Results for older requests arrive after it has appended an entry.');
+  scene.judge.suspect(rules.matchWhatWasSent, rules.commitByMajority, rules.answerAfterCommit);
+  await elect(scene);
+  await settle(scene);
+  await holdResults(scene, scene.peers);
+  await scene.call(write(3, 1));
+  await scene.until(() => indexOf(write(3, 1), scene.log.entries) > 0, dueMs);
+  await releaseResults(scene, scene.peers);
+  await scene.pass(dueMs);
+}
+
+export async function forgetsEarlierTerms(scene: Scene): Promise<void> {
+  scene.situation('n1 leads 5 nodes twice. In between, another leader replaces its entries.');
+  const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
+  await elect(scene);
+  await settle(scene);
+  const log = scene.log.known;
+  cut(scene, [n3, n4, n5]);
+  for (const value of [1, 2, 3, 4]) await scene.call(write(1, value));
+  await scene.pass(dueMs);
+  await holdResults(scene, [n2]);
+  scene.story.rewind(0);
+  scene.say(`As the leader of term ${scene.term}, n1 has copied ${showLog(n2.log)} to n2 alone.`);
+  await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  n4.link = 'up';
+  await elect(scene, [n3, n4]);
+  cut(scene, [n4], 'From now on, only n3 hears n1.');
+  scene.judge.suspect(
+    rules.countCurrentResults,
+    rules.commitByMajority,
+    rules.answerAfterCommit,
+    rules.describeOwnLog,
+  );
+  await scene.call(write(1, 5));
+  await scene.pass(dueMs);
+  await releaseResults(scene, [n2]);
+  await scene.pass(dueMs);
+}

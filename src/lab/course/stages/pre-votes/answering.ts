@@ -1,0 +1,146 @@
+import * as rules from '../rules/index.ts';
+import { comparisonsOf } from '../scene/candidates.ts';
+import { askForVote, campaignsDespite, elect, expectVote, repeat } from '../scene/elections.ts';
+import { cut, heal } from '../scene/followers.ts';
+import { appendEntries, commit, giveLog, probe } from '../scene/leaders.ts';
+import { showLog } from '../scene/messages.ts';
+import type { Scene } from '../scene/scene.ts';
+import { dueMs, longestTimeoutMs, shortestTimeoutMs, tickMs } from '../scene/timing.ts';
+import { install, type Snapshot } from '../snapshots/transfer.ts';
+import {
+  answerAsUsual,
+  askForPreVote,
+  expectAnswer,
+  expectNoElection,
+  expectPreVotes,
+  grantOf,
+  refusalOf,
+  silence,
+} from './exchange.ts';
+
+export async function answersPreVotes(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 has just heard its leader. n3 asks for a pre-vote, with a good log.');
+  n2.term = 2;
+  await giveLog(scene, n2, scene.logOf([1, 2]));
+  const next = n2.term + 1;
+  n3.log = [...n2.log];
+  await expectAnswer(scene, n3, next, rules.protectTheLeader, 'n1 has just heard a leader');
+  await probe(scene, n2);
+  n3.log = scene.logOf([1, 2, 4, 4]);
+  await expectAnswer(scene, n3, next + 5, rules.protectTheLeader, 'n1 has just heard a leader');
+  n3.log = [...n2.log];
+
+  scene.situation('n1 hears its leader, but has to refuse its entries. n3 asks for a pre-vote.');
+  n2.add(null);
+  await repeat(scene, () => probe(scene, n2));
+  const heardMs = scene.nowMs;
+  await probe(scene, n2);
+  // A node that answers late may also decide late.
+  if (scene.nowMs === heardMs) await scene.pass(shortestTimeoutMs - tickMs);
+  await expectAnswer(
+    scene,
+    n3,
+    next,
+    rules.protectTheLeader,
+    'n1 has heard a leader within 150 ms',
+  );
+  n2.log.pop();
+
+  scene.situation(
+    `n1, with the log ${showLog(n2.log)}, has heard no leader for an election timeout. Others ask for pre-votes.`,
+  );
+  cut(scene, scene.peers);
+  await expectPreVotes(scene, next, rules.askBeforeCampaigning);
+  silence(scene);
+  heal(scene);
+  for (const term of [next - 2, next - 1]) {
+    await expectAnswer(scene, n3, term, rules.grantPreVote, `n1 is in term ${n2.term}`);
+  }
+  scene.say('A heartbeat of a deposed leader arrives.');
+  await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: 1 });
+  await expectAnswer(scene, n2, next, rules.grantPreVote);
+  await expectAnswer(scene, n3, next, rules.preVoteChangesNothing);
+  await expectPreVotes(scene, next, rules.preVoteChangesNothing);
+  await expectVote(scene, n2, next, rules.preVoteChangesNothing);
+
+  scene.situation(
+    'n1 has voted for n2, and its timer runs out. n3 asks for a vote in that term, and for a pre-vote.',
+  );
+  scene.judge.suspect(rules.askBeforeCampaigning, rules.oneVotePerTerm);
+  await expectPreVotes(scene, next + 1, rules.askBeforeCampaigning);
+  await askForVote(scene, n3, next);
+  await expectAnswer(scene, n3, next + 1, rules.grantPreVote);
+  await expectAnswer(scene, n3, next + 5, rules.grantPreVote);
+
+  scene.situation('n3 asks for a pre-vote every 50 ms, and never campaigns.');
+  scene.judge.suspect(rules.preVoteChangesNothing, rules.refusalKeepsTimer);
+  await campaignsDespite(scene, () => askForPreVote(scene, n3, next + 1));
+  await campaignsDespite(scene, () => askForPreVote(scene, n3, next));
+
+  scene.situation('n1 leads. n3 asks for a pre-vote, with a good log.');
+  scene.judge.suspect(rules.countPreVotes, rules.winByMajority);
+  answerAsUsual(scene);
+  const { term } = await elect(scene);
+  await scene.pass(longestTimeoutMs);
+  await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
+
+  scene.situation(
+    'n1 leads. n3 has entered a later term, and its refusal of the pre-vote arrives late.',
+  );
+  n3.term = term + 2;
+  await scene.deliver(refusalOf(n3, n3.term));
+  await scene.pass(2 * dueMs);
+
+  scene.situation('n1 has led, and is deposed. Then it is cut off, and later restarted.');
+  await giveLog(scene, n2, scene.log.known);
+  cut(scene, scene.peers);
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await scene.restart();
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  n3.log = [...n2.log];
+  await expectAnswer(scene, n3, n2.term + 1, rules.grantPreVote);
+}
+
+export async function comparesLogs(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  silence(scene);
+  for (const { own, worse, better } of comparisonsOf(scene)) {
+    scene.situation('n1 follows n2, which then crashes.');
+    n2.term = Math.max(n2.term, 10);
+    await giveLog(scene, n2, own);
+    await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+    for (const log of [...worse, ...better]) {
+      n3.log = log;
+      scene.situation(
+        `n1 has the log ${showLog(own)}. n3 asks for a pre-vote with ${showLog(log)}.`,
+      );
+      const reason = worse.includes(log) ? 'the log of n3 is less up to date' : undefined;
+      await expectAnswer(scene, n3, n2.term + 1, rules.grantPreVote, reason);
+    }
+  }
+}
+
+export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
+  scene.situation('n1 asks for pre-votes, and gets a snapshot of its leader before the grants.');
+  const [n2, n3] = [await giveLog(scene, scene.peer(2), []), scene.peer(3)];
+  silence(scene);
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  const grants = scene.peers.map(grantOf);
+  n2.log = [...snapshot.log];
+  n3.log = [...snapshot.log];
+  commit(scene, n2);
+  await install(scene, n2, snapshot);
+  scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer);
+  await expectNoElection(scene, rules.countPreVotes, 'n1 has heard a leader', async () => {
+    await scene.deliver(...grants);
+    await install(scene, n2, snapshot);
+    await expectAnswer(
+      scene,
+      n3,
+      n2.term + 1,
+      rules.protectTheLeader,
+      'n1 has just heard a leader',
+    );
+  });
+}

@@ -1,0 +1,175 @@
+/** The node asks for pre-votes, and counts them. */
+
+import * as rules from '../rules/index.ts';
+import { expectVote, nodeCampaigns, voteOf } from '../scene/elections.ts';
+import { cut, heal, releaseResults } from '../scene/followers.ts';
+import { expectNoLeader } from '../scene/forwarding.ts';
+import { appendEntries, giveLog, keepLeading, probe } from '../scene/leaders.ts';
+import type { Scene } from '../scene/scene.ts';
+import { ofTerm } from '../scene/symptoms.ts';
+import { dueMs, longestTimeoutMs, tickMs } from '../scene/timing.ts';
+import {
+  answerAsUsual,
+  expectNoElection,
+  expectPreVotes,
+  grantOf,
+  refusalOf,
+  refusePreVotes,
+  silence,
+} from './exchange.ts';
+
+export async function asksFirst(scene: Scene): Promise<void> {
+  const { peers } = scene;
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  scene.situation('n1 is cut off from its leader, and from all other nodes.');
+  await giveLog(scene, n2, scene.logOf([1, 1]));
+  cut(scene, peers);
+  for (let round = 0; round < 2; round++)
+    await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+
+  scene.situation('The pre-votes for n1 are delayed, and arrive after a heartbeat of its leader.');
+  scene.judge.suspect(rules.countPreVotes, rules.heartbeatRestartsTimer, rules.storeEntries);
+  for (const peer of peers) peer.isSlow = true;
+  heal(scene);
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  await expectNoElection(
+    scene,
+    rules.countPreVotes,
+    'n1 has heard a leader since it asked',
+    async () => {
+      await probe(scene, n2);
+      await releaseResults(scene, peers);
+      await keepLeading(scene, n2, 2 * dueMs);
+    },
+  );
+
+  scene.situation(
+    'The pre-votes for n1 are delayed. The other nodes enter term 7, and refuse the next ones.',
+  );
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  for (const peer of peers) {
+    peer.isSlow = false;
+    refusePreVotes(peer, 7);
+  }
+  await scene.until(() => scene.terms.offered === 7, longestTimeoutMs);
+  await expectPreVotes(scene, 8, rules.learnTermFromRefusal);
+  await expectNoElection(
+    scene,
+    rules.countCurrentPreVotes,
+    `the grants are for term ${n2.term + 1}, and n1 asks for term 8`,
+    async () => {
+      await releaseResults(scene, peers);
+      await scene.pass(dueMs);
+    },
+  );
+
+  scene.situation('Of five nodes, only n2 grants the pre-vote. Its result arrives three times.');
+  n2.answer = (request) => n2.usualAnswer(request);
+  n2.copies = 3;
+  await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', () =>
+    scene.pass(longestTimeoutMs),
+  );
+
+  scene.situation('n2 and n3 grant the pre-vote, but nobody votes. Then n1 is cut off again.');
+  scene.judge.suspect(rules.countPreVotes, rules.electionTimeout, rules.winByMajority);
+  n3.answer = (request) => n3.usualAnswer(request);
+  const { term } = await nodeCampaigns(scene);
+  cut(scene, peers);
+  await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
+}
+
+export async function keepsVotesApart(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  for (const isVoteFirst of [true, false]) {
+    scene.situation(
+      'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote of n3 in that election arrives late.',
+    );
+    answerAsUsual(scene);
+    const { term } = await nodeCampaigns(scene);
+    scene.story.rewind(0);
+    scene.say(`n1 campaigns in term ${term}.`);
+    const vote = voteOf(n3);
+    silence(scene);
+    await scene.drain();
+    await expectPreVotes(scene, term + 1, rules.askBeforeCampaigning);
+    scene.judge.suspect(rules.countPreVotes, rules.winByMajority, rules.stepDown);
+    await expectNoElection(scene, rules.countPreVotes, 'only 2 of the 5 nodes agree', async () => {
+      await scene.deliver(...(isVoteFirst ? [vote, grantOf(n2)] : [grantOf(n2), vote]));
+      await scene.pass(dueMs);
+    });
+  }
+}
+
+export async function stopsAskingInNewTerm(scene: Scene): Promise<void> {
+  const n2 = scene.peer(2);
+  scene.situation(
+    'n1 asks for pre-votes, and then votes for n2 in that term. The grants arrive late.',
+  );
+  await expectPreVotes(scene, scene.term + 1, rules.askBeforeCampaigning);
+  const grants = scene.peers.map(grantOf);
+  await expectVote(scene, n2, scene.term + 1, rules.newTermNewVote);
+  scene.judge.suspect(rules.countCurrentPreVotes, rules.voteRestartsTimer, rules.campaignInNewTerm);
+  await expectNoElection(scene, rules.countCurrentPreVotes, 'the term has changed', async () => {
+    await scene.deliver(...grants);
+    await scene.pass(dueMs);
+  });
+}
+
+export async function learnsTheNextTerm(scene: Scene): Promise<void> {
+  const [n2, n3] = [scene.peer(2), scene.peer(3)];
+  const learn = async (term: number): Promise<void> => {
+    for (const peer of scene.peers) refusePreVotes(peer, term);
+    await scene.until(() => scene.terms.offered === term, longestTimeoutMs);
+    await expectPreVotes(scene, term + 1, rules.learnTermFromRefusal);
+  };
+  scene.situation(
+    'n1 has voted. The other nodes are in the very term that it asks for, and refuse.',
+  );
+  const term = scene.term + 1;
+  await learn(term);
+  scene.say('n1 has not voted in that term.');
+  await expectVote(scene, n3, term, rules.learnTermFromRefusal);
+
+  scene.situation('n1 learns a later term from a refused pre-vote, passes it on, and crashes.');
+  scene.judge.suspect(rules.saveTerm, ...ofTerm);
+  n2.term = term;
+  await learn(term + 2);
+  await scene.ask(n2, appendEntries(n2, 0, 0));
+  await scene.restart();
+  await probe(scene, n2);
+}
+
+export async function refusesClients(scene: Scene): Promise<void> {
+  scene.situation('n1 has never heard a leader, and asks for pre-votes. Clients write.');
+  cut(scene, scene.peers);
+  await expectPreVotes(scene, 1, rules.askBeforeCampaigning);
+  await expectNoLeader(scene, 1);
+}
+
+export async function needsMajority(scene: Scene): Promise<void> {
+  const { judge, peers, terms } = scene;
+  scene.situation(
+    `n1 is one pre-vote short in a cluster of ${judge.size}. A refusal and a heartbeat of an earlier term come before the last one.`,
+  );
+  silence(scene);
+  const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
+  const startMs = scene.nowMs;
+  await giveLog(scene, n2, []);
+  // A node that answers late may also ask late, when little of its timeout is left.
+  const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
+  await expectPreVotes(scene, n2.term + 1, rules.askBeforeCampaigning);
+  const refusal = refusalOf(last, n2.term);
+  const grants = peers.map(grantOf).slice(0, judge.majority - 1);
+  const reason = `only ${judge.majority - 1} of the ${judge.size} nodes agree`;
+  await expectNoElection(scene, rules.countPreVotes, reason, async () => {
+    await scene.deliver(...grants.slice(1));
+    await scene.deliver(refusal);
+    await scene.send(last, { ...appendEntries(last, 0, 0), term: n2.term - 1 });
+    await scene.pass(gapMs);
+  });
+  const count = terms.campaigns.length;
+  await scene.deliver(...grants.slice(0, 1));
+  if (await scene.until(() => terms.campaigns.length > count, dueMs)) return;
+  const expected = `RequestVote, because ${judge.majority} of the ${judge.size} nodes agree`;
+  judge.fail(rules.countPreVotes, expected, 'none came');
+}

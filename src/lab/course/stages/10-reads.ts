@@ -43,6 +43,33 @@ async function hidesUncommitted(scene: Scene): Promise<void> {
   await scene.pass(2 * dueMs);
 }
 
+async function answersEachReadInTurn(scene: Scene): Promise<void> {
+  const n2 = scene.peer(2);
+  await elect(scene);
+  // A leader may heed only the result of its latest request. The first round finds that out.
+  for (const isFollowed of [false, true]) {
+    scene.situation('n1 leads. n2 confirms a read, but a second read arrives before its results.');
+    heal(scene);
+    await settle(scene);
+    cut(scene, [scene.peer(3)]);
+    n2.isSlow = true;
+    const call = await scene.call(read(1));
+    await scene.pass(dueMs);
+    await holdResults(scene, [n2]);
+    if (isFollowed) await scene.call(read(2), 'c2');
+    await scene.pass(dueMs);
+    await releaseResults(scene, [n2]);
+    const releasedMs = scene.nowMs;
+    if (await scene.until(() => call.answer !== null, 2 * dueMs)) continue;
+    if (!isFollowed || (n2.last.get('AppendEntries')?.atMs ?? 0) <= releasedMs) return;
+    scene.judge.fail(
+      rules.answerReads,
+      'the result of read(1), which n2 has confirmed',
+      'none came',
+    );
+  }
+}
+
 async function followerForwards(scene: Scene): Promise<void> {
   scene.situation('n1 follows n2, which has committed writes that n1 has not got yet.');
   const n2 = crown(scene, scene.peer(2), scene.past);
@@ -191,5 +218,6 @@ export const reads: Stage = stageOf(
     tempting(read(2), { pending: read(3) }),
     { nodes: 5, cases: [forgetsEarlierConfirmations] },
     { nodes: 5, cases: [leaseEndsInTime] },
+    { nodes: 3, cases: [answersEachReadInTurn] },
   ],
 );

@@ -96,8 +96,6 @@ class Host:
             its_wire = Wire(body)
             its_wire.reply(message, {"type": "init_ok"})
             self.nodes[node] = self.create(its_wire)
-        elif node not in self.nodes:
-            pass
         elif body["type"] == "tick":
             self.nodes[node].on_tick(body["now"])
         else:

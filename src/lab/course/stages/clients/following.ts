@@ -1,7 +1,7 @@
 /** Clients ask a node that follows, or knows no leader. */
 
 import * as rules from '../rules/index.ts';
-import type { Call } from '../scene/client-watcher.ts';
+import { type Call, isRefused } from '../scene/client-watcher.ts';
 import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from '../scene/elections.ts';
 import { cut, expectResult, heal, settle } from '../scene/followers.ts';
 import {
@@ -27,6 +27,10 @@ export async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
   scene.situation('A client writes while n1 knows no leader. Only after a minute does n1 win.');
   const call = await scene.call(write(9, 2));
   await scene.passLongWait(() => call.answer === null);
+  if (isRefused(call) && call.answer?.['code'] !== 11) {
+    const expected = `error 11 for ${show(call.request.body)}, or a wait`;
+    scene.judge.fail(rules.answerWithoutLeader, expected, `c1 got ${show(call.answer)}`);
+  }
   await elect(scene);
   if (!(await scene.until(() => call.answer !== null, longestTimeoutMs))) {
     const expected = `error 11 or the result of ${show(call.request.body)}`;

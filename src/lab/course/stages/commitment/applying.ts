@@ -1,5 +1,6 @@
 /** The node applies what is committed, as a leader and as a follower. */
 
+import type { Rule } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';
@@ -52,9 +53,20 @@ export async function appliesInOrder(scene: Scene): Promise<void> {
 }
 
 export async function servesManyClients(scene: Scene): Promise<void> {
-  scene.situation('n1 leads, and 70 clients write at the same time.');
+  scene.situation('n1 leads, and 70 clients write at the same time. Most results of n2 get lost.');
+  const n2 = scene.peer(2);
+  n2.isSlow = true;
   const calls: Call[] = [];
   for (let key = 1; key <= 70; key++) calls.push(await scene.call(write(key, 0), `c${key}`));
+  await scene.until(() => indexOf(write(60, 0), n2.log) > 0, 20);
+  n2.isSlow = false;
+  await scene.deliver(...n2.held.splice(0).slice(-1));
+  const index = scene.log.committed.length;
+  if (!(await scene.until(() => leaderCommitFor(n2) >= index, 4 * dueMs))) {
+    const expected = `leaderCommit ${index} at once, because n2 has acknowledged that entry`;
+    const came = `it is ${leaderCommitFor(n2)} after ${4 * dueMs} ms`;
+    scene.judge.fail(rules.advanceCommit, expected, came, n2.name);
+  }
   await expectResults(scene, calls, rules.advanceCommit);
 }
 
@@ -138,17 +150,26 @@ async function followerCommits(
   commit(scene, n2);
   await probe(scene, n2, scene.at(2));
   for (const peer of scene.peers.slice(1)) peer.link = 'only votes';
+  await expectCommitIndex(scene, scene.at(3), rules.followerCommit);
+  scene.say('A result of n2 deposes n1, which then wins again.');
+  n2.term = scene.term + 1;
+  await expectCommitIndex(scene, scene.at(3), rules.commitNeverFalls);
+}
+
+/** The node wins, and cannot commit. Its requests to n2 show the commit index that it had before. */
+async function expectCommitIndex(scene: Scene, index: number, rule: Rule): Promise<void> {
+  const n2 = scene.peer(2);
   await elect(scene);
   // A leader may send each follower no more of its commit index than that has acknowledged.
-  await scene.until(() => scene.log.storedOn(2) >= scene.at(3), 2 * dueMs);
-  if (scene.log.storedOn(2) < scene.at(3)) return;
+  await scene.until(() => scene.log.storedOn(2) >= index, 2 * dueMs);
+  if (scene.log.storedOn(2) < index) return;
   const askedMs = scene.nowMs + dueMs;
   await scene.pass(2 * dueMs);
   const sent = leaderCommitFor(n2);
-  if (sent >= scene.at(3) || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
+  if (sent >= index || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
   scene.judge.fail(
-    sent === scene.at(2) ? rules.commitNeverFalls : rules.followerCommit,
-    `a leaderCommit of at least ${scene.at(3)}, which n2 has told n1`,
+    sent === index - 1 ? rules.commitNeverFalls : rule,
+    `a leaderCommit of at least ${index}, which n2 has told n1`,
     `it is ${sent}`,
     n2.name,
   );

@@ -2,7 +2,7 @@
 
 import { checkCluster } from '../cluster/stage.ts';
 import type { Program } from '../program.ts';
-import type { Stage } from '../stage.ts';
+import type { Failure, Stage } from '../stage.ts';
 import { electionChecks } from './03-elections.ts';
 import { heartbeatChecks } from './04-heartbeats.ts';
 import { clientChecks } from './09-clients-and-forwarding.ts';
@@ -44,13 +44,17 @@ const earlierChecks = atEdge(
 );
 
 /** Extra 14 does not need extra 13. A program that has both must also show them together. */
-async function checksWithSnapshots(program: Program): Promise<Check[]> {
+async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   const snapshot = await snapshotOf(program, pastLog);
-  if ('mistake' in snapshot) return atEdge([longLog], [comparing]);
-  return [
-    ...atEdge([longLog, compactions], [comparing]),
-    { nodes: 3, cases: [(scene) => hearsSnapshot(scene, snapshot)] },
-  ];
+  const compacts = !('mistake' in snapshot);
+  const checks: Check[] = compacts
+    ? [
+        ...atEdge([longLog, compactions], [comparing]),
+        { nodes: 3, cases: [(scene) => hearsSnapshot(scene, snapshot)] },
+      ]
+    : atEdge([longLog], [comparing]);
+  const failure = await playChecks(program, number, checks);
+  return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
 }
 
 export const preVote: Stage = {
@@ -60,6 +64,5 @@ export const preVote: Stage = {
   isExtra: true,
   check: async (program) =>
     (await playChecks(program, number, [...ownChecks, ...earlierChecks])) ??
-    (await playChecks(program, number, await checksWithSnapshots(program))) ??
-    checkCluster(program, { seeds: clusterSeeds, compacts: false }),
+    checkWithSnapshots(program),
 };

@@ -295,6 +295,16 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       "enterTerm(term: number): void { for (const { request } of this.waiting.values()) this.wire.reply(request, { type: 'error', code: 13, text: 'unknown' }); this.waiting.clear();",
     ],
   ],
+  'a leader answers with error 13 after a second': [
+    [
+      'this.now = now;',
+      `this.now = now; for (const [index, client] of this.waiting) {
+  if (now - (client.since ??= now) < 1000) continue;
+  this.waiting.delete(index);
+  this.wire.reply(client.request, { type: 'error', code: 13, text: 'timeout' });
+}`,
+    ],
+  ],
   'a client is refused once another entry is committed at its index': [
     [
       'if (client?.term === term) this.wire.reply(client.request, answer);',

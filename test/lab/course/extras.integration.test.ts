@@ -9,6 +9,7 @@ import { stages } from '../../../src/lab/course/stages.ts';
 import { isDeep } from '../../tiers.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
+import { variants } from './variants.ts';
 
 test('a program with both extras passes all stages', async () => {
   const program = shortRaft([...withSnapshots, ...withPreVote]);
@@ -27,7 +28,7 @@ for (const [name, variant] of Object.entries(snapshotVariants)) {
 
 const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
 
-const designs: Record<string, Replacement[]> = {
+const designs: Record<string, readonly Replacement[]> = {
   usual: [],
   slow: [
     [timeout, '1900 + 100 * this.wire.random()'],
@@ -35,7 +36,7 @@ const designs: Record<string, Replacement[]> = {
     ['heartbeatMs = 50', 'heartbeatMs = 100'],
   ],
   hasty: [
-    [timeout, '150 + 20 * this.wire.random()'],
+    [timeout, '150 + 100 * this.wire.random()'],
     ['electionTimeoutMs = 300', 'electionTimeoutMs = 150'],
   ],
   'no-op': [
@@ -44,6 +45,8 @@ const designs: Record<string, Replacement[]> = {
       "this.role = 'leader'; this.log.push({ term: this.currentTerm, command: null }); this.wire.save({ log: this.log });",
     ],
   ],
+  resigning: variants['check-quorum'] ?? assert.fail(),
+  impatient: variants['a leader answers with error 13 after a second'] ?? assert.fail(),
 };
 
 const extras = [

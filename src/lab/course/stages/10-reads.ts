@@ -30,7 +30,12 @@ async function answersReads(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads, 'c2');
   await expectResult(scene, read(1), rules.serveForwarded, 'n2');
+  scene.say('Two clients read, and only the last result of n2 arrives.');
+  const n2 = scene.peer(2);
+  n2.isSlow = true;
   const calls = [await scene.call(read(1), 'c2', 1), await scene.call(read(1), 'c3', 1)];
+  n2.isSlow = false;
+  await scene.deliver(...n2.held.splice(0).slice(-1));
   await expectResults(scene, calls, rules.answerReads);
 }
 

@@ -10,12 +10,14 @@ import { escapeControls } from '../../common/escape-controls.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { realClock } from '../../replica/clock.ts';
 import { ChildProgram } from '../course/child-program.ts';
+import { rules as clusterRules } from '../course/cluster/rules.ts';
 import { failureDiagram } from '../course/failure-diagram.ts';
 import { failureText, wrap } from '../course/failure-text.ts';
 import { ownCommand, pagePath } from '../course/files.ts';
 import { type Launch, LaunchFault, launchOf } from '../course/launch.ts';
 import { realTimeMistake } from '../course/real-time.ts';
-import type { Failure, Stage } from '../course/stage.ts';
+import type { Failure, Rule, Stage } from '../course/stage.ts';
+import { failureOfPreVotes, preVote } from '../course/stages/14-pre-vote.ts';
 import { stages } from '../course/stages.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
 
@@ -90,7 +92,12 @@ class Check {
       this.#progress.clear();
       print(failure === null ? `${name} passed ${seconds.padStart(5)} s` : `${name} FAILED`);
       if (failure === null) continue;
-      this.#explain(stage, failure, passed);
+      const cause = await this.#causeInPreVotes(stage, failure);
+      if (cause === null) this.#explain(stage, failure, passed);
+      else {
+        print(`Your pre-votes break a rule of stage ${preVote.number}, which may be the cause:`);
+        this.#explain(preVote, cause, passed);
+      }
       return false;
     }
     print(`\n${this.#outlook()}`);
@@ -104,6 +111,13 @@ class Check {
     if (failure === null || isOfWire || !stagesWithTimers.includes(stage.number)) return failure;
     const mistake = await realTimeMistake(this.#program, this.#program.lastInput, realClock);
     return mistake === null ? failure : { ...failure, mistake };
+  }
+
+  /** Wrong pre-votes show first in the clusters of earlier stages, where they are hard to see. */
+  async #causeInPreVotes(stage: Stage, { mistake }: Failure): Promise<Failure | null> {
+    const isOfCluster = Object.values<Rule>(clusterRules).includes(mistake.rule);
+    const isChosen = stage !== preVote && this.#flags.stages.includes(preVote);
+    return isOfCluster && isChosen ? failureOfPreVotes(this.#program) : null;
   }
 
   #explain(stage: Stage, failure: Failure, passed: number): void {

@@ -18,8 +18,10 @@ import {
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
 import { atEdge, blaming, compactions, longLog, pastLog, preVotes } from './scene/edges.ts';
+import type { Scene } from './scene/scene.ts';
 import { type Check, playChecks } from './scene/stage-of.ts';
 import { before } from './scene/symptoms.ts';
+import { longestTimeoutMs } from './scene/timing.ts';
 import { snapshotOf } from './snapshots/transfer.ts';
 
 const number = 14;
@@ -55,6 +57,16 @@ async function checkWithSnapshots(program: Program): Promise<Failure | null> {
     : atEdge([longLog], [comparing]);
   const failure = await playChecks(program, number, checks);
   return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
+}
+
+/** How a program fails the cases of this page, if it asks for pre-votes at all. */
+export async function failureOfPreVotes(program: Program): Promise<Failure | null> {
+  let asks = false;
+  const waits = async (scene: Scene): Promise<void> => {
+    asks = await scene.until(() => scene.peer(2).last.has('PreVote'), longestTimeoutMs);
+  };
+  await playChecks(program, number, [{ nodes: 3, cases: [waits] }]);
+  return asks ? playChecks(program, number, ownChecks) : null;
 }
 
 export const preVote: Stage = {

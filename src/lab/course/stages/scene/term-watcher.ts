@@ -40,6 +40,8 @@ export class TermWatcher {
   readonly #votes = new Map<number, string>();
   /** The last message that had to restart the election timer. */
   #restart: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
+  /** The term of the node's last PreVote. */
+  #proposed = 0;
   readonly #judge: Judge;
 
   constructor(judge: Judge) {
@@ -89,6 +91,7 @@ export class TermWatcher {
   }
 
   sent({ dest, body }: Message, asked: Asked | undefined): void {
+    if (is(body, 'PreVote')) this.#proposed = body.term;
     const term = termOf(body);
     if (term === null) return;
     if (asked !== undefined) this.#answered(dest, body, term, asked);
@@ -127,7 +130,9 @@ export class TermWatcher {
       );
     }
     if (isVote) this.#voted(term, peer);
-    if (isVote || (isFromLeader && term === askedTerm)) {
+    // A vote need not end a pre-vote for the next term, whose timeout has passed before.
+    if (isVote && this.#proposed > term) this.#restart = null;
+    else if (isVote || (isFromLeader && term === askedTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
       const cause = isVote ? `its vote for ${peer}` : `${asked.body.type} from the leader ${peer}`;
       this.#restart = { atMs: asked.atMs, term, rule, cause };

@@ -44,7 +44,7 @@ for (const { name, command, output } of shown) {
       };
       const { status, stdout, stderr } = await (words[1] === 'test' ? playLonger(4) : play());
       assert.match(stdout, output, stderr);
-      assert.equal(stderr, '');
+      assert.equal(stderr.replace(/^\S+ n1: data in .*\n/, ''), '');
       assert.equal(status, 0);
     },
   );

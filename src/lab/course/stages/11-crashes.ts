@@ -329,10 +329,6 @@ async function singleNodeKeepsWrites(scene: Scene): Promise<void> {
   scene.judge.fail(rule, 'read_ok with the value 1', `c1 got ${show(answer)}`);
 }
 
-async function leaseSurvivesRestart(scene: Scene): Promise<void> {
-  await leaseEndsInTime(scene, () => scene.restart());
-}
-
 export const crashChecks: readonly Check[] = [
   { nodes: 3, cases: [keepsEntries, keepsReplacement, keepsShorterLog, keepsVoteOfKnownTerm] },
   { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
@@ -357,7 +353,7 @@ export const crashes: Stage = stageOf(
     { nodes: 3, cases: [leaderKeepsWhatItCommits] },
     { nodes: 3, cases: [ignoresOldAnswers] },
     { nodes: 1, cases: [singleNodeKeepsWrites] },
-    { nodes: 5, cases: [leaseSurvivesRestart] },
+    { nodes: 5, cases: [(scene) => leaseEndsInTime(scene, true)] },
     ...atEdge([blameTheDisk, longLog, restarted], checksAfterRestart),
     ...atEdge([blameTheDisk, longLog, restarts], [storingCheck, deletingCheck]),
   ],

@@ -137,13 +137,7 @@ export async function elect(
       );
       return campaign;
     }
-    if (terms.campaigns.at(-1) === campaign || tries === 20) {
-      judge.fail(
-        rules.announceVictory,
-        `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, with its own`,
-        'none came',
-      );
-    }
+    if (terms.campaigns.at(-1) === campaign || tries === 20) noVictory(scene, campaign);
   }
 }
 
@@ -216,10 +210,14 @@ export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise
 
 /** The votes of a majority have just reached the node. A slow one may have timed out before. */
 export async function expectVictory(scene: Scene, campaign: Campaign): Promise<void> {
-  const { judge, terms } = scene;
   await scene.until(() => campaign.ledMs !== null, dueMs);
-  if (campaign.ledMs !== null || terms.campaigns.at(-1) !== campaign) return;
-  judge.fail(
+  if (campaign.ledMs === null && scene.terms.campaigns.at(-1) === campaign) {
+    noVictory(scene, campaign);
+  }
+}
+
+function noVictory({ judge }: Scene, campaign: Campaign): never {
+  return judge.fail(
     rules.announceVictory,
     `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, with its own`,
     'none came',

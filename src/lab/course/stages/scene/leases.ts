@@ -9,11 +9,11 @@ import { read, write } from './store.ts';
 import { dueMs, maxLeaseMs, tickMs } from './timing.ts';
 
 /** How long after a heartbeat the node gives no vote, up to the longest lease. */
-async function loyaltyMs(scene: Scene, afterHeartbeat: () => Promise<void>): Promise<number> {
+async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
   const n3 = scene.peer(3);
   const heardMs = scene.nowMs;
   await giveLog(scene, scene.peer(2), scene.log.known);
-  await afterHeartbeat();
+  if (isRestarted) await scene.restart();
   n3.log = scene.log.known;
   const request = candidacy('RequestVote', n3, scene.term + 1);
   const hasVoted = (): boolean =>
@@ -29,16 +29,13 @@ async function loyaltyMs(scene: Scene, afterHeartbeat: () => Promise<void>): Pro
 /**
  * n1 is replaced as soon as a voter like itself would allow, and must not answer from its map then.
  *
- * @param afterHeartbeat what happens to a voter after it has answered its leader
+ * @param isRestarted whether the voter is restarted after it has answered its leader
  */
-export async function leaseEndsInTime(
-  scene: Scene,
-  afterHeartbeat: () => Promise<void> = async () => {},
-): Promise<void> {
+export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promise<void> {
   scene.situation('n1 hears a leader, and then n3 asks for its vote.');
-  const waitMs = await loyaltyMs(scene, afterHeartbeat);
+  const waitMs = await loyaltyMs(scene, isRestarted);
   const when = waitMs === 0 ? 'right' : `${waitMs} ms`;
-  const restarted = scene.lives > 1 ? ' and was restarted' : '';
+  const restarted = isRestarted ? ' and was restarted' : '';
   scene.situation(
     `As a follower, n1 has granted a vote ${when} after it heard its leader${restarted}. Now n1 leads 5 nodes, and n4 and n5 do the same for n3.`,
   );

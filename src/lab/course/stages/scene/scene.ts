@@ -38,8 +38,6 @@ export class Scene {
   readonly story: Story = new Story();
   readonly peers: readonly Peer[];
   readonly program: Program;
-  /** How often the node has been started. */
-  lives = 0;
   /** False from a crash to the restart. */
   isUp = false;
   /** The node's disk. */
@@ -57,6 +55,7 @@ export class Scene {
   readonly #setting: Setting;
   #situation = 'The node has just started.';
   #process: NodeProcess | null = null;
+  #lives = 0;
   #startMs = 0;
   #lastId = 0;
   #crashesAfter: ((message: Message) => boolean) | null = null;
@@ -233,7 +232,7 @@ export class Scene {
     this.#startMs = this.nowMs;
     this.#underWay.length = 0;
     const peers = this.peers.map(({ name }) => name);
-    const number = ((stage * 10 + nodes) * 100 + ++this.lives) * 10 + Number(id.slice(1));
+    const number = ((stage * 10 + nodes) * 100 + ++this.#lives) * 10 + Number(id.slice(1));
     const body = {
       type: 'init',
       msg_id: ++this.#lastId,

@@ -40,7 +40,9 @@ export interface PeerTransportOptions<Command, Result> {
   readonly roundTripMs: () => number;
 }
 
-export type PeerTransport<Command, Result> = Required<Transport<Command, Result>> &
+export type PeerTransport<Command, Result> = Required<
+  Omit<Transport<Command, Result>, 'measures'>
+> &
   Pick<RelayingTransport<PeerMessage<Command, Result>, Body>, 'receive'>;
 
 /** Creates the transport. The node must be initialized. */

@@ -83,7 +83,11 @@ export type Input<Command> =
       readonly to: number;
     }
   /** The connection to a peer was lost, perhaps with messages on their way. */
-  | { readonly kind: 'peerUnreachable'; readonly peer: NodeId };
+  | { readonly kind: 'peerUnreachable'; readonly peer: NodeId }
+  /** A long message from a peer, or to it, is still moving. So the peer is alive. */
+  | { readonly kind: 'peerAlive'; readonly peer: NodeId }
+  /** An answer of this peer may take this many ticks, because of its link. 0 withdraws that. */
+  | { readonly kind: 'linkMeasured'; readonly peer: NodeId; readonly ticks: number };
 
 /**
  * How a read is made linearizable. Both kinds return the state as of some moment after the request.

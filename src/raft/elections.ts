@@ -34,7 +34,12 @@ import {
 } from './roles.ts';
 import type { Candidate, Follower, PreCandidate, RaftState, Role } from './state.ts';
 import { notePreVoteAnswered } from './timing/adaptive-timeout.ts';
-import { hasPreVotePriority, tickVoteRequests, yieldFirstCampaign } from './timing/campaigns.ts';
+import {
+  hasPreVotePriority,
+  noteResignation,
+  tickVoteRequests,
+  yieldFirstCampaign,
+} from './timing/campaigns.ts';
 import { resetElectionTimer, tickElectionTimer } from './timing/election-timer.ts';
 import { startPreVoteRound } from './timing/round-trips.ts';
 import { asTerm, type NodeId } from './types.ts';
@@ -228,6 +233,7 @@ export function answerPreVote(state: RaftState<unknown>, message: PreVoteRequest
     isUpToDate(state.log, message.lastLogTerm, message.lastLogIndex) &&
     !hasPreVotePriority(state, message);
   if (granted) yieldFirstCampaign(state);
+  noteResignation(state, message);
   sendWhenDurable(state, {
     kind: 'preVoteResponse',
     from: state.id,

@@ -21,7 +21,7 @@ export function acceptAppend<Command>(
 ): void {
   const { log } = state;
   if (isImpossibleAppend(state, message)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message.electionTicks);
+  followElectionTicks(state, message);
 
   // 1. Refuse a request of an older term. `receive` in dispatch.ts has done this already.
   // So the sender leads this term: follow it, and reset the election timer. (Paper 5.2)
@@ -126,7 +126,7 @@ function answerAppend(
 /** Notes that the leader is alive and how far it has committed, and responds. (Paper 5.2) */
 export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatRequest): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message.electionTicks);
+  followElectionTicks(state, message);
   hearLeader(state, message.from);
   verifyTo(state, state.verifiedIndex, message.commitIndex);
   sendWhenDurable(state, {
@@ -143,7 +143,7 @@ export function acceptHeartbeat(state: RaftState<unknown>, message: HeartbeatReq
 /** Notes that the leader is alive and how far it has committed. Sends no response. */
 export function acceptCommitHint(state: RaftState<unknown>, message: CommitHint): void {
   if (isSecondLeader(state, message.from)) return drop(state, message, 'impossible');
-  followElectionTicks(state, message.electionTicks);
+  followElectionTicks(state, message);
   hearLeader(state, message.from);
   verifyTo(state, state.verifiedIndex, message.commitIndex);
 }

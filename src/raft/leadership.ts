@@ -16,6 +16,7 @@ import { replicate, tickProgress } from './replication.ts';
 import { becomeFollower, changeRole } from './roles.ts';
 import type { Candidate, Leader, RaftState } from './state.ts';
 import { adaptToNetwork, startLeaderTiming } from './timing/adaptive-timeout.ts';
+import { expireElectionTimer } from './timing/election-timer.ts';
 import { silenceLimit, tickBroadcast } from './timing/heartbeats.ts';
 import { advanceTransfer, readySuccessor, tickTransfer } from './transfer.ts';
 import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.ts';
@@ -115,6 +116,8 @@ export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks:
   tickProgress(state, leader, lateTicks);
   if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
+    // Followers that still hear this node learn from its pre-vote that it has stepped down.
+    expireElectionTimer(state);
     return;
   }
   tickChange(state, leader);
@@ -157,10 +160,9 @@ export function lead<Command>(state: RaftState<Command>, leader: Leader): void {
  * would wait in vain. (Dissertation 6.2)
  */
 function hasRecentQuorum(state: RaftState<unknown>, leader: Leader): boolean {
-  const limit = silenceLimit(state);
-  return hasQuorum(
-    membershipInEffect(state),
-    (voter) =>
-      voter === state.id || (progressOf(leader, voter)?.ticksSinceContact ?? limit) < limit,
-  );
+  const isRecent = (voter: NodeId): boolean => {
+    const progress = progressOf(leader, voter);
+    return progress !== null && progress.ticksSinceContact < silenceLimit(state, voter);
+  };
+  return hasQuorum(membershipInEffect(state), (voter) => voter === state.id || isRecent(voter));
 }

@@ -23,6 +23,7 @@ import { type Progress, progressOf } from './progress.ts';
 import { admit, appendMembership, trackProposal } from './proposals.ts';
 import { isJoint, isSameGroup, membershipFault } from './quorum.ts';
 import type { CatchUp, Leader, MembershipChange, RaftState } from './state.ts';
+import { linkTicks, patienceFor } from './timing/links.ts';
 import type { NodeId, RequestId } from './types.ts';
 
 /** Starts a membership change, or refuses it. */
@@ -96,7 +97,7 @@ function decide(state: RaftState<unknown>, leader: Leader, change: MembershipCha
 function isCaughtUp(state: RaftState<unknown>, leader: Leader, catchUp: CatchUp): boolean {
   const progress = progressOf(leader, catchUp.peer);
   if (progress === null || progress.matchIndex < catchUp.roundEnd) return false;
-  if (catchUp.roundTicks < state.electionTicks) return true;
+  if (catchUp.roundTicks < patienceFor(state, catchUp.peer)) return true;
   catchUp.round++;
   catchUp.roundEnd = lastIndex(state.log);
   catchUp.roundTicks = 0;
@@ -114,7 +115,7 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
     if (progress !== null) noteReached(catchUp, progress);
     // A learner may have been silent long before the change began.
     const silence = Math.min(progress?.ticksSinceContact ?? 0, catchUp.roundTicks);
-    const isAlive = silence < electionTimeoutTicks.max;
+    const isAlive = silence < electionTimeoutTicks.max + linkTicks(state, catchUp.peer);
     const isMoving = catchUp.idleTicks < maxCatchUpRounds * electionTimeoutTicks.max;
     if (catchUp.round <= maxCatchUpRounds && isAlive && isMoving) continue;
     leader.change = null;

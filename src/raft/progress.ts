@@ -11,8 +11,8 @@ import { assert } from './assert.ts';
 import type { Settings } from './settings.ts';
 import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from './types.ts';
 
-/** Appends up to this size, in bytes, are cheap to send twice. */
-const lightBytes = 4096;
+/** Appends and parts of snapshots up to this size, in bytes, are cheap to send twice. */
+export const lightBytes = 4096;
 
 /** An append that was sent and is not answered yet. */
 export interface InflightAppend {
@@ -33,7 +33,7 @@ export interface ProbeMode {
   /** The round in which the unanswered append was sent, or null. */
   sentRound: number | null;
   /** The next append carries no entries, because the follower may have them already. */
-  isBare: boolean;
+  readonly isBare: boolean;
 }
 
 /** Sends appends without waiting for answers, within a window. (Dissertation 10.2.2) */
@@ -52,6 +52,8 @@ export interface SnapshotMode {
   offset: number;
   /** The current part must be requested, is being read by the driver, or was sent. */
   phase: 'idle' | 'reading' | 'sent';
+  /** Whether a large part at `offset` was sent, which may still be on its way. */
+  isLargeSent: boolean;
   /** Ticks since the phase began. */
   ticks: number;
 }
@@ -155,7 +157,6 @@ export function noteSent(progress: Progress, sent: InflightAppend, round: number
   assert(sent.prevIndex === progress.nextIndex - 1, 'appends are sent in the order of the log');
   if (mode.kind === 'probe') {
     mode.sentRound = round;
-    mode.isBare ||= sent.bytes > lightBytes;
     progress.ticksSinceAccept = 0;
     return;
   }
@@ -218,7 +219,14 @@ export function doubtWindow(progress: Progress): void {
 
 /** The follower needs entries that the leader's log no longer has, so it gets a snapshot. */
 export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta): void {
-  progress.mode = { kind: 'snapshot', snapshot, offset: 0, phase: 'idle', ticks: 0 };
+  progress.mode = {
+    kind: 'snapshot',
+    snapshot,
+    offset: 0,
+    phase: 'idle',
+    isLargeSent: false,
+    ticks: 0,
+  };
   progress.timedAppend = null;
   progress.nextIndex = asLogIndex(snapshot.index + 1);
 }

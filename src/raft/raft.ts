@@ -61,8 +61,9 @@ import {
   wantSnapshot,
 } from './snapshots.ts';
 import type { Follower, RaftState, RaftView } from './state.ts';
-import { noteStall } from './timing/adaptive-timeout.ts';
+import { followLink, noteStall } from './timing/adaptive-timeout.ts';
 import { resetElectionTimer } from './timing/election-timer.ts';
+import { noteAlive, noteLink } from './timing/links.ts';
 import { transferLeadership } from './transfer.ts';
 import {
   asLogIndex,
@@ -123,8 +124,9 @@ export class Raft<Command> {
 
   /** Creates a core that continues exactly where `save` was called. It copies the saved state. */
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
-    // Earlier versions did not count campaigns.
-    return new Raft({ ...structuredClone(saved), campaigns: saved.campaigns ?? 0 });
+    // Earlier versions lack these fields.
+    const { campaigns = 0, links = [] } = saved;
+    return new Raft(structuredClone({ ...saved, campaigns, links }));
   }
 
   /** Copies the complete state of this core: plain data, which can be stored as JSON. */
@@ -239,6 +241,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     electionTimeoutTicks: settings.electionTimeoutTicks.max,
     campaigns: 0,
     electionTicks: settings.electionTimeoutTicks.min,
+    links: [],
     stallTicks: 0,
     alarmTicks: 0,
     preVoteStarts: [],
@@ -331,6 +334,13 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       break;
     case 'peerUnreachable':
       if (state.role.kind === 'leader') notePeerUnreachable(state.role, input.peer);
+      break;
+    case 'peerAlive':
+      noteAlive(state, input.peer);
+      break;
+    case 'linkMeasured':
+      noteLink(state, input.peer, input.ticks);
+      followLink(state, input.peer);
       break;
   }
 }

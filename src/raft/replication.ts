@@ -23,6 +23,7 @@ import {
   doubtWindow,
   hasRoom,
   isAwaited,
+  lightBytes,
   noteMatch,
   noteSent,
   type Progress,
@@ -41,6 +42,7 @@ import {
   noteRequestSent,
   silenceLimit,
 } from './timing/heartbeats.ts';
+import { linkTicks, patienceFor } from './timing/links.ts';
 import {
   noteAppendAnswered,
   noteRoundStart,
@@ -177,13 +179,24 @@ function backtrack(
 
 // ---- Beyond Figure 2: flow control, rounds, snapshots, removed members ----
 
-/** The entries of the next append. None, if the follower may have them already. */
+/**
+ * The entries of the next append. A probe may be refused or repeated, so it carries only a few small
+ * ones, and none if the follower may have them already.
+ */
 function nextEntries<Command>(
   { log, settings }: RaftState<Command>,
   { mode, nextIndex }: Progress,
 ): Entry<Command>[] {
-  if (mode.kind === 'probe' && mode.isBare) return [];
-  return entriesFrom(log, nextIndex, settings.maxAppendEntries, settings.maxAppendBytes);
+  const { maxAppendEntries, maxAppendBytes } = settings;
+  if (mode.kind !== 'probe') return entriesFrom(log, nextIndex, maxAppendEntries, maxAppendBytes);
+  if (mode.isBare) return [];
+  const entries = entriesFrom(
+    log,
+    nextIndex,
+    maxAppendEntries,
+    Math.min(maxAppendBytes, lightBytes),
+  );
+  return bytesOf(entries) <= lightBytes ? entries : [];
 }
 
 function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
@@ -224,8 +237,8 @@ function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;
   const { index } = latestMembership(state);
-  const isDone = ({ isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
-    isDeparting && (toldCommit >= index || ticksSinceContact >= silenceLimit(state));
+  const isDone = ({ peer, isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
+    isDeparting && (toldCommit >= index || ticksSinceContact >= silenceLimit(state, peer));
   const staying = leader.progress.filter((progress) => !isDone(progress));
   leader.progress.splice(0, leader.progress.length, ...staying);
 }
@@ -295,7 +308,9 @@ export function acceptHeartbeatResponse(
   }
   const { mode } = progress;
   if (mode.kind === 'probe') {
-    if (mode.sentRound !== null && round > mode.sentRound) mode.sentRound = null;
+    // On a measured link, a heartbeat may overtake a probe.
+    const isOverdue = progress.ticksSinceAccept >= linkTicks(state, progress.peer);
+    if (isOverdue && mode.sentRound !== null && round > mode.sentRound) mode.sentRound = null;
   } else if (
     mode.kind === 'replicate' &&
     matchIndex < progress.matchIndex &&
@@ -346,8 +361,8 @@ export function tickProgress(state: RaftState<unknown>, leader: Leader, lateTick
     progress.ticksSinceSent += 1 + lateTicks;
     progress.ticksSinceAsked++;
     progress.ticksSinceAccept++;
-    if (progress.mode.kind === 'snapshot')
-      tickSnapshot(progress, progress.mode, state.electionTicks);
-    if (progress.ticksSinceAccept >= state.electionTicks) doubtWindow(progress);
+    const patience = patienceFor(state, progress.peer);
+    if (progress.mode.kind === 'snapshot') tickSnapshot(progress, progress.mode, patience);
+    if (progress.ticksSinceAccept >= patience) doubtWindow(progress);
   }
 }

@@ -30,10 +30,17 @@ import { compactTo, indexBefore, termAt } from './log.ts';
 import { forgetMembershipsBefore, membershipAt } from './membership.ts';
 import type { SnapshotRequest, SnapshotResponse, SnapshotResult } from './messages.ts';
 import { drop, send } from './outbox.ts';
-import { becomeSnapshot, type Progress, progressOf, type SnapshotMode } from './progress.ts';
+import {
+  becomeSnapshot,
+  lightBytes,
+  type Progress,
+  progressOf,
+  type SnapshotMode,
+} from './progress.ts';
 import { abandonProposals } from './proposals.ts';
 import { hearLeader } from './roles.ts';
 import type { Leader, RaftState, Snapshots } from './state.ts';
+import { patienceFor } from './timing/links.ts';
 import {
   asLogIndex,
   type LogIndex,
@@ -57,10 +64,12 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
 const patienceWhileSending = 8;
 
 /** Whether a snapshot is being sent to a reachable follower. */
-function isSending({ role, electionTicks }: RaftState<unknown>): boolean {
+function isSending(state: RaftState<unknown>): boolean {
+  const { role } = state;
   if (role.kind !== 'leader') return false;
   return role.progress.some(
-    ({ mode, ticksSinceContact }) => mode.kind === 'snapshot' && ticksSinceContact < electionTicks,
+    ({ peer, mode, ticksSinceContact }) =>
+      mode.kind === 'snapshot' && ticksSinceContact < patienceFor(state, peer),
   );
 }
 
@@ -246,7 +255,8 @@ export function requestPart(state: RaftState<unknown>, progress: Progress): void
     peer,
     snapshotIndex: mode.snapshot.index,
     offset: mode.offset,
-    maxBytes: state.settings.maxSnapshotChunkBytes,
+    // One byte is enough to ask which offset the follower expects, whether it has the large part or not.
+    maxBytes: mode.isLargeSent ? 1 : state.settings.maxSnapshotChunkBytes,
   });
 }
 
@@ -261,6 +271,7 @@ export function sendPart(
   const mode = modeOf(progress, snapshotIndex);
   if (progress === null || mode?.phase !== 'reading' || mode.offset !== part.offset) return;
   enter(mode, 'sent');
+  mode.isLargeSent ||= part.data.length > lightBytes;
   progress.ticksSinceAccept = 0;
   progress.ticksSinceSent = 0;
   progress.ticksSinceAsked = 0;
@@ -299,12 +310,13 @@ export function notePartAnswered(progress: Progress, message: SnapshotResponse):
     mode.offset === message.offset;
   if (!isAwaited || message.result.kind !== 'expects') return false;
   mode.offset = message.result.offset;
+  mode.isLargeSent = false;
   enter(mode, 'idle');
   return true;
 }
 
 /**
- * Reads and sends a part again if no answer comes in time. It waits longer if the follower has
+ * Reads and sends a part again if no answer comes in time; of a large part only the first byte. It waits longer if the follower has
  * answered nothing else sent since then, because the part may still be on its way.
  */
 export function tickSnapshot(

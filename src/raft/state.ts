@@ -305,6 +305,8 @@ export interface RaftState<Command> {
   campaigns: number;
   /** T, the shortest election timeout, adapted to the network; see timing/adaptive-timeout.ts. */
   electionTicks: number;
+  /** How long an answer of each peer may take, as the driver has reported; see timing/links.ts. */
+  links: { readonly peer: NodeId; readonly ticks: number }[];
   /** The longest recent stall of this process. It decays; see timing/adaptive-timeout.ts. */
   stallTicks: number;
   /** The least T that seems to prevent false alarms. It decays; see timing/adaptive-timeout.ts. */

@@ -14,6 +14,7 @@ import { type Progress, progressOf } from './progress.ts';
 import { admit } from './proposals.ts';
 import type { Leader, RaftState, Transfer } from './state.ts';
 import { silenceLimit } from './timing/heartbeats.ts';
+import { linkTicks } from './timing/links.ts';
 import type { NodeId, RequestId } from './types.ts';
 
 /** After an election or a transfer, a leader waits this many T before it hands over by itself. */
@@ -45,7 +46,7 @@ function startTransfer(leader: Leader, requestId: RequestId | null, target: Node
 function successors(state: RaftState<unknown>, leader: Leader): readonly Progress[] {
   const { voters } = membershipInEffect(state);
   return leader.progress
-    .filter((it) => voters.includes(it.peer) && it.ticksSinceContact < silenceLimit(state))
+    .filter((it) => voters.includes(it.peer) && it.ticksSinceContact < silenceLimit(state, it.peer))
     .sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0) || b.matchIndex - a.matchIndex);
 }
 
@@ -88,7 +89,9 @@ export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
   if (transfer === null) return preferSuccessor(state, leader);
   transfer.ticks++;
   const isGone = !membershipInEffect(state).voters.includes(transfer.target);
-  if (isGone || transfer.ticks >= state.electionTicks) {
+  // The target needs a round trip for the last entries, and another one to take over.
+  const limit = Math.max(state.electionTicks, 2 * linkTicks(state, transfer.target));
+  if (isGone || transfer.ticks >= limit) {
     endTransfer(state, leader);
   } else if (transfer.ticksSinceTold !== null) {
     transfer.ticksSinceTold++;

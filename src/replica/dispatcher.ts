@@ -17,7 +17,7 @@ import type { CommandEntry, LogIndex, NodeId } from '../raft/index.ts';
 import { numbersPerLife } from '../raft/life.ts';
 import type { Clock } from './clock.ts';
 import type { Answer } from './core-requests.ts';
-import type { Operation, Outcome } from './operation.ts';
+import type { Outcome } from './operation.ts';
 import { OwnSession } from './own-session.ts';
 import {
   type Attempt,
@@ -59,6 +59,9 @@ const maxPatienceFactor = 4;
 /** A leader that has stepped down refuses at once, and for as long as no other one is elected. */
 const refusalStepMs = 20;
 
+/** After a slow message has arrived, other nodes may still need this long for it, in milliseconds. */
+const slowGraceMs = 5000;
+
 export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
   readonly #requests = new Requests<Command, Query, Result>((request) => this.#ended(request));
@@ -69,6 +72,8 @@ export class Dispatcher<Command, Query, Result> {
   #nextAttempt: number;
   /** No request is to be retried before this time. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
+  /** When a long message last moved slowly: on any link, and on the link with the leader. */
+  readonly #slowAtMs = { any: Number.NEGATIVE_INFINITY, leader: Number.NEGATIVE_INFINITY };
 
   constructor(options: DispatcherOptions<Command, Query, Result>) {
     this.#options = options;
@@ -91,14 +96,30 @@ export class Dispatcher<Command, Query, Result> {
     return this.#leader === null ? dueMs : Math.min(dueMs, this.#earliestRetryMs);
   }
 
-  /** @param bytes the size of the command; 0 for a query */
-  submit(
-    operation: Operation<Command, Query>,
-    deadlineMs: number,
-    bytes: number,
-    settle: (outcome: Outcome<Result>) => void,
-  ): void {
-    this.#dispatch(this.#requests.open({ operation, command: null, bytes, deadlineMs, settle }));
+  /** See `Replica`. */
+  get slowUntilMs(): number {
+    return this.#slowAtMs.any + slowGraceMs;
+  }
+
+  submit({
+    operation,
+    bytes,
+    deadlineMs,
+    latestMs,
+    settle,
+  }: Pick<
+    Request<Command, Query, Result>,
+    'operation' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
+  >): void {
+    this.#dispatch(
+      this.#requests.open({ operation, command: null, bytes, deadlineMs, latestMs, settle }),
+    );
+  }
+
+  /** A long message from this node, or to it, moves slowly. */
+  noteSlow(node: NodeId): void {
+    this.#slowAtMs.any = this.#options.clock.now();
+    if (node === this.#leader) this.#slowAtMs.leader = this.#slowAtMs.any;
   }
 
   /** The leader has changed. All requests go to the new one, also those that another node has. */
@@ -121,7 +142,7 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Retries requests that have waited long enough, and ends those whose deadline has passed. */
   tick(nowMs: number): void {
-    this.#requests.expire(nowMs);
+    this.#requests.expire(nowMs, this.slowUntilMs);
     if (this.#leader === null || nowMs < this.#earliestRetryMs) return;
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
     for (const request of this.#requests.all) {
@@ -179,15 +200,18 @@ export class Dispatcher<Command, Query, Result> {
     to: NodeId,
     command: SessionCommand<Command>,
   ): void {
-    const { id, clock, send } = this.#options;
+    const { id, clock, send, patienceMs } = this.#options;
     const nowMs = clock.now();
+    const given = request.attempts.findLast((attempt) => attempt.to === to);
+    const isOverdue = given !== undefined && request.retryDelayMs > 0;
     request.retryDelayMs = this.#nextDelay(request);
     request.retryAtMs = nowMs + request.retryDelayMs;
+    // The command or its result may wait behind a long message, or be one.
+    if (isOverdue && nowMs - this.#slowAtMs.leader < patienceMs()) return;
     // A request without a deadline is asked about again soon.
-    const isUnlimited = request.deadlineMs === Number.POSITIVE_INFINITY;
-    const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.deadlineMs;
+    const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
+    const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
     const timeoutMs = Math.max(0, Math.ceil(untilMs - nowMs));
-    const given = request.attempts.findLast((attempt) => attempt.to === to);
     if (given !== undefined && request.bytes > lightBytes && command.kind === 'command') {
       const { session, sequence } = command;
       const asked = { id: request.id, attempt: given.number, session, sequence, timeoutMs };
@@ -239,6 +263,7 @@ export class Dispatcher<Command, Query, Result> {
       command: { kind: 'openSession', owner: { node: id, life } },
       bytes: 0,
       deadlineMs: Number.POSITIVE_INFINITY,
+      latestMs: Number.POSITIVE_INFINITY,
       settle: () => {},
     });
     this.#retryAt(this.#opening, 0);

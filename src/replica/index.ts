@@ -71,6 +71,7 @@ export type {
   ForwardQuestion,
   ForwardRequest,
   ForwardResponse,
+  LinkMeasures,
   PeerMessage,
   Transport,
 } from './transport.ts';

@@ -19,6 +19,7 @@ import {
   type SnapshotMeta,
 } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
+import { linkTicks, longestPatience, patienceFor } from '../raft/timing/links.ts';
 import { Applier, reasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
 import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
@@ -36,6 +37,7 @@ import {
 } from './replica-options.ts';
 import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
+import type { LinkMeasures } from './transport.ts';
 
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
@@ -74,7 +76,7 @@ export class Replica<Command, Query, Result> {
       isLargeResult,
       life: drawLife(createRandom(seed)),
       // After this time without an answer, the followers have not heard the leader either.
-      patienceMs: () => core.view.electionTicks * tickMs,
+      patienceMs: () => this.patienceMs(),
       canServe: (leader) => this.#canServe(leader),
       send: (message) => this.#send(message),
       propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
@@ -120,6 +122,27 @@ export class Replica<Command, Query, Result> {
     return this.openRequests >= (this.#options.maxOpenRequests ?? defaultMaxOpenRequests);
   }
 
+  /** The figures of the link with a node, if the transport has any. */
+  measures(node: NodeId): LinkMeasures | null {
+    return this.#options.transport.measures?.(node) ?? null;
+  }
+
+  /**
+   * How long an answer of a node may take, in milliseconds. It follows the election timeout and the link. Without a
+   * node, a follower means its leader, and any other node its slowest link.
+   */
+  patienceMs(node: NodeId | null = this.leader): number {
+    const { id, tickMs = defaultTickMs } = this.#options;
+    const { view } = this.#core;
+    const isAll = node === null || node === id;
+    return tickMs * (isAll ? longestPatience(view) : patienceFor(view, node));
+  }
+
+  /** Until this time, requests may wait beyond their timeout, because long messages have moved slowly. */
+  get slowUntilMs(): number {
+    return this.#dispatcher.slowUntilMs;
+  }
+
   /** A summary of this node's state. It does not change later. */
   status(): RaftStatus {
     return statusAfter(this.#stopReason, this.#core.status());
@@ -136,11 +159,13 @@ export class Replica<Command, Query, Result> {
    * It settles at the deadline at the latest.
    *
    * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
+   * @param limitMs while long messages move slowly, the timeout grows up to this; default: it does not grow
    */
   submit(
     operation: Operation<Command, Query>,
     timeoutMs: number,
     bytes: number = operation.kind === 'command' ? this.#options.sizeOf(operation.command) : 0,
+    limitMs: number = timeoutMs,
   ): Promise<Outcome<Result>> {
     const { clock, observer } = this.#options;
     const startMs = clock.now();
@@ -151,7 +176,8 @@ export class Replica<Command, Query, Result> {
       };
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
       if (this.#isFull()) return settle({ kind: 'refused', reason: 'overloaded' });
-      this.#dispatcher.submit(operation, startMs + timeoutMs, bytes, settle);
+      const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
+      this.#dispatcher.submit({ operation, bytes, deadlineMs, latestMs, settle });
       this.#setTimer();
     });
   }
@@ -227,6 +253,21 @@ export class Replica<Command, Query, Result> {
   notePeerLost(peer: NodeId): void {
     this.#step({ kind: 'peerUnreachable', peer });
     if (!this.#isStopped) this.#dispatcher.retry(peer);
+  }
+
+  /** For the transport: a long message from a peer, or to it, moves slowly. */
+  notePeerAlive(peer: NodeId): void {
+    this.notePeerMeasured(peer);
+    this.#step({ kind: 'peerAlive', peer });
+    this.#dispatcher.noteSlow(peer);
+  }
+
+  /** For the transport: `measures` may have new figures for a peer. */
+  notePeerMeasured(peer: NodeId): void {
+    const { tickMs = defaultTickMs } = this.#options;
+    const ticks = Math.floor((this.measures(peer)?.patienceMs ?? 0) / tickMs);
+    if (ticks !== linkTicks(this.#core.view, peer))
+      this.#step({ kind: 'linkMeasured', peer, ticks });
   }
 
   /** Stops the node. Open requests end as refused or unknown. */

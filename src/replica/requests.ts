@@ -31,6 +31,8 @@ export interface Request<Command, Query, Result> {
   readonly bytes: number;
   /** In the time of the replica's clock. */
   readonly deadlineMs: number;
+  /** While long messages move slowly, the request waits beyond its deadline, at most until then. */
+  readonly latestMs: number;
   readonly settle: (outcome: Outcome<Result>) => void;
   /** The command for the leader. A client's command gets its number at the first attempt. */
   command: SessionCommand<Command> | null;
@@ -74,10 +76,11 @@ export class Requests<Command, Query, Result> {
     command,
     bytes,
     deadlineMs,
+    latestMs,
     settle,
   }: Pick<
     Request<Command, Query, Result>,
-    'operation' | 'command' | 'bytes' | 'deadlineMs' | 'settle'
+    'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
   >): Request<Command, Query, Result> {
     const request: Request<Command, Query, Result> = {
       id: this.#nextId++,
@@ -85,6 +88,7 @@ export class Requests<Command, Query, Result> {
       command,
       bytes,
       deadlineMs,
+      latestMs,
       settle,
       attempts: [],
       isDoubtful: false,
@@ -118,13 +122,14 @@ export class Requests<Command, Query, Result> {
     return [...this.#open.values()];
   }
 
-  /** Settles the requests whose deadline has passed. */
-  expire(nowMs: number): void {
+  /** Settles the requests whose deadline has passed. @param slowUntilMs see `Replica` */
+  expire(nowMs: number, slowUntilMs: number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
     for (const request of this.all) {
-      if (request.deadlineMs <= nowMs) this.settle(request, outcomeAtDeadline(request));
-      else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, request.deadlineMs);
+      const endMs = endOfWait(request, slowUntilMs);
+      if (endMs <= nowMs) this.settle(request, outcomeAtDeadline(request));
+      else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, endMs);
     }
   }
 
@@ -142,6 +147,14 @@ export class Requests<Command, Query, Result> {
 }
 
 type AnyRequest = Request<unknown, unknown, never>;
+
+/** When a request is given up. @param slowUntilMs see `Replica` */
+export function endOfWait(
+  { deadlineMs, latestMs }: Pick<AnyRequest, 'deadlineMs' | 'latestMs'>,
+  slowUntilMs: number,
+): number {
+  return Math.min(latestMs, Math.max(deadlineMs, slowUntilMs));
+}
 
 export function hasSurelyNotHappened({ operation, attempts, isDoubtful }: AnyRequest): boolean {
   return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);

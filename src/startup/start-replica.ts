@@ -39,7 +39,7 @@ export interface StartOptions<Command, Query, Result>
   readonly guard: Guard | null;
   readonly links: Omit<
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
-    'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost'
+    'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured'
   >;
   /** The network is open. The caller closes it, also if the start fails afterwards. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
@@ -65,6 +65,8 @@ export async function startReplica<Command, Query, Result>(
       seed,
       receive: (message) => replica?.receive(message),
       lost: (peer) => replica?.notePeerLost(peer),
+      alive: (peer) => replica?.notePeerAlive(peer),
+      measured: (peer) => replica?.notePeerMeasured(peer),
     });
     onConnected?.(connection);
   };
@@ -92,6 +94,7 @@ export async function startReplica<Command, Query, Result>(
     transport: {
       send: (message) => connection?.transport.send(message),
       reaches: (peer) => connection?.transport.reaches(peer) ?? false,
+      measures: (peer) => connection?.measures(peer) ?? null,
       stop: () => onStopped?.(),
     },
   });

@@ -4,10 +4,18 @@ import { messageOf } from '../common/message-of.ts';
 import { asNodeId, createRandom, type NodeId } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
 import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
-import { type Clock, type PeerMessage, RelayingTransport } from '../replica/index.ts';
+import {
+  type Clock,
+  type LinkMeasures,
+  type Packet,
+  type PeerMessage,
+  type PeerMessageKind,
+  RelayingTransport,
+} from '../replica/index.ts';
+import { longBytes } from '../replica/relaying/conversation.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Gate } from './gate.ts';
-import { borrowing, type Links, type Network } from './network.ts';
+import { borrowing, type Lane, type Links, type Network } from './network.ts';
 import {
   type BinaryFormat,
   bytesOf,
@@ -36,6 +44,9 @@ export interface ConnectOptions<Command, Result> {
   /** Throws if a command is not valid. In the log, it would stop every node that applies it. */
   readonly checkCommand: (command: Command) => void;
   readonly lost: (peer: NodeId) => void;
+  /** See `NetworkPlace`. */
+  readonly alive: (peer: NodeId) => void;
+  readonly measured: (peer: NodeId) => void;
   readonly onMalformed: (from: string, fault: string) => void;
   /** Receives what another node has sent by `tell`. */
   readonly onTold?: (from: string, bytes: Uint8Array) => void;
@@ -48,6 +59,8 @@ export interface Connection<Command, Result> {
   };
   /** Sends bytes that are not for the replica. They may be lost. */
   readonly tell: (to: string, bytes: Uint8Array) => void;
+  /** The figures of the link with a node, if the network has any. */
+  readonly measures: (node: string) => LinkMeasures | null;
   /** Whether the network has an address for a node, running or not. */
   readonly knows: (node: string) => boolean;
   readonly close: () => Promise<void>;
@@ -56,12 +69,33 @@ export interface Connection<Command, Result> {
 /** The type of what `tell` sends. */
 const toldType = 'told';
 
+/**
+ * These may be long or many. They share one lane, because an append must follow the one before, and a question
+ * must follow its command.
+ */
+const bulkTypes: ReadonlySet<string> = new Set([
+  'appendRequest',
+  'snapshotRequest',
+  'forwardRequest',
+  'forwardQuestion',
+] satisfies PeerMessageKind[]);
+
+function laneOf(packet: Packet<TypedFields>, bytes: number): Lane {
+  if (packet.kind === 'survey') return 'main';
+  const { type } = packet.payload;
+  return bulkTypes.has(type) || (type === 'forwardResponse' && bytes > longBytes) ? 'bulk' : 'main';
+}
+
+/** Whether the packet only checks a direct link, while its message also takes a detour. */
+const isCopy = (packet: Packet<TypedFields>, id: string): boolean =>
+  packet.kind === 'relayed' && packet.origin === id && packet.path.length === 0;
+
 /** @throws Error when the node's name or address is in use */
 export async function connect<Command, Result>(
   options: ConnectOptions<Command, Result>,
 ): Promise<Connection<Command, Result>> {
   const { id, cluster, isDurable, network, clock, seed, format, receive } = options;
-  const { guard, checkCommand, lost, onMalformed, onTold } = options;
+  const { guard, checkCommand, lost, alive, measured, onMalformed, onTold } = options;
   const random = createRandom(seed);
   const life = drawLife(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
@@ -81,15 +115,25 @@ export async function connect<Command, Result>(
       }
     }),
     lost: (peer) => lost(asNodeId(peer)),
+    alive(peer) {
+      relaying?.noteAlive(asNodeId(peer));
+      alive(asNodeId(peer));
+    },
+    measured: (peer) => measured(asNodeId(peer)),
     added: (peer) => relaying?.add(asNodeId(peer)),
-    removed: (peer) => relaying?.remove(asNodeId(peer)),
+    removed(peer) {
+      relaying?.remove(asNodeId(peer));
+      measured(asNodeId(peer));
+    },
   })) ?? { peers: [], send: () => {}, close: async () => {} };
+  const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
   const entries = new EntryEncoder(format.command);
   const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
+      if (bytes.length > longBytes && isCopy(packet, id)) return;
       relaying?.noteBytes(to, bytes.length);
-      links.send(to, bytes);
+      links.send(to, bytes, laneOf(packet, bytes.length));
     },
     encode: (message) => messageFields(message, format, entries),
     decode(from, fields) {
@@ -117,6 +161,7 @@ export async function connect<Command, Result>(
       clock,
       life,
       onLost: lost,
+      patienceMs: (peer) => measures(peer)?.patienceMs ?? 0,
       ...wiring,
     });
   }
@@ -124,6 +169,7 @@ export async function connect<Command, Result>(
   return {
     transport,
     tell: (to, bytes) => transport.carry(asNodeId(to), { type: toldType, bytes }),
+    measures,
     knows: (node) => node === id || links.peers.includes(node),
     close: async () => {
       transport.stop();

@@ -2,7 +2,7 @@
 
 export { type Connection, connect } from './connect.ts';
 export { LocalNetwork, type LocalNetworkOptions } from './local-network.ts';
-export type { Links, Network, NetworkPlace } from './network.ts';
+export type { Lane, Links, Network, NetworkPlace } from './network.ts';
 export type { BinaryFormat } from './packets.ts';
 export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type AskOptions, askNode, type Reply } from './tcp/ask.ts';

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from '../raft/index.ts';
-import type { Clock } from '../replica/index.ts';
+import type { Clock, LinkMeasures } from '../replica/index.ts';
 import type { Gate } from './gate.ts';
 
 /** Carries messages between nodes. Each process has its own object, or all its nodes share one. */
@@ -36,11 +36,21 @@ export interface NetworkPlace {
   receive(from: string, message: Uint8Array): void;
   /** Recent messages to this node may be lost. New ones will probably arrive. */
   lost(peer: string): void;
+  /** A long message from this peer, or to it, moves slowly. So the peer is alive, although its answers are late. */
+  alive?(peer: string): void;
+  /** `Links.measures` may have new figures for this peer. */
+  measured?(peer: string): void;
   /** The network has a new node, to which messages may be sent from now on. */
   added(peer: string): void;
   /** The network has lost a node for good. */
   removed?(peer: string): void;
 }
+
+/**
+ * Messages in the `main` lane are short and urgent, and should not wait behind those in the `bulk` lane. Within
+ * a lane, messages should keep their order.
+ */
+export type Lane = 'main' | 'bulk';
 
 /** A node's connections to the others. */
 export interface Links {
@@ -50,8 +60,12 @@ export interface Links {
    * Sends a message. It may be delayed, overtaken or lost, and need not wait for a node that is
    * down, because everything important is sent again. But **no message may arrive twice**, changed,
    * or in part. The caller must not change the bytes afterwards.
+   *
+   * @param lane default: `main`. A network may ignore it
    */
-  send(to: string, message: Uint8Array): void;
+  send(to: string, message: Uint8Array, lane?: Lane): void;
+  /** The figures of the link with a peer; null if there are none yet. */
+  measures?(peer: string): LinkMeasures | null;
   /** Closes all connections. Resolves when nothing of the network keeps the process alive. */
   close(): Promise<void>;
 }

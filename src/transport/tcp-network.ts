@@ -1,13 +1,14 @@
 /**
  * A network over TCP, for processes on one or more hosts. Each node listens at its address and
- * connects to every other node. So there are two connections between two nodes, one for each
- * direction.
+ * connects to every other node, once for each lane. So there are four connections between two nodes,
+ * two for each direction.
  *
  * docs/library/cluster.md describes the protocol and its protection. Without `tls` there is none.
  */
 
 import { randomBytes } from 'node:crypto';
 import { checkOptionsOf } from '../common/options.ts';
+import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
 import { Callers } from './tcp/callers.ts';
 import { maxFrameBytes } from './tcp/frames.ts';
@@ -148,6 +149,11 @@ export class TcpNetwork implements Network {
       gate,
       isPeer: (name) => links.has(name),
       onWelcomed: (peer) => links.get(peer)?.retryNow(),
+      silenceMs: (peer) => links.get(peer)?.meter.silenceMs ?? 0,
+      onSlow(peer) {
+        links.get(peer)?.meter.noteSlow();
+        place.alive?.(peer);
+      },
       receive: isBorrowing(place)
         ? place.receive
         : (from, message) => place.receive(from, Buffer.from(message)),
@@ -157,10 +163,26 @@ export class TcpNetwork implements Network {
     const life = randomBytes(8).toString('hex');
     const call = (to: string): void => {
       const address = (): Address => parseAddress(this.#addresses.get(to) ?? '');
-      const link = { from: id, to, cluster, life, isDurable, about, tls, clock, random, observer };
-      const onLost = (): void => place.lost(to);
-      const limits = this.#limits;
-      links.set(to, new OutgoingLink({ ...link, gate, address, limits, onLost }));
+      const link = new OutgoingLink({
+        from: id,
+        to,
+        cluster,
+        life,
+        isDurable,
+        about,
+        gate,
+        address,
+        tls,
+        limits: this.#limits,
+        clock,
+        random,
+        observer,
+        meter: new LinkMeter(clock),
+        onLost: () => place.lost(to),
+        onAlive: () => place.alive?.(to),
+        onMeasured: () => place.measured?.(to),
+      });
+      links.set(to, link);
     };
     for (const node of this.#addresses.keys()) if (node !== id) call(node);
     const open: OpenNode = {
@@ -183,7 +205,8 @@ export class TcpNetwork implements Network {
       get peers() {
         return [...links.keys()];
       },
-      send: (to, message) => links.get(to)?.send(message),
+      send: (to, message, lane = 'main') => links.get(to)?.send(message, lane),
+      measures: (peer) => links.get(peer)?.meter.measures ?? null,
       close: async () => {
         this.#open.delete(open);
         await Promise.all([...links.values()].map((link) => link.close()));

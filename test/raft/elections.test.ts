@@ -431,7 +431,7 @@ test('a follower that hears its leader ignores vote requests, their term too (4.
   assert.equal(follower.takeSent('voteResponse')[0]?.granted, true);
 });
 
-test('a leader that hears from no quorum steps down and stops sending (6.2)', () => {
+test('a leader that hears from no quorum steps down, and only asks for pre-votes (6.2)', () => {
   const cluster = TestCluster.of(five);
   const leader = cluster.elect('n1');
   cluster.isolate('n4');
@@ -445,7 +445,7 @@ test('a leader that hears from no quorum steps down and stops sending (6.2)', ()
   assert.equal(leader.take('roleChange').at(-1)?.reason, 'quorumLost');
   leader.outgoing.length = 0;
   leader.tick(1);
-  assert.deepEqual(leader.outgoing, []);
+  assert.deepEqual(new Set(leader.outgoing.map(({ kind }) => kind)), new Set(['preVoteRequest']));
 });
 
 test('a leader that only sends, and hears nothing, cannot keep the cluster leaderless', () => {

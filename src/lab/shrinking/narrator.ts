@@ -94,6 +94,10 @@ export class Narrator {
         return this.say(`load ${node} for ${input.peer} lost`);
       case 'peerUnreachable':
         return this.say(`unreachable ${node} ${input.peer}`);
+      case 'peerAlive':
+        return this.say(`alive ${node} ${input.peer}`);
+      case 'linkMeasured':
+        return this.say(`link ${node} ${input.peer} ${input.ticks}`);
       case 'applied':
       case 'snapshotWanted':
       case 'snapshotKnown':

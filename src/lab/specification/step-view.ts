@@ -34,7 +34,9 @@ export type InputView =
         | 'snapshotWanted'
         | 'snapshotKnown'
         | 'snapshotLost'
-        | 'peerUnreachable';
+        | 'peerUnreachable'
+        | 'peerAlive'
+        | 'linkMeasured';
     };
 
 /** One write to the disk, and the messages that must wait for it. */

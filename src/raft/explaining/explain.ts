@@ -152,7 +152,7 @@ function explainLeader(state: RaftState<unknown>, leader: Leader): string[] {
 function explainPeer(state: RaftState<unknown>, progress: Progress): string {
   const { peer, mode, matchIndex, nextIndex, ticksSinceContact } = progress;
   const silent =
-    ticksSinceContact >= silenceLimit(state)
+    ticksSinceContact >= silenceLimit(state, peer)
       ? `, silent for ${counted(ticksSinceContact, 'tick')}`
       : '';
   const leaving = progress.isDeparting ? ', no longer a member' : '';

@@ -15,6 +15,8 @@
  * - `alarmTicks`. A follower that asks for pre-votes while its leader is alive has raised a false
  *   alarm: T was too short. The leader raises T, and lowers it slowly while the machine is busy.
  *
+ * A follower whose own link with the leader is slower takes a longer T (links.ts).
+ *
  * A node without a leader raises T if its pre-votes are answered slowly. It also measures late answers,
  * because on a slow network its campaigns would otherwise fail for ever.
  */
@@ -22,8 +24,10 @@
 import type { PreVoteRequest } from '../messages.ts';
 import { progressOf } from '../progress.ts';
 import type { Leader, RaftState } from '../state.ts';
+import type { NodeId } from '../types.ts';
 import { crowdingOf } from './backoff.ts';
 import { allowance, heartbeatInterval, silenceLimit } from './heartbeats.ts';
+import { linkTicks } from './links.ts';
 import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 
 /** T is at least this many round trips. */
@@ -140,15 +144,27 @@ export function noteFalseAlarm(
   { from, term }: PreVoteRequest,
 ): void {
   const ticksSinceContact = progressOf(leader, from)?.ticksSinceContact;
-  if (ticksSinceContact === undefined || ticksSinceContact >= silenceLimit(state)) return;
+  if (ticksSinceContact === undefined || ticksSinceContact >= silenceLimit(state, from)) return;
   // The request names the term that the follower would begin.
   if (term <= state.currentTerm) return;
   state.alarmTicks = Math.max(state.alarmTicks, growthPerAlarm * state.electionTicks);
 }
 
-/** Adopts the T that the leader uses. */
-export function followElectionTicks(state: RaftState<unknown>, ticks: number): void {
+/** Adopts the T that the leader uses, or a longer one if the link with the leader needs it. */
+export function followElectionTicks(
+  state: RaftState<unknown>,
+  { from, electionTicks }: { readonly from: NodeId; readonly electionTicks: number },
+): void {
+  const ticks = Math.max(electionTicks, linkTicks(state, from));
   if (ticks !== state.electionTicks) state.electionTicks = clampElectionTicks(state, ticks);
+}
+
+/** Raises a follower's T, and its running timeout, as soon as the link with its leader is slower. */
+export function followLink(state: RaftState<unknown>, peer: NodeId): void {
+  const { role, electionTicks: before } = state;
+  if (role.kind !== 'follower' || role.leader !== peer) return;
+  followElectionTicks(state, { from: peer, electionTicks: before });
+  state.electionTimeoutTicks += state.electionTicks - before;
 }
 
 /**

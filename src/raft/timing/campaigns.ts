@@ -42,6 +42,21 @@ export function yieldFirstCampaign(state: RaftState<unknown>): void {
 }
 
 /**
+ * A leader that asks for pre-votes has stepped down. It may be unable to win, for example because
+ * it can send but not receive. So its follower acts as if it had not heard it for T: it grants
+ * pre-votes to others, and waits only for the random rest of its own timeout. With leases, the
+ * follower waits as it has promised.
+ */
+export function noteResignation(state: RaftState<unknown>, message: PreVoteRequest): void {
+  const { role, electionTicks, settings } = state;
+  if (role.kind !== 'follower' || role.leader !== message.from || settings.leaseReads) return;
+  // A request for the current term is from before its election.
+  if (message.term <= state.currentTerm) return;
+  state.leaderHeardTicks = Math.min(state.leaderHeardTicks, state.ticks - electionTicks);
+  state.electionElapsedTicks = Math.max(state.electionElapsedTicks, electionTicks - 1);
+}
+
+/**
  * When two nodes ask for pre-votes at the same time, only one should continue, because they could
  * split the votes. The node with the greater random round number has priority. It uses this for
  * about one round trip only, so that it does not block the other node if it cannot win itself.

@@ -28,3 +28,8 @@ export function tickElectionTimer(state: RaftState<unknown>): boolean {
   state.electionElapsedTicks++;
   return state.electionElapsedTicks >= state.electionTimeoutTicks;
 }
+
+/** Lets the timer run out at the next tick. */
+export function expireElectionTimer(state: RaftState<unknown>): void {
+  state.electionElapsedTicks = state.electionTimeoutTicks;
+}

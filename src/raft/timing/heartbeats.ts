@@ -10,7 +10,8 @@
 
 import { hasUnanswered, type Progress } from '../progress.ts';
 import type { Leader, RaftState } from '../state.ts';
-import { earlier } from '../types.ts';
+import { earlier, type NodeId } from '../types.ts';
+import { patienceFor } from './links.ts';
 
 /** A follower that sends requests but no responses gets a heartbeat after this many quiet times. */
 const quietTimesUnanswered = 4;
@@ -73,7 +74,7 @@ export function isHeartbeatDue(
   if (progress.ticksSinceAsked < state.settings.heartbeatTicks) return false;
   const quiet = quietTime(state);
   if (quiet === 0 || progress.ticksSinceAsked < heartbeatInterval(state)) return false;
-  if (progress.ticksSinceContact >= silenceLimit(state)) {
+  if (progress.ticksSinceContact >= silenceLimit(state, progress.peer)) {
     return isIntervalOver(state, leader, progress);
   }
   return (
@@ -136,9 +137,9 @@ export function quietTime(state: RaftState<unknown>): number {
  * How long a follower may be silent before the leader treats it as unreachable. By then the leader
  * has asked it several times. The limit is generous, because one slow answer delays all later ones.
  */
-export function silenceLimit(state: RaftState<unknown>): number {
-  const { quietTicks } = state.settings;
-  return quietTicks === 0 ? state.electionTicks : 2 * state.electionTicks + quietTime(state);
+export function silenceLimit(state: RaftState<unknown>, peer: NodeId): number {
+  const patience = patienceFor(state, peer);
+  return state.settings.quietTicks === 0 ? patience : 2 * patience + quietTime(state);
 }
 
 /** The least time by which a follower's election timeout exceeds its leader's interval. */

@@ -90,11 +90,10 @@ function addSample(progress: Progress, sample: number): void {
  * an election does not need them either.
  */
 export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): number | null {
-  const limit = silenceLimit(state);
   const roundTripTo = (voter: NodeId): number => {
     if (voter === state.id) return 0;
     const progress = progressOf(leader, voter);
-    const isHeard = progress !== null && progress.ticksSinceContact < limit;
+    const isHeard = progress !== null && progress.ticksSinceContact < silenceLimit(state, voter);
     return (isHeard ? progress.roundTrip : null) ?? Number.POSITIVE_INFINITY;
   };
   const membership = membershipInEffect(state);

@@ -54,6 +54,7 @@ export const longBytes: number = 16 * 1024;
 const slowestBytesPerMs = 1000;
 
 export class Conversation {
+  readonly #linkPatienceMs: () => number;
   /** When the oldest question that is still unanswered was sent, or null. */
   #askedAtMs: number | null = null;
   #lastAskedAtMs = 0;
@@ -64,6 +65,11 @@ export class Conversation {
   #patienceFactor = 1;
   /** Until then, long messages may still be on their way to the peer and delay others. */
   #heldUpUntilMs = 0;
+
+  /** @param linkPatienceMs the least time that an answer may take, by the network's own measures */
+  constructor(linkPatienceMs: () => number) {
+    this.#linkPatienceMs = linkPatienceMs;
+  }
 
   /** When the peer will be doubted if it does not answer; null when no question is open. */
   get doubtAtMs(): number | null {
@@ -82,8 +88,14 @@ export class Conversation {
     this.#heldUpUntilMs = Math.min(untilMs, nowMs + maxPatienceMs);
   }
 
+  /** Records that a long message has moved. */
+  noteAlive(nowMs: number): void {
+    this.#heldUpUntilMs = Math.max(this.#heldUpUntilMs, nowMs + this.#linkPatienceMs());
+  }
+
   #patienceMs(): number {
-    return this.#meanMs === null ? firstPatienceMs : this.usualPatienceMs;
+    const ownMs = this.#meanMs === null ? firstPatienceMs : this.usualPatienceMs;
+    return Math.max(ownMs, this.#linkPatienceMs());
   }
 
   /** How long an answer may take, according to the measured times. */

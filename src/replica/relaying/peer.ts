@@ -1,6 +1,7 @@
 /** What a relaying transport knows about another node. */
 
 import type { NodeId } from '../../raft/index.ts';
+import type { Cancel } from '../clock.ts';
 import { Conversation, RecentNumbers } from './conversation.ts';
 
 export interface Peer {
@@ -8,6 +9,8 @@ export interface Peer {
   readonly conversation: Conversation;
   /** The nodes that a message to this peer passes, the peer itself last. */
   path: readonly NodeId[];
+  /** Cancels the change to a detour that waits; null if none does. */
+  cancelNextPath: Cancel | null;
   /** The peer has not answered in time, and nothing has shown since that it can be reached. */
   isDoubted: boolean;
   /** The numbers of its relayed messages. */
@@ -20,11 +23,13 @@ export interface Peer {
   check: { readonly atMs: number; readonly waitMs: number } | null;
 }
 
-export function createPeer(id: NodeId): Peer {
+/** @param linkPatienceMs see `RelayingTransportOptions` */
+export function createPeer(id: NodeId, linkPatienceMs: () => number): Peer {
   return {
     id,
-    conversation: new Conversation(),
+    conversation: new Conversation(linkPatienceMs),
     path: [id],
+    cancelNextPath: null,
     isDoubted: false,
     seen: new RecentNumbers(),
     heardAtMs: Number.NEGATIVE_INFINITY,
@@ -36,4 +41,9 @@ export function createPeer(id: NodeId): Peer {
 /** Whether messages to the peer take the direct link. */
 export function isDirect({ path }: Peer): boolean {
   return path.length === 1;
+}
+
+export function forgetNextPath(peer: Peer): void {
+  peer.cancelNextPath?.();
+  peer.cancelNextPath = null;
 }

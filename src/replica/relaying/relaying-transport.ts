@@ -19,7 +19,7 @@ import type { PeerMessageKind } from '../parse-peer-message.ts';
 import { longBytes } from './conversation.ts';
 import { followArrival, takeCheck, tryNextDetour } from './detours.ts';
 import type { Packet, RelayedPacket } from './packet.ts';
-import { createPeer, isDirect, type Peer } from './peer.ts';
+import { createPeer, forgetNextPath, isDirect, type Peer } from './peer.ts';
 import { Surveyor } from './surveyor.ts';
 
 /** The fields of a message that this transport uses. */
@@ -48,6 +48,8 @@ export interface RelayingTransportOptions<Message extends Addressed, Payload> {
   readonly deliver: (message: Message) => void;
   /** Recent messages to this peer may be lost. New ones will probably arrive. */
   readonly onLost: (peer: NodeId) => void;
+  /** How long an answer may take on the direct link, if the network measures that; in milliseconds. Default: 0. */
+  readonly patienceMs?: (peer: NodeId) => number;
 }
 
 /**
@@ -76,14 +78,22 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       hasDoubts: () => [...this.#peers.values()].some(({ isDoubted }) => isDoubted),
     });
     this.#nextNumber = life * numbersPerLife;
-    for (const node of nodes) if (node !== id) this.#peers.set(node, createPeer(node));
+    for (const node of nodes) if (node !== id) this.#addPeer(node);
+  }
+
+  #addPeer(node: NodeId): void {
+    const { patienceMs } = this.#options;
+    this.#peers.set(
+      node,
+      createPeer(node, () => patienceMs?.(node) ?? 0),
+    );
   }
 
   /** Adds a node to the cluster. */
   add(node: NodeId): void {
     if (this.#nodes.includes(node)) return;
     this.#nodes.push(node);
-    this.#peers.set(node, createPeer(node));
+    this.#addPeer(node);
   }
 
   /** Removes a node from the cluster, so that its links are not missed. */
@@ -92,6 +102,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (at < 0 || node === this.#options.id) return;
     const wasLarge = !this.#surveyor.isInCharge;
     this.#nodes.splice(at, 1);
+    for (const peer of this.#peers.values()) forgetNextPath(peer);
     this.#peers.delete(node);
     const peers = [...this.#peers.values()];
     // Paths may lead through it.
@@ -146,6 +157,11 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   noteBytes(to: NodeId, bytes: number): void {
     if (bytes < longBytes) return;
     this.#peers.get(to)?.conversation.noteBytes(bytes, this.#options.clock.now());
+  }
+
+  /** A long message moves on the direct link with a peer. So the link works, and other messages may be late. */
+  noteAlive(node: NodeId): void {
+    this.#peers.get(node)?.conversation.noteAlive(this.#options.clock.now());
   }
 
   /** Handles a packet that has arrived over the link from a peer. */
@@ -207,6 +223,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#isStopped = true;
     this.#cancelWatch?.();
     this.#surveyor.stop();
+    for (const peer of this.#peers.values()) forgetNextPath(peer);
   }
 
   /** Starts a timer for the first answer that will be overdue. */
@@ -256,13 +273,34 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     for (const peer of this.#peers.values()) {
       const path = this.#surveyor.survey.path(this.#options.id, peer.id);
       const isKept = path === null || peer.conversation.isHeldUp(nowMs);
-      const isAnother = !isKept && !isSamePath(path, peer.path);
-      if (isAnother) peer.path = path;
+      const isAnother = !isKept && this.#offer(peer, path);
       const isFound = peer.isDoubted && this.#isReachable(peer);
       if (isFound) this.#trust(peer);
       if (isAnother || isFound) lost.push(peer);
     }
     for (const peer of lost) this.#noteLost(peer);
+  }
+
+  /**
+   * Takes a path, and returns whether the peer's path has changed now. A direct link is left only after its
+   * patience, because on a far or lossy link the survey may learn of a detour first.
+   */
+  #offer(peer: Peer, path: readonly NodeId[]): boolean {
+    const { clock, patienceMs } = this.#options;
+    const waitMs = isDirect(peer) && path.length > 1 ? (patienceMs?.(peer.id) ?? 0) : 0;
+    if (waitMs === 0) {
+      forgetNextPath(peer);
+      const isAnother = !isSamePath(path, peer.path);
+      peer.path = path;
+      return isAnother;
+    }
+    peer.cancelNextPath ??= clock.after(waitMs, () => {
+      peer.cancelNextPath = null;
+      if (peer.conversation.isHeldUp(clock.now())) return;
+      peer.path = path;
+      this.#noteLost(peer);
+    });
+    return false;
   }
 
   /** A doubted peer can be reached again. */

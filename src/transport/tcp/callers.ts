@@ -1,5 +1,6 @@
 /** Incoming connections. A node accepts messages from its peers only. */
 
+import { randomBytes } from 'node:crypto';
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
 import { interned } from '../../common/interned.ts';
@@ -7,15 +8,23 @@ import { messageOf } from '../../common/message-of.ts';
 import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
+import { type Pong, ReceivingMeter } from '../lane-meter.ts';
 import { callerFault, certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
-import { type Frame, FrameFault, FrameReader, frame, headerBytes } from './frames.ts';
-import { type Address, type Hello, maxHelloBytes, parseHello, shown } from './hello.ts';
+import { type Frame, FrameFault, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
+import {
+  type Address,
+  type Hello,
+  type Join,
+  maxHelloBytes,
+  parseHello,
+  parseJoin,
+  shown,
+} from './hello.ts';
 import {
   closingMs,
-  helloTimeoutMs,
+  maxHelloTimeoutMs,
   maxStrangers,
   pingIntervalMs,
-  silenceMs,
   type TcpNetworkOptions,
   type TcpObserver,
 } from './options.ts';
@@ -35,20 +44,27 @@ export interface CallersOptions {
   readonly isPeer: (name: string) => boolean;
   /** A peer has connected and was accepted. */
   readonly onWelcomed: (peer: string) => void;
+  /** After this silence a peer is gone, in milliseconds. */
+  readonly silenceMs: (peer: string) => number;
+  /** A long message from a peer arrives slowly. */
+  readonly onSlow: (peer: string) => void;
   /** The bytes are valid during the call only. */
   readonly receive: (from: string, message: Uint8Array) => void;
 }
 
-/** A peer's connection, and the earlier runs of that peer. */
+/** A peer's connections, and the earlier runs of that peer. */
 interface Caller {
   readonly name: string;
+  /** The main lane. */
   readonly socket: Socket;
+  /** What a bulk lane must show to join. */
+  readonly token: string;
+  bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
   readonly life: string;
   readonly earlierLives: string[];
   /** The number of checks in a row without any data from the peer. */
   silentLooks: number;
-  answeredAtMs: number;
 }
 
 /** Includes peers, strangers, and connections whose TLS handshake is not complete. */
@@ -123,7 +139,7 @@ export class Callers {
   #createTlsServer(tls: NonNullable<TcpNetworkOptions['tls']>): Server {
     const requestCert = tls.requestCert !== false;
     const server = createTlsServer(
-      { ...tls, requestCert, rejectUnauthorized: false, handshakeTimeout: helloTimeoutMs },
+      { ...tls, requestCert, rejectUnauthorized: false, handshakeTimeout: maxHelloTimeoutMs },
       (socket) => {
         if (requestCert && tls.rejectUnauthorized !== false) void this.#examine(socket);
         else this.#called(socket);
@@ -140,7 +156,7 @@ export class Callers {
 
   /** Of an untrusted caller, only the name in the first bytes is read. It does not take the place of a stranger. */
   async #examine(socket: TLSSocket): Promise<void> {
-    const cancel = this.#options.clock.after(helloTimeoutMs, () => socket.destroy());
+    const cancel = this.#options.clock.after(maxHelloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
     socket.on('close', cancel);
     const reason = distrustOf(socket) ?? (await callerFault(socket, this.#checkCaller));
@@ -182,7 +198,7 @@ export class Callers {
   }
 
   #called(socket: Socket): void {
-    const { clock, observer, gate } = this.#options;
+    const { clock, gate } = this.#options;
     // An error of the other side. 'close' follows.
     socket.on('error', () => {});
     if (this.#strangers >= maxStrangers) {
@@ -204,11 +220,25 @@ export class Callers {
       cancel();
       cancel = clock.after(closingMs, () => socket.destroy());
     };
-    cancel = clock.after(helloTimeoutMs, () => turnAway('no hello in time'));
+    cancel = clock.after(maxHelloTimeoutMs, () => turnAway('no hello in time'));
     const reader = new FrameReader(maxHelloBytes);
+    const meter = new ReceivingMeter(clock.now());
+    const arrival = { bytes: 0, hasPing: false, hasEnd: false, isUnfinished: false };
+    const accept = (accepted: Caller): void => {
+      caller = accepted;
+      cancel();
+      this.#strangers--;
+      reader.maxBodyBytes = this.#options.maxMessageBytes;
+    };
     const take = (received: Frame): void => {
       if (socket.writableEnded) return;
-      if (caller !== null) return this.#take(caller, received);
+      arrival.hasEnd = true;
+      if (caller !== null) {
+        if (received.kind === 'ping') arrival.hasPing = true;
+        else this.#take(caller, received);
+        return;
+      }
+      if (received.kind === 'join') return accept(this.#join(parseJoin(received.body), socket));
       if (received.kind === 'question') {
         return void this.#introduce(socket, received).catch((error) => turnAway(messageOf(error)));
       }
@@ -223,16 +253,18 @@ export class Callers {
         onOpen: () => {},
       });
       checkpoint?.hear(hello.credentials ?? null);
-      caller = this.#takePlaceOf(hello, socket, checkpoint);
-      cancel();
-      this.#strangers--;
-      reader.maxBodyBytes = this.#options.maxMessageBytes;
+      accept(this.#takePlaceOf(hello, socket, checkpoint));
     };
     socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       try {
+        arrival.hasPing = false;
+        arrival.hasEnd = false;
         reader.push(chunk, take);
-        if (caller !== null) this.#heard(caller);
+        arrival.bytes = chunk.length;
+        arrival.isUnfinished = reader.isUnfinished;
+        const pong = meter.noteArrival(arrival, clock.now());
+        if (caller !== null) this.#heard(caller, socket, pong);
       } catch (error) {
         turnAway((caller === null ? foreignProtocol(chunk) : null) ?? messageOf(error));
       }
@@ -241,8 +273,24 @@ export class Callers {
       cancel();
       checkpoint?.close();
       if (caller === null) this.#strangers--;
-      else if (this.#callers.get(caller.name) === caller) observer.onCallEnded?.(caller.name);
+      else if (socket === caller.socket) this.#ended(caller);
     });
+  }
+
+  #ended(caller: Caller): void {
+    caller.bulk?.destroy();
+    if (this.#callers.get(caller.name) === caller)
+      this.#options.observer.onCallEnded?.(caller.name);
+  }
+
+  /** @throws Error when the main lane of this bulk lane is gone */
+  #join({ from, token }: Join, socket: Socket): Caller {
+    const caller = this.#callers.get(from);
+    if (caller?.token !== token || caller.bulk !== null || !caller.socket.writable) {
+      throw new Error(`a second connection of ${shown(from)} without its first one`);
+    }
+    caller.bulk = socket;
+    return caller;
   }
 
   /**
@@ -276,7 +324,7 @@ export class Callers {
    * @throws Error saying why the caller is refused
    */
   #takePlaceOf(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): Caller {
-    const { id, clock, observer, isPeer, onWelcomed } = this.#options;
+    const { id, observer, isPeer, onWelcomed } = this.#options;
     const { from, life, isDurable, about } = hello;
     if (!isPeer(from)) {
       throw new Error(`${shown(from)} is no peer of ${id}, which was not told its address`);
@@ -295,10 +343,20 @@ export class Callers {
     if (known !== undefined && known.life !== life) earlierLives.push(known.life);
     if (earlierLives.length > maxEarlierLives) earlierLives.shift();
     known?.socket.destroy();
-    const [name, answeredAtMs] = [interned(from), clock.now()];
-    const caller = { name, socket, checkpoint, life, earlierLives, silentLooks: 0, answeredAtMs };
+    known?.bulk?.destroy();
+    const [name, token] = [interned(from), randomBytes(16).toString('hex')];
+    const caller = {
+      name,
+      socket,
+      token,
+      bulk: null,
+      checkpoint,
+      life,
+      earlierLives,
+      silentLooks: 0,
+    };
     this.#callers.set(from, caller);
-    socket.write(frame('welcome'));
+    socket.write(frame('welcome', Buffer.from(token)));
     observer.onWelcomed?.(from, about);
     onWelcomed(from);
     return caller;
@@ -309,24 +367,23 @@ export class Callers {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
     } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
-    else if (kind !== 'ping') throw new FrameFault(`a ${kind} from a caller`);
+    else throw new FrameFault(`a ${kind} from a caller`);
   }
 
-  /** Sends a pong from time to time while data arrives, even only a part of a long message. */
-  #heard(caller: Caller): void {
-    const { socket } = caller;
-    const nowMs = this.#options.clock.now();
+  /** Data has arrived, if only a part of a long message. */
+  #heard(caller: Caller, socket: Socket, pong: Pong | null): void {
     caller.silentLooks = 0;
+    if (pong === null) return;
     // A caller that does not read the answers gets no more of them.
-    if (nowMs - caller.answeredAtMs < pingIntervalMs / 2 || socket.writableLength > 0) return;
-    caller.answeredAtMs = nowMs;
-    socket.write(frame('pong'));
+    if (socket.writable && socket.writableLength === 0) socket.write(pongFrame(pong));
+    if (pong.isSlow && caller.checkpoint?.isOpen !== false) this.#options.onSlow(caller.name);
   }
 
   /** Closes silent connections. An idle peer still sends pings; a vanished one does not. */
   #dropSilentPeers(): void {
     for (const caller of this.#callers.values()) {
-      if (caller.silentLooks++ * pingIntervalMs >= 2 * silenceMs) caller.socket.destroy();
+      const silentMs = caller.silentLooks++ * pingIntervalMs;
+      if (silentMs >= 2 * this.#options.silenceMs(caller.name)) caller.socket.destroy();
     }
   }
 }

@@ -9,8 +9,12 @@
  *
  * A connection carries messages in one direction. The caller first sends `hello`, and then waits
  * for `welcome`. After that it sends any number of `message` frames, and a `ping` from time to
- * time. The called node sends a `pong` from time to time while data arrives, and nothing else. If
- * it does not accept the caller, it sends `refused` with the reason.
+ * time. The called node answers each ping with a `pong`, and sends more of them while data arrives.
+ * If it does not accept the caller, it sends `refused` with the reason.
+ *
+ * The body of `welcome` is a token. The caller opens a second connection, the bulk lane, and sends
+ * `join` with that token, and then messages and pings. Nodes before 0.4.0 send an empty welcome and
+ * empty pongs, so they get no second connection. They ignore the bodies of both frames.
  *
  * If the hello has a greeting (see gate.ts), the called node sends its own `greeting` before its
  * verdict, and both sides send new ones after changes. Nodes of 0.2.0 do not know this frame, so they
@@ -20,8 +24,11 @@
  * an `answer`, and the connection ends.
  */
 
+import type { Pong } from '../lane-meter.ts';
+
 export type FrameKind =
   | 'hello'
+  | 'join'
   | 'welcome'
   | 'refused'
   | 'greeting'
@@ -33,6 +40,7 @@ export type FrameKind =
 
 const letters: { readonly [K in FrameKind]: string } = {
   hello: 'H',
+  join: 'J',
   welcome: 'W',
   refused: 'R',
   greeting: 'C',
@@ -86,6 +94,23 @@ export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Ui
   return frames(kind, [body]);
 }
 
+/** The count of bytes in 8 bytes, the highest first, and then 1 if a message arrives slowly. */
+const countBytes = 8;
+
+export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {
+  const body = Buffer.alloc(countBytes + 1);
+  body.writeBigUInt64BE(BigInt(receivedBytes));
+  body[countBytes] = isSlow ? 1 : 0;
+  return frame('pong', body);
+}
+
+/** Null if the pong tells nothing. */
+export function parsePong(body: Uint8Array): Pong | null {
+  if (body.length <= countBytes) return null;
+  const receivedBytes = Number(Buffer.from(body).readBigUInt64BE());
+  return { receivedBytes, isSlow: body[countBytes] === 1 };
+}
+
 /** The other side has broken the protocol, so the connection cannot be used any more. */
 export class FrameFault extends Error {
   override readonly name: string = 'FrameFault';
@@ -110,8 +135,13 @@ export class FrameReader {
     this.maxBodyBytes = maxBodyBytes;
   }
 
+  /** Whether a frame has begun, and is not complete. */
+  get isUnfinished(): boolean {
+    return this.#bytes > 0;
+  }
+
   /**
-   * Adds the first `end` bytes of a chunk, and calls `onFrame` for each frame that is now complete. A frame
+   * Adds a chunk, and calls `onFrame` for each frame that is now complete. A frame
    * that the chunk has whole stays there.
    *
    * @throws FrameFault when the data is not a valid frame, or too long

@@ -39,14 +39,21 @@ export interface Hello {
 
 const lookup = sharedLookup(systemLookup, () => performance.now());
 
+/**
+ * How long one address of a host name is tried before the next, in milliseconds. Node.js gives it up after 250,
+ * which is less than a round trip between continents.
+ */
+const addressAttemptMs = 1000;
+
 export function connectTo(
   address: Address,
   tls: TcpNetworkOptions['tls'],
   onOpen: () => void,
 ): Socket {
   const { isPlain, ...place } = address;
-  if (tls === undefined || isPlain) return connectTcp({ ...place, lookup, noDelay: true }, onOpen);
-  return connectTls({ ...place, lookup, ...callOptions(tls, place.host) }, onOpen);
+  const options = { ...place, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
+  if (tls === undefined || isPlain) return connectTcp({ ...options, noDelay: true }, onOpen);
+  return connectTls({ ...options, ...callOptions(tls, place.host) }, onOpen);
 }
 
 export function helloBody(
@@ -87,6 +94,25 @@ export function parseHello(body: Uint8Array): Hello {
     throw new Error('a hello that does not say whether its node keeps what it promises');
   }
   return value as Hello;
+}
+
+/** The first frame of a bulk lane. The token is that of the main lane's welcome. */
+export interface Join {
+  readonly from: string;
+  readonly token: string;
+}
+
+export const joinBody = (join: Join): Uint8Array => Buffer.from(JSON.stringify(join));
+
+/** @throws Error when this is no join */
+export function parseJoin(body: Uint8Array): Join {
+  try {
+    const { from, token } = JSON.parse(Buffer.from(body).toString());
+    if (typeof from === 'string' && typeof token === 'string') return { from, token };
+  } catch {
+    // The error below says it.
+  }
+  throw new Error('a join that lacks its name or its token');
 }
 
 /** Text from an unknown caller for a log: shortened, and without control characters. */

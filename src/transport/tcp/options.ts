@@ -53,7 +53,7 @@ export interface TcpNetworkOptions {
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
-   * The most bytes that may wait for one node. Further messages are lost. A long message counts as half of this at
+   * The most bytes that may wait in each of the two lanes to a node. Further messages are lost. A long message counts as half of this at
    * most. Default: 64 MiB.
    */
   readonly maxWaitingBytes?: number;
@@ -159,15 +159,22 @@ export const maxRetryMs = 2000;
  */
 export const maxClosedPortRetryMs = 250;
 
-/** The time limit for connecting and being accepted, or for sending a hello, in milliseconds. */
+/**
+ * The time limit for connecting and being accepted, in milliseconds. It doubles while the peer's host answers, but
+ * too late. A caller always has the longest time for its hello.
+ */
 export const helloTimeoutMs = 3000;
+export const maxHelloTimeoutMs = 12_000;
 
 /** How long a refused caller has to read the reason, in milliseconds. */
 export const closingMs = 1000;
 
-/** The interval of pings, and the silence after which a peer is gone, in milliseconds. */
+/** The interval of pings, and the least silence after which a peer is gone, in milliseconds. */
 export const pingIntervalMs = 500;
 export const silenceMs = 2000;
+
+/** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
+export const oneLaneSilences = 5;
 
 /** The most connections whose caller has not said its name yet. */
 export const maxStrangers = 64;

@@ -1,32 +1,35 @@
 /**
- * The connection from this node to one peer. It is opened again whenever it ends, until the node
- * stops.
+ * The link from this node to one peer: a connection for each lane. The main lane has the handshake. The
+ * bulk lane joins it afterwards, if the peer knows lanes. If one of them ends, both are opened again, until
+ * the node stops.
  *
- * Each message is written once, to the connection that is open at that time. If that connection
+ * Each message is written once, to a connection that is open at that time. If that connection
  * fails, the message is lost, and is never written to the next one. So no message arrives twice.
  */
 
-import type { Socket } from 'node:net';
-import { withOtherWrites } from '../../common/end-of-turn.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
+import type { LinkMeter } from '../link-meter.ts';
+import type { Lane } from '../network.ts';
 import { callFault, timeoutOf } from './faults.ts';
-import { type Frame, FrameReader, frame, frameHeader, frames, headerBytes } from './frames.ts';
-import { type Address, connectTo, helloBody, maxHelloBytes, shown } from './hello.ts';
+import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
+import { type Address, connectTo, helloBody, joinBody, maxHelloBytes, shown } from './hello.ts';
 import {
   closingMs,
   firstRetryMs,
   helloTimeoutMs,
   maxClosedPortRetryMs,
+  maxHelloTimeoutMs,
   maxRetryMs,
+  oneLaneSilences,
   pingIntervalMs,
-  silenceMs,
   type TcpLimits,
   type TcpNetworkOptions,
   type TcpObserver,
 } from './options.ts';
+import { OutgoingLane } from './outgoing-lane.ts';
 
 export interface OutgoingLinkOptions {
   readonly from: string;
@@ -44,16 +47,20 @@ export interface OutgoingLinkOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly observer: TcpObserver;
+  readonly meter: LinkMeter;
   /** Messages were lost. New ones can be sent. */
   readonly onLost: () => void;
+  /** A long message to the peer moves slowly. */
+  readonly onAlive: () => void;
+  /** The meter may have new figures. */
+  readonly onMeasured: () => void;
 }
-
-/** Messages up to this many bytes in all are copied into one buffer. Longer ones are not copied. */
-const maxJoinedBytes = 64 * 1024;
 
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
-  #socket: Socket | null = null;
+  #main: OutgoingLane | null = null;
+  /** Null before the welcome, and with a peer that knows no lanes. */
+  #bulk: OutgoingLane | null = null;
   /** Of the current connection; undefined without a gate. */
   #checkpoint: Checkpoint | undefined;
   #hasGreeting = false;
@@ -61,12 +68,9 @@ export class OutgoingLink {
   #isClosed = false;
   /** Messages were lost since `onLost` was last called. */
   #hasLost = false;
-  /** The messages of this turn. */
-  #unsent: Uint8Array[] = [];
-  #unsentBytes = 0;
-  /** The number of checks in a row without any data from the peer. */
-  #silentLooks = 0;
   #retryMs = firstRetryMs;
+  #helloTimeoutMs = helloTimeoutMs;
+  #helloAtMs = 0;
   #cancelTimer: Cancel = () => {};
 
   constructor(options: OutgoingLinkOptions) {
@@ -74,112 +78,120 @@ export class OutgoingLink {
     this.#connect();
   }
 
+  get meter(): LinkMeter {
+    return this.#options.meter;
+  }
+
   get #isOpen(): boolean {
     return this.#isWelcome && this.#checkpoint?.isOpen !== false;
   }
 
-  send(message: Uint8Array): void {
+  get #lanes(): OutgoingLane[] {
+    return [this.#main, this.#bulk].filter((lane) => lane !== null);
+  }
+
+  send(message: Uint8Array, wanted: Lane): void {
     const { limits, observer, to } = this.#options;
-    const socket = this.#socket;
+    const lane = (wanted === 'bulk' ? this.#bulk : null) ?? this.#main;
     if (message.length > limits.maxMessageBytes) return observer.onMessageLost?.(to, 'tooLong');
-    if (socket === null || !this.#isOpen) {
+    if (lane === null || !this.#isOpen) {
       this.#hasLost = true;
       return;
     }
     // Otherwise a message near the limit, or above it, would never pass.
     const countedBytes = Math.min(headerBytes + message.length, limits.maxWaitingBytes / 2);
-    if (socket.writableLength + this.#unsentBytes + countedBytes > limits.maxWaitingBytes) {
+    if (lane.heldBytes + countedBytes > limits.maxWaitingBytes) {
       this.#hasLost = true;
       return observer.onMessageLost?.(to, 'waiting');
     }
-    if (this.#unsent.length === 0) withOtherWrites(() => this.#flush(socket), process.nextTick);
-    this.#unsent.push(message);
-    this.#unsentBytes += headerBytes + message.length;
-  }
-
-  /** Sends all messages of one turn together. */
-  #flush(socket: Socket): void {
-    // What was for an earlier connection is lost.
-    if (this.#socket !== socket || this.#unsent.length === 0) return;
-    const messages = this.#unsent;
-    this.#unsent = [];
-    const isShort = this.#unsentBytes <= maxJoinedBytes;
-    this.#unsentBytes = 0;
-    if (isShort) socket.write(frames('message', messages));
-    else {
-      socket.cork();
-      for (const message of messages) {
-        socket.write(frameHeader('message', message.length));
-        socket.write(message);
-      }
-      socket.uncork();
-    }
-    // There is no `drain` after a write that the system takes at once.
-    if (this.#hasLost && !socket.writableNeedDrain) this.#caughtUp();
+    lane.send(message);
   }
 
   /** Connects at once, because the peer has moved, or has just connected to this node. */
   retryNow(): void {
-    if (this.#isClosed || this.#socket !== null) return;
+    if (this.#isClosed || this.#main !== null) return;
     this.#cancelTimer();
     this.#retryMs = firstRetryMs;
     this.#connect();
   }
 
-  /** Closes the connection after the last messages, for example a transfer of leadership. */
-  close(): Promise<void> {
+  /** Closes the connections after the last messages, for example a transfer of leadership. */
+  async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelTimer();
-    const socket = this.#socket;
-    const wasWelcome = this.#isWelcome;
-    if (socket !== null) this.#flush(socket);
+    const lanes = this.#lanes;
+    for (const lane of lanes) lane.flush();
     // So the peer recognises every copy from before the end of this node.
-    const last = wasWelcome && this.#hasGreeting ? this.#checkpoint?.greeting() : undefined;
-    if (last !== undefined) socket?.write(frame('greeting', Buffer.from(last)));
-    this.#socket = null;
+    const last = this.#isWelcome && this.#hasGreeting ? this.#checkpoint?.greeting() : undefined;
+    if (last !== undefined) this.#main?.tell('greeting', Buffer.from(last));
+    this.#main = null;
+    this.#bulk = null;
     this.#checkpoint?.close();
+    await Promise.all(lanes.map((lane) => this.#end(lane)));
+  }
+
+  #end({ socket }: OutgoingLane): Promise<void> {
     return new Promise((resolve) => {
-      if (socket === null || socket.destroyed) return resolve();
+      if (socket.destroyed) return resolve();
       const cancel = this.#options.clock.after(closingMs, () => socket.destroy());
       socket.on('close', () => {
         cancel();
         resolve();
       });
-      if (wasWelcome) socket.end(() => socket.destroy());
+      if (this.#isWelcome && socket.writableCorked === 0) socket.end(() => socket.destroy());
       else socket.destroy();
     });
   }
 
   #connect(): void {
-    const { address, tls, from, to, cluster, life, isDurable, about, gate, clock } = this.#options;
-    const socket = connectTo(address(), tls(), () => {
-      socket.setNoDelay(true);
-      const hello = {
-        cluster,
-        from,
-        to,
-        life,
-        isDurable,
-        about,
-        credentials: checkpoint?.greeting(),
-      };
-      socket.write(frame('hello', helloBody(hello)));
+    const { from, to, cluster, life, isDurable, about, gate, clock } = this.#options;
+    const lane = this.#openLane('main', () => {
+      const credentials = checkpoint?.greeting();
+      lane.tell('hello', helloBody({ cluster, from, to, life, isDurable, about, credentials }));
+      this.#helloAtMs = clock.now();
     });
+    const { socket } = lane;
     const checkpoint = gate?.watch(to, {
       isOutgoing: true,
-      tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
+      tell: (greeting) => lane.tell('greeting', Buffer.from(greeting)),
       refuse: (reason) => void socket.destroy(new Error(reason)),
       onOpen: () => this.#caughtUp(),
     });
-    this.#socket = socket;
+    this.#main = lane;
     this.#checkpoint = checkpoint;
     this.#hasGreeting = false;
     this.#isWelcome = false;
+    const timeoutMs = this.#helloTimeoutMs;
+    this.#cancelTimer = clock.after(timeoutMs, () => {
+      // The host is there, so the link may only be slow.
+      if (!socket.connecting) this.#helloTimeoutMs = Math.min(2 * timeoutMs, maxHelloTimeoutMs);
+      socket.destroy(timeoutOf(socket, timeoutMs));
+    });
+  }
+
+  /** Messages need not wait for an answer to `join`. They only wait until the certificate is checked. */
+  #join(token: string): void {
+    const lane = this.#openLane('bulk', () => lane.socket.uncork());
+    lane.socket.cork();
+    lane.tell('join', joinBody({ from: this.#options.from, token }));
+    this.#bulk = lane;
+  }
+
+  #openLane(name: Lane, onOpen: () => void): OutgoingLane {
+    const { address, tls, gate, meter } = this.#options;
+    const socket = connectTo(address(), tls(), () => {
+      socket.setNoDelay(true);
+      onOpen();
+    });
+    // There is no `drain` after a write that the system takes at once.
+    const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#caughtUp());
+    const isCurrent = (): boolean => lane === this.#main || lane === this.#bulk;
     const reader = new FrameReader(maxHelloBytes);
     let failure: Error | null = null;
     socket.on('data', (chunk: Buffer) => {
+      lane.silentLooks = 0;
       try {
-        reader.push(chunk, (received) => this.#take(socket, received));
+        reader.push(chunk, (received) => isCurrent() && this.#take(lane, received));
       } catch (error) {
         socket.destroy(error as Error);
       }
@@ -192,44 +204,52 @@ export class OutgoingLink {
       }
     });
     socket.on('close', () => {
-      if (this.#socket !== socket) return;
+      if (!isCurrent()) return;
       if (!this.#isWelcome) this.#ended(callFault(socket, failure));
       else this.#ended(failure === null ? 'the connection was closed' : messageOf(failure));
     });
-    this.#cancelTimer = clock.after(helloTimeoutMs, () => {
-      socket.destroy(timeoutOf(socket, helloTimeoutMs));
-    });
+    return lane;
   }
 
-  #take(socket: Socket, { kind, body }: Frame): void {
-    const { clock, observer, to } = this.#options;
-    if (this.#socket !== socket) return;
-    this.#silentLooks = 0;
-    switch (kind) {
-      case 'greeting':
-        this.#hasGreeting = true;
-        return this.#hear(Buffer.from(body).toString());
-      case 'welcome':
-        if (!this.#hasGreeting) this.#hear(null);
-        this.#isWelcome = true;
-        this.#retryMs = firstRetryMs;
-        this.#cancelTimer();
-        this.#cancelTimer = clock.every(pingIntervalMs, () => this.#keepAlive(socket));
-        observer.onConnected?.(to);
-        return this.#caughtUp();
-      case 'pong':
-        return;
-      case 'refused': {
-        const reason = shown(Buffer.from(body).toString());
-        // Frequent attempts would not help.
-        this.#retryMs = maxRetryMs;
-        observer.onRefused?.(to, reason);
-        socket.destroy(new Error(`not welcome: ${reason}`));
-        return;
-      }
-      default:
-        socket.destroy(new Error(`a ${kind} from the node that was called`));
+  /** @throws Error when the connection must end */
+  #take(lane: OutgoingLane, { kind, body }: Frame): void {
+    const { observer, to, meter, onAlive, onMeasured } = this.#options;
+    const isMain = lane === this.#main;
+    if (kind === 'pong') {
+      const pong = parsePong(body);
+      if (pong === null) return;
+      if (meter.notePong(isMain ? 'main' : 'bulk', pong)) onAlive();
+      else onMeasured();
+    } else if (kind === 'greeting' && isMain) {
+      this.#hasGreeting = true;
+      this.#hear(Buffer.from(body).toString());
+    } else if (kind === 'welcome' && !this.#isWelcome) {
+      this.#welcomed(lane, Buffer.from(body).toString());
+    } else if (kind === 'refused') {
+      const reason = shown(Buffer.from(body).toString());
+      // Frequent attempts would not help.
+      this.#retryMs = maxRetryMs;
+      if (isMain) observer.onRefused?.(to, reason);
+      throw new Error(`not welcome: ${reason}`);
+    } else throw new Error(`a ${kind} from the node that was called`);
+  }
+
+  /** @param token lets the bulk lane join; empty if the peer knows no lanes */
+  #welcomed(main: OutgoingLane, token: string): void {
+    const { clock, observer, to, meter } = this.#options;
+    if (!this.#hasGreeting) this.#hear(null);
+    this.#isWelcome = true;
+    this.#retryMs = firstRetryMs;
+    this.#helloTimeoutMs = helloTimeoutMs;
+    meter.noteRoundTrip(clock.now() - this.#helloAtMs);
+    if (token !== '') {
+      this.#join(token);
+      main.ping(clock.now());
     }
+    this.#cancelTimer();
+    this.#cancelTimer = clock.every(pingIntervalMs, () => this.#keepAlive(main));
+    observer.onConnected?.(to);
+    this.#caughtUp();
   }
 
   /** @throws Error when the gate refuses the node that was called */
@@ -250,26 +270,32 @@ export class OutgoingLink {
    * It counts checks instead of time, because a process that was stopped has not listened
    * meanwhile.
    */
-  #keepAlive(socket: Socket): void {
-    const silentMs = this.#silentLooks++ * pingIntervalMs;
-    if (silentMs >= silenceMs) socket.destroy(new Error(`no answer for ${silentMs} ms`));
-    else if (socket.writableLength === 0) socket.write(frame('ping'));
+  #keepAlive({ socket }: OutgoingLane): void {
+    const { clock, meter, onMeasured } = this.#options;
+    const silences = this.#lanes.map((lane) => lane.silentLooks++ * pingIntervalMs);
+    const [bothMs, oneMs] = [Math.min(...silences), Math.max(...silences)];
+    if (bothMs >= meter.silenceMs || oneMs >= oneLaneSilences * meter.silenceMs) {
+      socket.destroy(new Error(`no answer for ${oneMs} ms`));
+    } else for (const lane of this.#lanes) lane.ping(clock.now());
+    onMeasured();
   }
 
   #caughtUp(): void {
     if (!this.#hasLost || !this.#isOpen) return;
+    if (this.#lanes.some(({ socket }) => socket.writableNeedDrain)) return;
     this.#hasLost = false;
     this.#options.onLost();
   }
 
   #ended(reason: string): void {
-    const { clock, random, observer, to } = this.#options;
-    this.#socket = null;
+    const { clock, random, observer, to, meter } = this.#options;
+    for (const { socket } of this.#lanes) socket.destroy();
+    this.#main = null;
+    this.#bulk = null;
     this.#checkpoint?.close();
     this.#hasLost = true;
     this.#isWelcome = false;
-    this.#unsent = [];
-    this.#unsentBytes = 0;
+    meter.restart();
     this.#cancelTimer();
     observer.onDisconnected?.(to, reason);
     if (this.#isClosed) return;

@@ -98,6 +98,8 @@ export const elections: readonly Exhibit[] = [
     file: 'raft/leadership.ts',
     find: `  if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
+    // Followers that still hear this node learn from its pre-vote that it has stepped down.
+    expireElectionTimer(state);
     return;
   }
 `,
@@ -110,7 +112,7 @@ export const elections: readonly Exhibit[] = [
     note: 'A leader whose target is dead accepts no proposals any more. (Dissertation 3.10)',
     seen: 'https://github.com/databendlabs/openraft/issues/2088',
     file: 'raft/transfer.ts',
-    find: 'if (isGone || transfer.ticks >= state.electionTicks) {',
+    find: 'if (isGone || transfer.ticks >= limit) {',
     replace: 'if (isGone) {',
     caughtBy: { rules: 'transfer/dead-target-is-given-up' },
   },

@@ -89,6 +89,25 @@ export const clients: Commands = {
       return undefined;
     },
   },
+  alive: {
+    usage: 'alive NODE PEER',
+    does: "The node's transport reports that a long message from the peer, or to it, is still moving.",
+    run({ world }, words) {
+      const node = takeNode(world, words);
+      node.step({ kind: 'peerAlive', peer: asNodeId(words.next('PEER')) });
+      return undefined;
+    },
+  },
+  link: {
+    usage: 'link NODE PEER TICKS',
+    does: "The node's transport reports that an answer of the peer may take this many ticks.",
+    run({ world }, words) {
+      const node = takeNode(world, words);
+      const peer = asNodeId(words.next('PEER'));
+      node.step({ kind: 'linkMeasured', peer, ticks: words.count('TICKS') });
+      return undefined;
+    },
+  },
   batch: {
     usage: 'batch NODE...',
     does: 'The node takes in inputs and hands over no effects, until `drain`.',

@@ -7,6 +7,7 @@
  */
 
 import type { Clock, Outcome } from '../../../replica/index.ts';
+import { endOfWait } from '../../../replica/requests.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 
@@ -22,7 +23,10 @@ export interface WriteBatchesOptions {
     command: Uint8Array,
     timeoutMs: number,
     bytes: number,
+    limitMs: number,
   ) => Promise<Outcome<Uint8Array>>;
+  /** See `Replica`. */
+  readonly slowUntilMs: () => number;
   /** Whether all members understand batches. Until then, each write is sent alone, at once. */
   readonly isSupported: () => boolean;
   /** A batch begins by `defer`, so that it has all requests that were read together. */
@@ -30,9 +34,16 @@ export interface WriteBatchesOptions {
   readonly thresholds: Thresholds;
 }
 
+/** How long a write waits: see `Replica.submit`. */
+export interface Wait {
+  readonly timeoutMs: number;
+  readonly limitMs: number;
+}
+
 interface Write {
   readonly command: Uint8Array;
   readonly deadlineMs: number;
+  readonly latestMs: number;
   readonly done: (outcome: Outcome<Uint8Array>) => void;
 }
 
@@ -50,9 +61,11 @@ export class WriteBatches {
   }
 
   /** Calls `done` once, with the write's own result and the log index of its batch. It must not throw. */
-  add(command: Uint8Array, timeoutMs: number, done: Write['done']): void {
+  add(command: Uint8Array, { timeoutMs, limitMs }: Wait, done: Write['done']): void {
     const { clock, isSupported, thresholds } = this.#options;
-    const write = { command, deadlineMs: clock.now() + timeoutMs, done };
+    const nowMs = clock.now();
+    const latestMs = nowMs + Math.max(timeoutMs, limitMs);
+    const write = { command, deadlineMs: nowMs + timeoutMs, latestMs, done };
     const bytes = sizeOf(write);
     if (bytes >= thresholds.batchBytes || !isSupported()) return void this.#send([write]);
     if (this.#nextBytes + bytes > thresholds.batchBytes) {
@@ -82,25 +95,27 @@ export class WriteBatches {
 
   /** Resolves when all these writes have their outcome. */
   async #send(waiting: readonly Write[]): Promise<void> {
-    const { clock, submit, thresholds } = this.#options;
+    const { clock, submit, slowUntilMs, thresholds } = this.#options;
     const nowMs = clock.now();
     const writes: Write[] = [];
     let bytes = 0;
-    let deadlineMs = nowMs;
+    let [deadlineMs, latestMs] = [nowMs, nowMs];
     for (const write of waiting) {
-      if (write.deadlineMs <= nowMs) {
+      const endMs = endOfWait(write, slowUntilMs());
+      if (endMs <= nowMs) {
         write.done({ kind: 'refused', reason: 'timedOut' });
         continue;
       }
       writes.push(write);
       bytes += sizeOf(write);
       // One client's short deadline must not end the wait of the others.
-      deadlineMs = Math.max(deadlineMs, write.deadlineMs);
+      deadlineMs = Math.max(deadlineMs, endMs);
+      latestMs = Math.max(latestMs, write.latestMs);
     }
     if (writes.length === 0) return;
     if (writes.length > 1) thresholds.onMode?.('writes share a batch');
     const batch = batchOf(writes.map(({ command }) => command));
-    const outcome = await submit(batch, deadlineMs - nowMs, bytes);
+    const outcome = await submit(batch, deadlineMs - nowMs, bytes, latestMs - nowMs);
     if (outcome.kind !== 'done') {
       for (const write of writes) write.done(outcome);
       return;

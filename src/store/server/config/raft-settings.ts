@@ -10,15 +10,18 @@ export interface ElectionTimes {
   readonly electionMs: number;
 }
 
-/** Elections begin no earlier, and later if the network needs it. */
+/**
+ * As in etcd, the leader asks for an answer in each interval, and steps down after one election timeout without a
+ * quorum. A timeout below the longest default one still grows if the network needs it.
+ */
 function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<Settings> {
   const ticks = (ms: number): number => Math.ceil(ms / defaultTickMs);
-  const { electionTimeoutTicks, heartbeatTicks, quietTicks } = defaultSettings;
+  const { electionTimeoutTicks } = defaultSettings;
   const min = Math.max(electionTimeoutTicks.min, ticks(electionMs));
   return {
-    electionTimeoutTicks: { min, max: Math.max(electionTimeoutTicks.max, 4 * min) },
+    electionTimeoutTicks: { min, max: Math.max(electionTimeoutTicks.max, 2 * min) },
     heartbeatTicks: ticks(heartbeatMs),
-    quietTicks: Math.ceil((quietTicks * ticks(heartbeatMs)) / heartbeatTicks),
+    quietTicks: 0,
   };
 }
 

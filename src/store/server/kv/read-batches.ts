@@ -5,7 +5,7 @@
 
 import { defaultTickMs } from '../../../replica/index.ts';
 import { callBytes, unlimited } from '../../../rpc/shares.ts';
-import { type Answering, type Member, requestTimeoutMs } from '../member/member.ts';
+import { type Answering, type Member, requestTimeoutMs, slowRequestMs } from '../member/member.ts';
 import { attempt } from '../net/unary.ts';
 
 interface Read {
@@ -15,9 +15,16 @@ interface Read {
   readonly bytes: number;
 }
 
+/** Reads with about the same timeout share a query. */
+function roundedMs(timeoutMs: number): number {
+  if (timeoutMs >= slowRequestMs) return Number.POSITIVE_INFINITY;
+  const stepMs = timeoutMs > requestTimeoutMs ? 1000 : defaultTickMs;
+  return stepMs * Math.ceil(timeoutMs / stepMs);
+}
+
 export class ReadBatches {
   readonly #member: Pick<Member, 'query' | 'loop'>;
-  /** The reads of this turn, by their timeout in ticks. */
+  /** The reads of this turn, by their rounded timeout. */
   #next = new Map<number, Read[]>();
 
   constructor(member: Pick<Member, 'query' | 'loop'>) {
@@ -30,16 +37,16 @@ export class ReadBatches {
     const bytes = callBytes + requestBytes;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());
     if (this.#next.size === 0) this.#member.loop.afterRequests(() => this.#begin());
-    const ticks = Math.ceil(Math.min(call.timeoutMs, requestTimeoutMs) / defaultTickMs);
-    const reads = this.#next.get(ticks);
-    if (reads === undefined) this.#next.set(ticks, [{ read, call, bytes }]);
+    const timeoutMs = roundedMs(call.timeoutMs);
+    const reads = this.#next.get(timeoutMs);
+    if (reads === undefined) this.#next.set(timeoutMs, [{ read, call, bytes }]);
     else reads.push({ read, call, bytes });
   }
 
   #begin(): void {
     const batches = this.#next;
     this.#next = new Map();
-    for (const [ticks, reads] of batches) {
+    for (const [timeoutMs, reads] of batches) {
       const end = (each: (read: Read) => void): void => {
         for (const read of reads.splice(0)) {
           read.call.account?.requests.giveBack(read.bytes);
@@ -47,7 +54,7 @@ export class ReadBatches {
         }
       };
       this.#member.query(() => end(({ read, call }) => attempt(call, read)), {
-        timeoutMs: ticks * defaultTickMs,
+        timeoutMs,
         fail: (error) => end(({ call }) => call.fail(error)),
       });
     }

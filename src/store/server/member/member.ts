@@ -12,7 +12,7 @@ import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
 import { Rights } from '../../mvcc/rights.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import { WriteBatches } from '../batching/write-batches.ts';
+import { type Wait, WriteBatches } from '../batching/write-batches.ts';
 import { encodeHeader } from '../machine/answers.ts';
 import {
   type CommandKind,
@@ -27,10 +27,16 @@ import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
 
 /**
- * The deadline of a request, in milliseconds, unless its client's is sooner. A batch has the latest deadline of its
- * writes.
+ * The least time for which a request waits, in milliseconds, unless its client's deadline is sooner: see
+ * `Member.timeoutMs`. A batch has the latest deadline of its writes.
  */
 export const requestTimeoutMs = 7000;
+
+/** While long messages move slowly between members, a request waits up to this long, in milliseconds. */
+export const slowRequestMs = 60_000;
+
+/** The part of a request's time that etcd allows for queues and disks, in milliseconds. */
+const workMs = 5000;
 
 /** A name as a number, as etcd identifies members and clusters. Never 0. */
 export function idOf(...names: readonly string[]): bigint {
@@ -124,10 +130,23 @@ export class Member {
     this.firstPeerURLs = options.firstPeerURLs ?? new Map();
     this.#writes = new WriteBatches({
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
+      slowUntilMs: () => replica.slowUntilMs,
       isSupported: () => this.supports(commandKinds.batch),
       clock: { now: () => clock.now(), defer: loop.afterRequests },
       thresholds: this.thresholds,
     });
+  }
+
+  /** How long a request waits, in milliseconds. As in etcd, there is time for two elections. */
+  get timeoutMs(): number {
+    return Math.max(requestTimeoutMs, workMs + 2 * this.replica.patienceMs());
+  }
+
+  #waitOf({ timeoutMs: clientMs }: Answering): Wait {
+    return {
+      timeoutMs: Math.min(clientMs, this.timeoutMs),
+      limitMs: Math.min(clientMs, slowRequestMs),
+    };
   }
 
   /** Notes the leader and the term. Call it at each change. */
@@ -206,7 +225,7 @@ export class Member {
           )
         : sent;
     const onEnd = this.onCommand?.(kind, command.subarray(command.length - request.length), call);
-    this.#writes.add(command, Math.min(call.timeoutMs, requestTimeoutMs), (outcome) => {
+    this.#writes.add(command, this.#waitOf(call), (outcome) => {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
@@ -232,7 +251,7 @@ export class Member {
     if (!this.supports(commandKinds.batch)) return;
     // A snapshot needs a new entry, and the cluster may be idle. An empty batch changes nothing.
     const command = Uint8Array.of(commandKinds.batch);
-    void this.replica.submit({ kind: 'command', command }, requestTimeoutMs);
+    void this.replica.submit({ kind: 'command', command }, this.timeoutMs);
   }
 
   /**
@@ -278,7 +297,7 @@ export class Member {
 
   /** Calls `read` when this node's copy has every write that was acknowledged before. Errors go to `fail`. */
   query(read: StoreQuery, call: Answering): void {
-    const timeoutMs = Math.min(call.timeoutMs, requestTimeoutMs);
+    const { timeoutMs, limitMs } = this.#waitOf(call);
     let isOver = false;
     const query: StoreQuery = (machine) => {
       this.hasCaughtUp = true;
@@ -291,7 +310,7 @@ export class Member {
         call.fail(grpcErrorOf(error));
       }
     };
-    void this.replica.submit({ kind: 'query', query }, timeoutMs).then((outcome) => {
+    void this.replica.submit({ kind: 'query', query }, timeoutMs, 0, limitMs).then((outcome) => {
       if (outcome.kind === 'done' || isOver) return;
       isOver = true;
       call.fail(errorOf(outcome));

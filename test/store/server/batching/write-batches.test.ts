@@ -61,6 +61,8 @@ function setUp({ isNew = true } = {}) {
   const log: Submitted[] = [];
   const replica = {
     status: () => ({ currentTerm: 1 }),
+    patienceMs: () => 0,
+    slowUntilMs: 0,
     submit: ({ command }: { command: Uint8Array }, timeoutMs: number, bytes: number) =>
       new Promise((resolve) => {
         checkCommand(command);

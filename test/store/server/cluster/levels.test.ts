@@ -30,6 +30,8 @@ function leader() {
   const replica = {
     leader: 'a',
     status: () => status,
+    patienceMs: () => 0,
+    slowUntilMs: 0,
     submit: async ({ command }: { command: Uint8Array }) => ({
       kind: 'done',
       index: 1,

@@ -108,7 +108,7 @@ test('elections are quick, unless they are to wait', () => {
   const { electionTimeoutTicks, heartbeatTicks } = defaultSettings;
   assert.deepEqual(settings([]).electionTimeoutTicks, electionTimeoutTicks);
   const slow = settings(['--heartbeat-interval=250', '--election-timeout=5000']);
-  assert.deepEqual([slow.electionTimeoutTicks, slow.heartbeatTicks], [{ min: 500, max: 2000 }, 25]);
+  assert.deepEqual([slow.electionTimeoutTicks, slow.heartbeatTicks], [{ min: 500, max: 1000 }, 25]);
   const quickest = settings(['--heartbeat-interval=10', '--election-timeout=50']);
   assert.equal(quickest.electionTimeoutTicks.min, electionTimeoutTicks.min);
   assert.ok(quickest.heartbeatTicks < heartbeatTicks);

@@ -38,6 +38,8 @@ class LateMember {
     const replica = {
       leader: 'b',
       status: () => ({ currentTerm: 1, appliedIndex: this.#appliedIndex }),
+      patienceMs: () => 0,
+      slowUntilMs: 0,
       submit: ({ command, query }: { command?: Uint8Array; query: (own: StoreMachine) => void }) =>
         new Promise((resolve) => {
           if (command === undefined) {

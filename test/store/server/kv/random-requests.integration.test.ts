@@ -49,6 +49,8 @@ class Service {
     const replica = {
       leader: 'a',
       status: () => ({ currentTerm: 1 }),
+      patienceMs: () => 0,
+      slowUntilMs: 0,
       submit: async ({ command, query }: { command?: Uint8Array; query: never }) => ({
         kind: 'done',
         index: 1,

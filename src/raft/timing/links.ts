@@ -1,0 +1,52 @@
+/**
+ * What a driver reports about the links with other nodes. The election timeout T suits the network
+ * of a quorum (adaptive-timeout.ts), but the link with one node may be much longer, thinner or
+ * lossier. A driver need not report anything, and safety does not depend on this file.
+ */
+
+import { progressOf } from '../progress.ts';
+import type { RaftState } from '../state.ts';
+import type { NodeId } from '../types.ts';
+
+type Timed = Pick<RaftState<unknown>, 'electionTicks'> & {
+  readonly links: Readonly<RaftState<unknown>['links']>;
+};
+
+/** How long an answer of this peer may take by the driver's measures, in ticks; 0 without any. */
+export function linkTicks({ links }: Timed, peer: NodeId): number {
+  for (const link of links) if (link.peer === peer) return link.ticks;
+  return 0;
+}
+
+/** How long a node waits for an answer of this peer: T, or longer on a slow link. */
+export function patienceFor(state: Timed, peer: NodeId): number {
+  return Math.max(state.electionTicks, linkTicks(state, peer));
+}
+
+/** `patienceFor` the peer with the slowest link. */
+export function longestPatience({ electionTicks, links }: Timed): number {
+  return links.reduce((longest, { ticks }) => Math.max(longest, ticks), electionTicks);
+}
+
+export function noteLink(state: RaftState<unknown>, peer: NodeId, ticks: number): void {
+  state.links = state.links.filter((link) => link.peer !== peer);
+  if (ticks > 0) state.links.push({ peer, ticks });
+}
+
+/**
+ * Bytes of a long message pass between this node and a peer. That keeps a follower's leader, and a
+ * leader's quorum, as a heartbeat or its response would. It confirms no read and no lease, because
+ * the bytes have no term yet.
+ */
+export function noteAlive(state: RaftState<unknown>, peer: NodeId): void {
+  const { role } = state;
+  if (role.kind === 'follower' && role.leader === peer) {
+    state.leaderHeardTicks = state.ticks;
+    state.electionElapsedTicks = 0;
+  }
+  const progress = role.kind === 'leader' ? progressOf(role, peer) : null;
+  if (progress === null) return;
+  progress.ticksSinceContact = 0;
+  // Its time would measure the size of the messages, and not the distance.
+  progress.timedAppend = null;
+}

@@ -1,0 +1,131 @@
+/**
+ * Measures the link with one peer: its round trips, and whether long messages take long. It knows no
+ * sockets, so the simulator uses it too. docs/internals/protocol/links.md gives the reasons.
+ */
+
+import type { Clock, LinkMeasures } from '../replica/index.ts';
+import { type Pong, SendingMeter } from './lane-meter.ts';
+import type { Lane } from './network.ts';
+import { pingIntervalMs, silenceMs } from './tcp/options.ts';
+
+/** The number of round trips to remember: those of a minute. */
+const maxSamples = 120;
+
+/** The usual round trip is the median of this many. */
+const usualSamples = 9;
+
+/** An answer may take this many times the worst round trip. */
+const roundTripsOfPatience = 2;
+
+/** A full link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
+const slowPatienceMs = 1000;
+
+const maxPatienceMs = 10_000;
+
+/** A link counts as slow for this long after a long message has moved slowly, in milliseconds. */
+const slowMemoryMs = 10_000;
+
+/** The rate is a mean over about this time, in milliseconds. */
+const rateMs = 5000;
+
+/** A lane in which less waits may stand still for lack of data. */
+const leastBacklogBytes = 1024;
+
+type Lanes = { readonly [L in Lane]: SendingMeter };
+
+const createLanes = (): Lanes => ({ main: new SendingMeter(), bulk: new SendingMeter() });
+
+export class LinkMeter {
+  readonly #clock: Pick<Clock, 'now'>;
+  #lanes = createLanes();
+  #samples: number[] = [];
+  #usualMs: number | null = null;
+  #worstMs = 0;
+  #slowAtMs = Number.NEGATIVE_INFINITY;
+  /** The last pong of the bulk lane, if that lane has been full since. */
+  #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
+  /** What the full lane has carried, and in which time. Older parts count less. */
+  readonly #carried = { bytes: 0, ms: 0 };
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  /** The lanes of the current connection to the peer. */
+  get lanes(): Lanes {
+    return this.#lanes;
+  }
+
+  /** The connection has ended. The next may take another route, but the figures hold until it has its own. */
+  restart(): void {
+    this.#lanes = createLanes();
+    this.#samples = [];
+    this.#full = null;
+  }
+
+  noteRoundTrip(ms: number): void {
+    const samples = this.#samples;
+    samples.push(ms);
+    if (samples.length > maxSamples) samples.shift();
+    const latest = samples.slice(-usualSamples).sort((a, b) => a - b);
+    this.#usualMs = latest[(latest.length - 1) >> 1] ?? ms;
+    // The longest one does not count, because a single pause of a process says nothing about the link.
+    this.#worstMs = samples.toSorted((a, b) => b - a)[1] ?? this.#worstMs;
+  }
+
+  /** Returns whether long messages to the peer move slowly. */
+  notePong(lane: Lane, pong: Pong): boolean {
+    const roundTripMs = this.#lanes[lane].notePong(pong, this.#clock.now());
+    if (lane === 'main' && roundTripMs !== null) this.noteRoundTrip(roundTripMs);
+    // Many short messages fill a lane as well as a long one.
+    const isSlow = pong.isSlow || (lane === 'bulk' && this.#backlogMs > pingIntervalMs);
+    if (isSlow) this.noteSlow();
+    if (lane === 'bulk') this.#measureRate(isSlow);
+    return isSlow;
+  }
+
+  /** A long message to the peer, or from it, moves slowly. */
+  noteSlow(): void {
+    this.#slowAtMs = this.#clock.now();
+  }
+
+  #measureRate(isSlow: boolean): void {
+    const { receivedBytes, waitingBytes } = this.#lanes.bulk;
+    const [full, carried, atMs] = [this.#full, this.#carried, this.#clock.now()];
+    if (full !== null) {
+      const kept = Math.exp((full.atMs - atMs) / rateMs);
+      carried.bytes = kept * carried.bytes + receivedBytes - full.receivedBytes;
+      carried.ms = kept * carried.ms + atMs - full.atMs;
+    }
+    this.#full = isSlow && waitingBytes >= leastBacklogBytes ? { receivedBytes, atMs } : null;
+  }
+
+  get #backlogMs(): number {
+    return Math.max(0, this.#lanes.bulk.waitedMs(this.#clock.now()) - (this.#usualMs ?? 0));
+  }
+
+  get #patienceMs(): number {
+    const isSlow = this.#clock.now() - this.#slowAtMs < slowMemoryMs;
+    const byRoundTrips = Math.min(roundTripsOfPatience * this.#worstMs, maxPatienceMs);
+    return Math.max(byRoundTrips, isSlow ? slowPatienceMs : 0);
+  }
+
+  /** After this silence on both lanes the peer is gone, in milliseconds. */
+  get silenceMs(): number {
+    return Math.max(silenceMs, 3 * this.#patienceMs);
+  }
+
+  /** Null before the first round trip. */
+  get measures(): LinkMeasures | null {
+    const roundTripMs = this.#usualMs;
+    if (roundTripMs === null) return null;
+    const { bytes, ms } = this.#carried;
+    return {
+      roundTripMs,
+      patienceMs: this.#patienceMs,
+      waitingBytes: this.#lanes.bulk.waitingBytes,
+      backlogMs: this.#backlogMs,
+      bytesPerSecond: ms === 0 ? null : (1000 * bytes) / ms,
+    };
+  }
+}

@@ -1,0 +1,72 @@
+/** Writes the frames of one connection to a peer, and tells its meter about them. */
+
+import type { Socket } from 'node:net';
+import { withOtherWrites } from '../../common/end-of-turn.ts';
+import type { SendingMeter } from '../lane-meter.ts';
+import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
+
+/** Messages up to this many bytes in all are copied into one buffer. Longer ones are not copied. */
+const maxJoinedBytes = 64 * 1024;
+
+export class OutgoingLane {
+  readonly socket: Socket;
+  /** The number of checks in a row without any data from the peer. */
+  silentLooks = 0;
+  readonly #meter: SendingMeter;
+  readonly #onFlushed: () => void;
+  /** The messages of this turn. */
+  #unsent: Uint8Array[] = [];
+  #unsentBytes = 0;
+
+  constructor(socket: Socket, meter: SendingMeter, onFlushed: () => void) {
+    this.socket = socket;
+    this.#meter = meter;
+    this.#onFlushed = onFlushed;
+  }
+
+  /** What this process still holds. */
+  get heldBytes(): number {
+    return this.socket.writableLength + this.#unsentBytes;
+  }
+
+  /** Sends a message at the end of this turn, together with the others. */
+  send(message: Uint8Array): void {
+    if (this.#unsent.length === 0) withOtherWrites(() => this.flush(), process.nextTick);
+    this.#unsent.push(message);
+    this.#unsentBytes += headerBytes + message.length;
+  }
+
+  flush(): void {
+    const { socket } = this;
+    const messages = this.#unsent;
+    const isShort = this.#unsentBytes <= maxJoinedBytes;
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (messages.length === 0 || !socket.writable) return;
+    if (isShort) this.#write(frames('message', messages));
+    else {
+      socket.cork();
+      for (const message of messages) {
+        this.#write(frameHeader('message', message.length));
+        this.#write(message);
+      }
+      socket.uncork();
+    }
+    this.#onFlushed();
+  }
+
+  /** Writes a frame of the handshake at once. */
+  tell(kind: FrameKind, body: Uint8Array): void {
+    this.#write(frame(kind, body));
+  }
+
+  ping(nowMs: number): void {
+    this.#write(frame('ping'));
+    this.#meter.notePing(nowMs);
+  }
+
+  #write(bytes: Uint8Array): void {
+    this.socket.write(bytes);
+    this.#meter.noteWritten(bytes.length);
+  }
+}

@@ -52,10 +52,11 @@ export {
   realClock,
   type UnknownReason,
 } from '../replica/index.ts';
+export type { LinkMeasures } from '../replica/transport.ts';
 export type * from '../storage/index.ts';
 export type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 export { LocalNetwork, type LocalNetworkOptions } from '../transport/local-network.ts';
-export type { Links, Network, NetworkPlace } from '../transport/network.ts';
+export type { Lane, Links, Network, NetworkPlace } from '../transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver } from '../transport/tcp/options.ts';
 export { TcpNetwork } from '../transport/tcp-network.ts';
 export type { Divergence } from './divergence.ts';

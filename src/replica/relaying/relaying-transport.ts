@@ -221,9 +221,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   /** Cancels all timers. After this, nothing is surveyed or reported. */
   stop(): void {
     this.#isStopped = true;
+    for (const peer of this.#peers.values()) forgetNextPath(peer);
     this.#cancelWatch?.();
     this.#surveyor.stop();
-    for (const peer of this.#peers.values()) forgetNextPath(peer);
   }
 
   /** Starts a timer for the first answer that will be overdue. */

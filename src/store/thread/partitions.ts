@@ -28,14 +28,18 @@ export class Partitions {
       const links = await network.open({
         ...place,
         receive: isBorrowing(place) ? borrowing(receive) : receive,
+        alive: (peer) => {
+          if (!this.#cutFrom.includes(peer)) place.alive?.(peer);
+        },
       });
       return {
         get peers() {
           return links.peers;
         },
-        send: (to, message) => {
-          if (!this.#cutFrom.includes(to)) links.send(to, message);
+        send: (to, message, lane) => {
+          if (!this.#cutFrom.includes(to)) links.send(to, message, lane);
         },
+        measures: (peer) => links.measures?.(peer) ?? null,
         close: () => links.close(),
       };
     },

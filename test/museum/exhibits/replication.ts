@@ -134,7 +134,7 @@ export const replication: readonly Exhibit[] = [
     note: 'Nothing is sent while the window is full, and no reply can ever empty it.',
     seen: 'https://github.com/matrixarkai/TemporalStore/pull/114',
     file: 'raft/replication.ts',
-    find: '    if (progress.ticksSinceAccept >= state.electionTicks) doubtWindow(progress);\n',
+    find: '    if (progress.ticksSinceAccept >= patience) doubtWindow(progress);\n',
     replace: '',
     caughtBy: { rules: 'replication/lost-window-is-sent-again', simulation: '40' },
   },

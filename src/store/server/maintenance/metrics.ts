@@ -155,10 +155,11 @@ export function registerStoreMetrics(
           get peers() {
             return links.peers;
           },
-          send(to, message) {
+          send(to, message, lane) {
             toPeers.inc(message.length);
-            links.send(to, message);
+            links.send(to, message, lane);
           },
+          measures: (peer) => links.measures?.(peer) ?? null,
           close: () => links.close(),
         };
       },

@@ -29,7 +29,7 @@ function request(body: readonly Buffer[] = [], windowBytes = 2 ** 30): Buffer {
 }
 
 /** A server that has just been asked for 20 MB. */
-function answering(socket: FakeSocket): void {
+function answering(socket: FakeSocket): Connection {
   const connection = new Connection(socket as unknown as Socket, {
     isServer: true,
     onStream(stream) {
@@ -40,6 +40,16 @@ function answering(socket: FakeSocket): void {
     },
   });
   connection.receive(request());
+  return connection;
+}
+
+/** Frames of 17 bytes each. */
+function pings(count: number): Buffer {
+  const socket = new FakeSocket();
+  const writer = new FrameWriter(socket as unknown as Socket);
+  for (let ping = 0; ping < count; ping++) writer.ping(Buffer.alloc(8), false);
+  writer.flush();
+  return Buffer.concat(socket.written);
 }
 
 test('a long answer that the system takes at once does not stop the connection', async () => {
@@ -50,10 +60,21 @@ test('a long answer that the system takes at once does not stop the connection',
   assert.equal(socket.isPaused, false);
 });
 
-test('nothing is read from a client that does not take its answer, until it does', () => {
+test('a client that is slow to take a long answer is heard, as long as it sends little', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
-  answering(socket);
+  const connection = answering(socket);
+  for (let parts = 0; parts < 20; parts++) {
+    connection.receive(pings(100));
+    assert.equal(socket.isPaused, false);
+    socket.drain();
+  }
+});
+
+test('little is read from a client that does not take its answer, until it does', () => {
+  const socket = new FakeSocket();
+  socket.isSlow = true;
+  answering(socket).receive(pings(1000));
   assert.equal(socket.isPaused, true);
   socket.drain();
   assert.equal(socket.isPaused, true, 'most of the answer still waits');

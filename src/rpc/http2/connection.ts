@@ -20,12 +20,12 @@ import type { Headers } from './header-table.ts';
 import { Intake } from './intake.ts';
 import {
   closingMs,
-  connectionWindowBytes,
+  firstWindowBytes,
   maxCancelled,
   maxIdleFrames,
   maxStreams,
   maxUnreadBytes,
-  streamWindowBytes,
+  mostWindowBytes,
 } from './limits.ts';
 import { PingMeter } from './ping-meter.ts';
 import {
@@ -40,6 +40,7 @@ import {
   settings,
   uint31At,
 } from './protocol.ts';
+import { ReceiveWindow } from './receive-window.ts';
 import { checkNames, checkRequest } from './requests.ts';
 import { SendWindow } from './send-window.ts';
 import { Stream, type StreamConnection, type StreamReceiver } from './stream.ts';
@@ -54,6 +55,8 @@ export interface ConnectionOptions {
   readonly streams?: Share;
   /** The other side takes no more streams. Those with which it has not begun are reset next. */
   readonly onGoAway?: () => void;
+  /** The other side has received data, and allows more. */
+  readonly onCredit?: () => void;
   /** The most streams that a client may have open, if that is below the usual limit. */
   readonly maxStreams?: number | undefined;
   /** The least time between two pings of a client that gets no data, in milliseconds. Default: 0. */
@@ -76,7 +79,7 @@ export class Connection implements StreamConnection {
   readonly #intake: Intake;
   readonly #blocks = new HeaderBlocks();
   #hasSettings = false;
-  #receiveWindow = connectionWindowBytes;
+  readonly #receiveWindow = new ReceiveWindow(performance.now());
   readonly #idleFrames = new FloodMeter(maxIdleFrames);
   readonly #cancelled = new FloodMeter(maxCancelled);
   readonly #pings: PingMeter;
@@ -98,12 +101,12 @@ export class Connection implements StreamConnection {
     this.#reader = new FrameReader(options.isServer);
     if (!options.isServer) this.output.bytes(Buffer.from(preface));
     this.output.settings([
-      [settings.initialWindowSize, streamWindowBytes],
+      [settings.initialWindowSize, mostWindowBytes],
       options.isServer
         ? [settings.maxConcurrentStreams, this.#maxStreams]
         : [settings.enablePush, 0],
     ]);
-    this.output.windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
+    this.output.windowUpdate(0, firstWindowBytes - defaultWindowBytes);
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
     socket.on('error', () => {}); // 'close' follows.
@@ -136,7 +139,7 @@ export class Connection implements StreamConnection {
   }
 
   #addStream(id: number): Stream {
-    const stream = new Stream(this, id, this.sendWindow.streamBytes, streamWindowBytes);
+    const stream = new Stream(this, id, this.sendWindow.streamBytes, mostWindowBytes);
     this.#streams.set(id, stream);
     return stream;
   }
@@ -146,6 +149,9 @@ export class Connection implements StreamConnection {
     if (this.#isEnded) return;
     try {
       this.#reader.push(chunk, (frame) => this.#frame(frame));
+      if (this.#receiveWindow.isCreditDue) {
+        this.output.windowUpdate(0, this.#receiveWindow.renew(performance.now()));
+      }
     } catch (error) {
       const isFault = error instanceof ConnectionFault;
       this.#fail(isFault ? error.code : errors.internalError, (error as Error).message);
@@ -233,15 +239,8 @@ export class Connection implements StreamConnection {
 
   #data({ flags: flag, id, bytes, from, to }: Frame): void {
     const length = to - from;
-    this.#receiveWindow -= length;
     this.ids.checkOpened(id);
-    if (this.#receiveWindow < 0) {
-      throw new ConnectionFault(errors.flowControlError, 'more DATA than allowed');
-    }
-    if (this.#receiveWindow < connectionWindowBytes / 2) {
-      this.output.windowUpdate(0, connectionWindowBytes - this.#receiveWindow);
-      this.#receiveWindow = connectionWindowBytes;
-    }
+    this.#receiveWindow.take(length);
     const { start, end } = withoutPadding(flag, bytes, from, to);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.isRemoteClosed) {
@@ -259,9 +258,9 @@ export class Connection implements StreamConnection {
       stream.receiver?.onData(bytes, start, end);
     }
     if (isEnd) return this.#remoteEnded(stream);
-    if (stream.receiveWindow < streamWindowBytes / 2) {
-      this.output.windowUpdate(id, streamWindowBytes - stream.receiveWindow);
-      stream.receiveWindow = streamWindowBytes;
+    if (stream.receiveWindow < mostWindowBytes / 2) {
+      this.output.windowUpdate(id, mostWindowBytes - stream.receiveWindow);
+      stream.receiveWindow = mostWindowBytes;
     }
   }
 
@@ -353,7 +352,7 @@ export class Connection implements StreamConnection {
   #settings({ flags: flag, bytes, from, to }: Frame): void {
     if (flag & flags.ack) {
       if (to > from) throw new ConnectionFault(errors.frameSizeError, 'SETTINGS is too long');
-      return;
+      return this.#receiveWindow.acknowledged(performance.now());
     }
     this.#hasSettings = true;
     for (let at = from; at < to; at += 6) {
@@ -375,7 +374,10 @@ export class Connection implements StreamConnection {
       const Fault = id === 0 ? ConnectionFault : StreamFault;
       throw new Fault(errors.protocolError, 'WINDOW_UPDATE of 0');
     }
-    if (id === 0) return this.sendWindow.addCredit(credit);
+    if (id === 0) {
+      this.#options.onCredit?.();
+      return this.sendWindow.addCredit(credit);
+    }
     const stream = this.#streams.get(id);
     stream?.addCredit(credit);
     stream?.pump();

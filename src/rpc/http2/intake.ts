@@ -3,23 +3,32 @@
 import type { Socket } from 'node:net';
 // Not the global one, because the fake timers of a program's test would hold all data back.
 import { setImmediate } from 'node:timers';
-import { maxTurnBytes } from './limits.ts';
+import { maxTurnBytes, trickleBytes } from './limits.ts';
 
 export class Intake {
   readonly #socket: Socket;
   readonly #isFull: () => boolean;
   /** What has come since other work had its last turn. */
   #turnBytes = 0;
+  /** What has come while the connection is full, less what the other side has earned by reading. */
+  #excessBytes = 0;
 
   /** @param isFull whether the other side must first read what is sent to it. Then `drain` will come */
   constructor(socket: Socket, isFull: () => boolean) {
     this.#socket = socket;
     this.#isFull = isFull;
-    socket.on('drain', () => this.#resume());
+    socket.on('drain', () => {
+      this.#excessBytes = Math.max(0, this.#excessBytes - trickleBytes);
+      this.#resume();
+    });
+  }
+
+  get #mustWait(): boolean {
+    return this.#excessBytes > trickleBytes && this.#isFull();
   }
 
   #resume(): void {
-    if (!this.#isFull()) this.#socket.resume();
+    if (!this.#mustWait) this.#socket.resume();
   }
 
   /**
@@ -28,7 +37,8 @@ export class Intake {
    */
   handled(chunkBytes: number): void {
     this.#turnBytes += chunkBytes;
-    if (this.#isFull()) this.#socket.pause();
+    this.#excessBytes = this.#isFull() ? this.#excessBytes + chunkBytes : 0;
+    if (this.#mustWait) this.#socket.pause();
     else if (this.#turnBytes >= maxTurnBytes) {
       this.#turnBytes = 0;
       this.#socket.pause();

@@ -3,9 +3,12 @@
 /** The most streams that it may have open. */
 export const maxStreams: number = 50_000;
 
-/** How much data the other side may send before it is given credit. */
-export const streamWindowBytes: number = 1024 * 1024;
-export const connectionWindowBytes: number = 16 * 1024 * 1024;
+/**
+ * How much data the other side may send before it is given credit: see receive-window.ts. The first window takes a second
+ * at 1 Mbit/s. Each stream has the largest window, so only that of the connection limits it.
+ */
+export const firstWindowBytes: number = 128 * 1024;
+export const mostWindowBytes: number = 16 * 1024 * 1024;
 
 /**
  * While the socket has more than this to send, in bytes, it gets no more of long answers. Short ones only wait
@@ -13,8 +16,11 @@ export const connectionWindowBytes: number = 16 * 1024 * 1024;
  */
 export const maxQueuedBytes: number = 256 * 1024;
 
-/** If this many bytes wait for a client to read them, nothing more is read from it. */
+/** If this many bytes wait for a client to read them, it may only send `trickleBytes` for each part that it reads. */
 export const maxUnreadBytes: number = 4 * 1024 * 1024;
+
+/** Enough for pings, credit and renewals of leases. */
+export const trickleBytes: number = 4 * 1024;
 
 /** After this many bytes from the other side, other connections have their turn. */
 export const maxTurnBytes: number = 64 * 1024;

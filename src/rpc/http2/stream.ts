@@ -46,6 +46,8 @@ export class Stream {
   expectedBytes: number | null = null;
   /** The memory that its connection has counted for it. */
   bytes = 0;
+  /** Whether it has had data that could not go out at once, in one frame. */
+  hasQueued = false;
   /** Data that waits for the windows, or for the socket. */
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -94,6 +96,7 @@ export class Stream {
    */
   sendData(bytes: Uint8Array): void {
     if (this.isLocalClosed || this.#isEnding || bytes.length === 0) return;
+    this.hasQueued = true;
     this.#waiting.push(bytes);
     this.#countWaiting(bytes.length);
     this.pump();

@@ -1,0 +1,68 @@
+/**
+ * How much data the other side of a connection may have under way.
+ *
+ * What it sends beyond the link's capacity waits in the kernel's buffers, where no ping and no short call can pass it.
+ * So the window begins small, and grows to what the link has been seen to carry in one round trip and `queueMs`.
+ */
+
+import { firstWindowBytes, mostWindowBytes } from './limits.ts';
+import { ConnectionFault, errors, maxFrameBytes } from './protocol.ts';
+
+/** The queue that a full window may cause, in milliseconds. It is also the room in which the window grows. */
+const queueMs = 600;
+
+/** The window allows for at least this round trip, in milliseconds, because the route may change. */
+const shortestRoundTripMs = 400;
+
+export class ReceiveWindow {
+  readonly #openedMs: number;
+  #roundTripMs: number | null = null;
+  #sizeBytes = firstWindowBytes;
+  /** What the other side may send without more credit. */
+  #leftBytes = firstWindowBytes;
+  #renewedMs: number;
+  /** What has arrived since `sinceMs`. A new sample begins after `untilMs`. */
+  #sample = { bytes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
+
+  /** @param nowMs when this side sends its settings */
+  constructor(nowMs: number) {
+    this.#openedMs = nowMs;
+    this.#renewedMs = nowMs;
+  }
+
+  /** The other side has acknowledged the settings. A later round trip would include the queue that the window allows. */
+  acknowledged(nowMs: number): void {
+    this.#roundTripMs ??= nowMs - this.#openedMs;
+  }
+
+  /** @throws ConnectionFault when the data exceeds the window */
+  take(bytes: number): void {
+    this.#leftBytes -= bytes;
+    if (this.#leftBytes < 0) {
+      throw new ConnectionFault(errors.flowControlError, 'more DATA than allowed');
+    }
+  }
+
+  /** Credit is due after each full frame. It tells a sender on a thin link that this side is alive. */
+  get isCreditDue(): boolean {
+    return this.#sizeBytes - this.#leftBytes >= maxFrameBytes;
+  }
+
+  /** Opens the window again. Returns the credit to send. */
+  renew(nowMs: number): number {
+    const windowMs = Math.max(this.#roundTripMs ?? 0, shortestRoundTripMs) + queueMs;
+    const sampleMs = windowMs / 2;
+    if (nowMs >= this.#sample.untilMs) {
+      // It includes the pause before it: after a lost packet, TCP hands over the data of seconds at once.
+      this.#sample = { bytes: 0, sinceMs: this.#renewedMs, untilMs: nowMs + sampleMs };
+    }
+    this.#renewedMs = nowMs;
+    this.#sample.bytes += this.#sizeBytes - this.#leftBytes;
+    const bytesPerMs = this.#sample.bytes / Math.max(sampleMs, nowMs - this.#sample.sinceMs);
+    const wantedBytes = Math.floor(bytesPerMs * windowMs);
+    this.#sizeBytes = Math.min(Math.max(this.#sizeBytes, wantedBytes), mostWindowBytes);
+    const credit = this.#sizeBytes - this.#leftBytes;
+    this.#leftBytes = this.#sizeBytes;
+    return credit;
+  }
+}

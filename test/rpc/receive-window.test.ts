@@ -1,0 +1,62 @@
+/** The window of a connection follows its link. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { firstWindowBytes, mostWindowBytes } from '../../src/rpc/http2/limits.ts';
+import { maxFrameBytes } from '../../src/rpc/http2/protocol.ts';
+import { ReceiveWindow } from '../../src/rpc/http2/receive-window.ts';
+
+interface Link {
+  readonly roundTripMs: number;
+  readonly bytesPerSecond: number;
+  /** When a frame is handed over that has arrived at this time. */
+  readonly handOver?: (atMs: number) => number;
+}
+
+/** Sends as fast as the window and the link allow. Returns the time that it takes, and the last size of the window. */
+function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs) => atMs }: Link) {
+  const window = new ReceiveWindow(0);
+  window.acknowledged(roundTripMs);
+  const credits = [{ atMs: roundTripMs, total: firstWindowBytes }];
+  let [linkMs, nowMs, total] = [0, 0, firstWindowBytes];
+  let sent = 0;
+  while (sent < bytes) {
+    sent += maxFrameBytes;
+    while ((credits[0]?.total ?? sent) < sent) credits.shift();
+    linkMs = Math.max(linkMs, credits[0]?.atMs ?? 0) + (1000 * maxFrameBytes) / bytesPerSecond;
+    nowMs = handOver(linkMs + roundTripMs / 2);
+    window.take(maxFrameBytes);
+    assert.ok(window.isCreditDue);
+    total += window.renew(nowMs);
+    credits.push({ atMs: nowMs + roundTripMs / 2, total });
+  }
+  return { ms: nowMs - roundTripMs, windowBytes: total - sent };
+}
+
+for (const roundTripMs of [1, 600]) {
+  test(`a thin link with a round trip of ${roundTripMs} ms is full, and its queue is short`, () => {
+    const { ms, windowBytes } = transfer(5_000_000, { roundTripMs, bytesPerSecond: 125_000 });
+    assert.ok(ms < 41_000, `${ms} ms`);
+    assert.ok(windowBytes / 125 < roundTripMs + 1100, `${windowBytes} bytes`);
+  });
+}
+
+test('data that is handed over at once after a lost packet does not widen the window', () => {
+  const handOver = (atMs: number): number => Math.max(atMs, atMs - (atMs % 10_000) + 3000);
+  const link = { roundTripMs: 600, bytesPerSecond: 125_000, handOver };
+  assert.ok(transfer(10_000_000, link).windowBytes < 250_000);
+});
+
+for (const roundTripMs of [1, 100, 600, 1500]) {
+  test(`on a wide link with a round trip of ${roundTripMs} ms, the window grows to its limit`, () => {
+    const { ms, windowBytes } = transfer(200e6, { roundTripMs, bytesPerSecond: 100e6 });
+    assert.equal(windowBytes, mostWindowBytes);
+    assert.ok(ms < 3000 + 30 * roundTripMs, `${ms} ms`);
+  });
+}
+
+test('data beyond the window is a fault', () => {
+  const window = new ReceiveWindow(0);
+  window.take(firstWindowBytes);
+  assert.throws(() => window.take(1), /more DATA than allowed/);
+});

@@ -19,6 +19,8 @@ export interface CallOptions {
 export interface AnswerReceiver {
   /** The bytes are valid during the call only. */
   onMessage(message: Buffer): void;
+  /** A part of a long message has arrived. */
+  onPart?(): void;
   /** The call is over; with an error if it has failed. */
   onEnd(error: GrpcError | null): void;
 }
@@ -27,7 +29,11 @@ export interface ClientStream {
   send(message: Uint8Array): void;
   end(): void;
   cancel(): void;
+  /** When a long message last made progress that is the call's own, or that it may wait behind. */
+  movedMs(): number;
 }
+
+const never = Number.NEGATIVE_INFINITY;
 
 /** The server has not begun with a call, so it can be repeated at another. */
 export class CallNotBegun extends GrpcError {}
@@ -38,6 +44,9 @@ export class GrpcClient {
   readonly #scheme: string;
   #openCalls = 0;
   #isRetired = false;
+  /** When the server last gave credit, and when a part of a long answer last arrived. */
+  #creditMs = never;
+  #partMs = never;
 
   constructor(socket: Socket, authority: string) {
     this.#authority = authority;
@@ -45,6 +54,9 @@ export class GrpcClient {
     this.#connection = new Connection(socket, {
       isServer: false,
       onGoAway: () => this.retire(),
+      onCredit: () => {
+        this.#creditMs = performance.now();
+      },
     });
   }
 
@@ -102,7 +114,7 @@ export class GrpcClient {
     if (!this.isOpen) {
       const text = `the connection to ${this.#authority} is closed`;
       queueMicrotask(() => receiver.onEnd(new CallNotBegun(codes.unavailable, text)));
-      return { send() {}, end() {}, cancel() {} };
+      return { send() {}, end() {}, cancel() {}, movedMs: () => never };
     }
     const isLimited = timeoutMs < 2 ** 31;
     let cancelTimer = (): void => {};
@@ -145,7 +157,12 @@ export class GrpcClient {
             onFault: finish,
           });
         },
-        onData: (bytes, from, to) => messages?.push(bytes.subarray(from, to)),
+        onData: (bytes, from, to) => {
+          messages?.push(bytes.subarray(from, to));
+          if (!messages?.isInMessage) return;
+          this.#partMs = performance.now();
+          receiver.onPart?.();
+        },
         onEnd() {
           const error = errorOf(status);
           // The last message may still be decompressed.
@@ -167,6 +184,7 @@ export class GrpcClient {
       send: (message) => sendMessage(stream, [message]),
       end: () => stream.end(),
       cancel: () => cancel(codes.cancelled, 'cancelled'),
+      movedMs: () => Math.max(this.#partMs, stream.hasQueued ? this.#creditMs : never),
     };
   }
 

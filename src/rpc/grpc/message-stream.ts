@@ -70,6 +70,11 @@ export class MessageStream {
     this.#options = options;
   }
 
+  /** Whether a message has arrived in part. */
+  get isInMessage(): boolean {
+    return this.#kept.length > 0;
+  }
+
   push(chunk: Buffer): void {
     try {
       this.#push(chunk);

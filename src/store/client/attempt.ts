@@ -24,7 +24,7 @@ import { pagesOf } from './range.ts';
 export class Attempt<Value> {
   readonly #channel: Channel;
   readonly #codec: Codec<Value>;
-  readonly #timeoutMs: number;
+  readonly #timeoutMs: number | undefined;
   /** The revision of all reads; 0 before the first answer. */
   revision = 0;
   /** Whether the program's function has ended. Later writes would be lost. */
@@ -42,7 +42,7 @@ export class Attempt<Value> {
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];
 
-  constructor(channel: Channel, codec: Codec<Value>, timeoutMs: number) {
+  constructor(channel: Channel, codec: Codec<Value>, timeoutMs: number | undefined) {
     this.#channel = channel;
     this.#codec = codec;
     this.#timeoutMs = timeoutMs;
@@ -65,7 +65,7 @@ export class Attempt<Value> {
       .sort()
       .reverse();
     const scanned = { ...span };
-    const pages = pagesOf(span, expected, (page) => this.#read(page));
+    const pages = pagesOf(span, expected, this.#channel.timeoutMs, (page) => this.#read(page));
     for await (const [key, kv] of merged(pages, own)) {
       const put = this.#puts.get(key);
       if (put === undefined && this.#isDeleted(key)) continue;

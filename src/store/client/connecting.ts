@@ -12,7 +12,7 @@ import { after } from '../../rpc/timers.ts';
 import type { Endpoint } from './endpoints.ts';
 import { keepAlive } from './keepalive.ts';
 
-/** How long a server may take to answer a new connection, in milliseconds. */
+/** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
 const answerMs = 5000;
 
 /** When a server has not answered after this time, the next one is tried, too, in milliseconds. */
@@ -79,7 +79,12 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
       socket.destroy();
     };
     const late = () => fail(codes.unavailable, `no answer within ${answerMs / 1000} s`);
-    const cancelTimer = after(answerMs, late);
+    let cancelTimer = after(answerMs, late);
+    const nextStep = (): void => {
+      cancelTimer();
+      cancelTimer = after(answerMs, late);
+    };
+    socket.once('connect', nextStep).once('secureConnect', nextStep);
     socket.on('error', (error: Error & { readonly code?: string }) => {
       const cause = lastingCauseOf(error);
       if (cause !== null) fail(codes.failedPrecondition, cause);

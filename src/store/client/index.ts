@@ -63,7 +63,10 @@ export interface ConnectOptions<Value> {
   readonly auth?: Credentials;
   /** How values become bytes. Default: `text`. See also `json` and `bytes`. */
   readonly codec?: Codec<Value>;
-  /** How long a request may take, with all its repetitions. Default: 10,000. */
+  /**
+   * How long a request may take, with all its repetitions. Default: 10,000, plus the time in which a long request or
+   * answer is moving.
+   */
   readonly timeoutMs?: number;
 }
 

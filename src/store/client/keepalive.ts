@@ -19,7 +19,10 @@ const answerTicks = 5;
 /** etcd closes the connection of a client that asks more often than each 5 s. */
 const pauseTicks = 6;
 
-/** Closes the connection when its server does not answer. */
+/**
+ * Closes the connection when its server does not answer. Any bytes count as an answer, because on a thin link the ping
+ * may wait behind a long message. While that is a request, the server sends credit for it.
+ */
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;
   let silence = 0;

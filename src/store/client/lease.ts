@@ -10,8 +10,12 @@ import {
   leaseRequest,
 } from '../api/lease.ts';
 import { type Fields, type Form, fieldsOf, notA, numberOf } from './arguments.ts';
-import type { CallOptions, Channel } from './channel.ts';
+import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
+
+const urgent = { isRepeatable: true, isUrgent: true } as const;
+
+const notRenewed = 'the lease was not renewed in time';
 
 /**
  * A lease. It renews itself until it is released, or until its client loses contact with the store for
@@ -25,22 +29,25 @@ export class Lease {
   readonly id: bigint;
   /** How long it lasts without a renewal, in seconds. */
   readonly ttlSeconds: number;
-  #lostAtMs: number;
-  #cancelTimer: () => void = () => {};
+  #lostAtMs = Number.NEGATIVE_INFINITY;
+  /** The shortest time that an answer has taken. */
+  #quickestMs = Number.POSITIVE_INFINITY;
+  #cancelLoss: () => void = () => {};
+  #cancelRenewal: () => void = () => {};
   readonly #forget: readonly (() => void)[];
 
   /** @internal */
-  constructor(channel: Channel, id: bigint, ttlSeconds: number, askedAtMs: number) {
+  constructor(channel: Channel, id: bigint, ttlSeconds: number, sentMs: number) {
     this.#channel = channel;
     this.id = id;
     this.ttlSeconds = ttlSeconds;
-    this.#lostAtMs = askedAtMs + 1000 * ttlSeconds;
     this.#forget = [
       onAbort(channel.closed, () => this.#end('the client is closed')),
       // A backup may have the lease without its keys, such as that of a lock.
       onAbort(channel.sameStore.signal, () => this.#end('the store was restored or replaced')),
     ];
-    this.#renewLater();
+    this.#extend(sentMs, ttlSeconds);
+    this.#renewAfter(sentMs);
   }
 
   /** Aborted when the lease is lost or released. Its reason says which. */
@@ -48,38 +55,51 @@ export class Lease {
     return this.#controller.signal;
   }
 
-  #renewLater(): void {
-    const leftMs = this.#lostAtMs - performance.now();
-    if (leftMs <= 0) return this.#end('the lease was not renewed in time');
-    const waitMs = Math.min(leftMs, (1000 * this.ttlSeconds) / 3);
-    this.#cancelTimer = after(waitMs, () => void this.#renew());
+  /** A lease counts from the time at which the request was sent. */
+  #extend(sentMs: number, ttlSeconds: number): void {
+    const nowMs = performance.now();
+    this.#quickestMs = Math.min(this.#quickestMs, nowMs - sentMs);
+    this.#lostAtMs = Math.max(this.#lostAtMs, sentMs + 1000 * ttlSeconds);
+    this.#cancelLoss();
+    this.#cancelLoss = after(this.#lostAtMs - nowMs, () => this.#end(notRenewed));
+  }
+
+  /** A renewal does not wait for the answer to the one before. So an answer may take two thirds of the time to live. */
+  #renewAfter(sentMs: number): void {
+    const waitMs = sentMs + (1000 * this.ttlSeconds) / 3 - performance.now();
+    this.#cancelRenewal = after(waitMs, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const request = leaseRequest.encode({ ID: this.id });
-    const leftMs = this.#lostAtMs - performance.now();
-    if (leftMs <= 0) return this.#end('the lease was not renewed in time');
+    const nowMs = performance.now();
+    if (nowMs >= this.#lostAtMs) return this.#end(notRenewed);
+    this.#renewAfter(nowMs);
+    const path = '/etcdserverpb.Lease/LeaseKeepAlive';
+    // If a server does not answer, there must be time for another one.
+    const dueMs = Math.min(3000, (this.#lostAtMs - nowMs) / 2);
     try {
-      // If a server does not answer, there must be time for another one.
-      const firstAttemptMs = Math.min(3000, leftMs / 2);
-      const { answer, askedAtMs } = await ask(
-        this.#channel,
-        '/etcdserverpb.Lease/LeaseKeepAlive',
-        request,
-        { timeoutMs: leftMs, firstAttemptMs },
+      const { bytes, sentMs } = await this.#channel.ask(
+        path,
+        leaseRequest.encode({ ID: this.id }),
+        {
+          ...urgent,
+          timeoutMs: 1000 * this.ttlSeconds,
+          firstAttemptMs: Math.max(dueMs, 2 * this.#quickestMs),
+          signal: this.signal,
+        },
       );
       if (this.signal.aborted) return;
-      const { TTL } = leaseKeepAliveResponse.decode(answer);
-      if (TTL <= 0) return this.#end('the store has ended the lease');
-      this.#lostAtMs = askedAtMs + 1000 * TTL;
+      const { TTL } = leaseKeepAliveResponse.decode(bytes);
+      if (TTL <= 0) this.#end('the store has ended the lease');
+      else this.#extend(sentMs, TTL);
     } catch {
-      // There may be time for another attempt.
+      // The next renewal may be in time.
     }
-    if (!this.signal.aborted) this.#renewLater();
   }
 
   #end(reason: string): void {
-    this.#cancelTimer();
+    this.#cancelLoss();
+    this.#cancelRenewal();
     for (const forget of this.#forget) forget();
     this.#controller.abort(new StoreError(codes.notFound, reason, false));
   }
@@ -89,9 +109,7 @@ export class Lease {
     if (this.signal.aborted) return;
     this.#end('the lease was released');
     const request = leaseRequest.encode({ ID: this.id });
-    const revoking = this.#channel.call('/etcdserverpb.Lease/LeaseRevoke', request, {
-      isRepeatable: true,
-    });
+    const revoking = this.#channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
     await revoking.catch(() => {
       // It ends by itself.
     });
@@ -159,22 +177,7 @@ async function grant(
   const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
   // If it is granted twice, the other one ends by itself.
   const path = '/etcdserverpb.Lease/LeaseGrant';
-  const { answer, askedAtMs } = await ask(channel, path, request, { isChange: true });
-  const { ID, TTL } = leaseGrantResponse.decode(answer);
-  return [channel, ID, TTL, askedAtMs];
-}
-
-/** Also returns when the attempt began that was answered: the time of a lease counts from then. */
-async function ask(
-  channel: Channel,
-  path: string,
-  request: Uint8Array,
-  options: Pick<CallOptions, 'timeoutMs' | 'firstAttemptMs' | 'isChange'>,
-): Promise<{ readonly answer: Buffer; readonly askedAtMs: number }> {
-  let askedAtMs = 0;
-  const onAttempt = (): void => {
-    askedAtMs = performance.now();
-  };
-  const answer = await channel.call(path, request, { ...options, isRepeatable: true, onAttempt });
-  return { answer, askedAtMs };
+  const { bytes, sentMs } = await channel.ask(path, request, { ...urgent, isChange: true });
+  const { ID, TTL } = leaseGrantResponse.decode(bytes);
+  return [channel, ID, TTL, sentMs];
 }

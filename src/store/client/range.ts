@@ -17,7 +17,10 @@ export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
 }
 
 /** How many entries a page has. */
-const pageEntries = 500;
+const pageEntries = { first: 500, most: 8000 };
+
+/** A page is doubled until it has this many bytes. */
+const pageBytes = 2 * 1024 * 1024;
 
 /** The option `limit`; infinite without one. */
 export function limitOf(form: Form, { limit }: Fields): number {
@@ -26,17 +29,24 @@ export function limitOf(form: Form, { limit }: Fields): number {
 }
 
 /**
+ * Each page costs a round trip, so pages grow while they are small and come well within the time limit.
+ *
  * @param expected how many entries the caller probably takes. No page is larger
  * @param read must read all pages as of one revision
  */
 export async function* pagesOf(
   { key, rangeEnd }: Span,
   expected: number,
+  timeoutMs: number,
   read: (request: Pick<RangeRequest, 'key' | 'rangeEnd' | 'limit'>) => Promise<RangeResponse>,
 ): AsyncGenerator<readonly KeyValue[], void> {
-  const limit = Math.min(expected, pageEntries);
+  let limit = Math.min(expected, pageEntries.first);
   for (let from = key; ; ) {
+    const askedMs = performance.now();
     const { kvs, more } = await read({ key: from, rangeEnd, limit });
+    const isQuick = performance.now() - askedMs < timeoutMs / 4;
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    if (isQuick && bytes < pageBytes) limit = Math.min(2 * limit, expected, pageEntries.most);
     yield kvs;
     const last = kvs.at(-1);
     if (!more || last === undefined) return;

@@ -15,6 +15,8 @@ export class SameStore {
   /** 0 before the first answer. */
   #clusterId = 0n;
   #controller = new AbortController();
+  /** The connections on which that store has answered. */
+  #connections = new WeakSet<object>();
 
   /** Belongs to the store that has answered last. It is aborted when another one answers. */
   get signal(): AbortSignal {
@@ -22,16 +24,21 @@ export class SameStore {
   }
 
   /** Takes any answer of etcd's API. */
-  note(answer: Uint8Array): void {
-    const clusterId = clusterIdIn(answer);
-    if (clusterId === 0n || clusterId === this.#clusterId) return;
-    if (this.#clusterId !== 0n) this.noteReplaced();
+  note(answer: Uint8Array, connection?: object): void {
+    const clusterId = clusterIdIn(answer) || this.#clusterId;
+    if (this.#clusterId !== 0n && clusterId !== this.#clusterId) this.noteReplaced();
     this.#clusterId = clusterId;
+    if (connection !== undefined) this.#connections.add(connection);
+  }
+
+  hasAnsweredOn(connection: object): boolean {
+    return this.#connections.has(connection);
   }
 
   noteReplaced(): void {
     const earlier = this.#controller;
     this.#controller = new AbortController();
+    this.#connections = new WeakSet();
     earlier.abort(replacedError());
   }
 }

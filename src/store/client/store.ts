@@ -122,7 +122,7 @@ export class StoreClient<Value> {
     const codec = this.#codec;
     let revision = reading.revision;
     let store: AbortSignal | undefined;
-    const pages = pagesOf(span, reading.limit, async (page) => {
+    const pages = pagesOf(span, reading.limit, this.#channel.timeoutMs, async (page) => {
       const response = await this.#read(page, { ...reading, revision }, store);
       store ??= this.#channel.sameStore.signal;
       revision ||= response.header?.revision ?? 0;

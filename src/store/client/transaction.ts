@@ -5,12 +5,13 @@
 import { codes } from '../../rpc/grpc/status.ts';
 import { type Form, keyOf, lastArgument, misuse, optionsAt } from './arguments.ts';
 import { Attempt } from './attempt.ts';
-import { type Channel, pause } from './channel.ts';
+import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
 import { forms } from './forms.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, leaseIdOf } from './lease.ts';
+import { pause } from './pause.ts';
 import { limitOf } from './range.ts';
 
 /**
@@ -88,7 +89,7 @@ export async function transact<Value, Result>(
     if (leftMs <= 0) {
       throw new StoreError(codes.aborted, 'others have changed the same keys each time', false);
     }
-    const attempt = new Attempt(channel, codec, leftMs);
+    const attempt = new Attempt(channel, codec, channel.isStrict ? leftMs : undefined);
     try {
       const result = await work(new Transaction(attempt));
       attempt.isOver = true;

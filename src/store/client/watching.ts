@@ -9,8 +9,9 @@ import type { Headers } from '../../rpc/http2/header-table.ts';
 import { after } from '../../rpc/timers.ts';
 import { rangeRequest, rangeResponse } from '../api/kv.ts';
 import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../api/watch.ts';
-import { type Channel, closedError, pause } from './channel.ts';
+import { type Channel, closedError } from './channel.ts';
 import { isLasting, StoreError, storeErrorOf } from './errors.ts';
+import { pause } from './pause.ts';
 import { replacedError } from './same-store.ts';
 
 export interface Subscription {

@@ -1,0 +1,288 @@
+/**
+ * One request with all its attempts.
+ *
+ * When an attempt fails, the next one follows after a pause. When it is only late, a repeatable request also goes to the
+ * next server, but the late attempt stays open: the link or the cluster may just be slow. The first answer that begins to
+ * arrive cancels the other attempts, so a long answer is sent once.
+ */
+
+import { onAbort } from '../../common/on-abort.ts';
+import type { ClientStream, GrpcClient } from '../../rpc/grpc/client.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import type { Headers } from '../../rpc/http2/header-table.ts';
+import { after } from '../../rpc/timers.ts';
+import { isNotBegun, isRefusal, type StoreError, storeErrorOf } from './errors.ts';
+import type { Lane } from './lane.ts';
+import type { Login } from './login.ts';
+import { pause } from './pause.ts';
+import type { SameStore } from './same-store.ts';
+
+export interface CallOptions {
+  /** Whether the request may be carried out twice. If not, it is repeated only if it never began. */
+  readonly isRepeatable: boolean;
+  /** Whether the request changes the store, for `mayHaveHappened`. Default: if it is not repeatable. */
+  readonly isChange?: boolean;
+  /** Whether it uses the connection for leases, where it waits behind no long message. */
+  readonly isUrgent?: boolean;
+  /** A strict limit. Default: the limit of the channel. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * A repeatable request also goes to another server after this time without progress, in milliseconds. Each further
+   * attempt has twice the time. Default: 3000.
+   */
+  readonly firstAttemptMs?: number;
+  /**
+   * The `SameStore.signal` of the store whose revisions are in the request. If another store answers by
+   * now, the call fails, and a write is not sent.
+   */
+  readonly store?: AbortSignal | undefined;
+  /** Ends the call. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a call gets from its channel. */
+export interface Route {
+  readonly lane: Lane;
+  readonly login: Login | null;
+  readonly sameStore: SameStore;
+  readonly closed: AbortSignal;
+  readonly timeoutMs: number;
+  /** Whether the time runs out even while a long message makes progress. */
+  readonly isStrict: boolean;
+}
+
+export interface Answer {
+  readonly bytes: Buffer;
+  /** When the attempt was sent that has got it. */
+  readonly sentMs: number;
+}
+
+/** An attempt. */
+interface Sending {
+  client: GrpcClient | null;
+  metadata: Headers;
+  /** Null until the request is sent. */
+  stream: ClientStream | null;
+  sentMs: number;
+}
+
+const firstAttemptMs = 3000;
+
+/** The wait after a failure: it doubles, up to the second value. */
+const waitsMs = { first: 20, longest: 1000 };
+
+/** A cheap question that every user may ask. Its request has no fields. */
+const memberListPath = '/etcdserverpb.Cluster/MemberList';
+
+const nothing = (): void => {};
+
+export class Call {
+  readonly #path: string;
+  readonly #request: Uint8Array;
+  readonly #options: CallOptions;
+  readonly #route: Route;
+  readonly #isChange: boolean;
+  readonly #open = new Set<Sending>();
+  /** The attempt whose failure or delay leads to the next one. Null when no other will follow. */
+  #newest: Sending | null = null;
+  #untilMs: number;
+  #patienceMs: number;
+  #waitMs = waitsMs.first;
+  #lastFailure: GrpcError | null = null;
+  /** Whether an attempt that has ended may have changed something. */
+  #isUnclear = false;
+  #cancelRepetition = nothing;
+  #cancelDeadline = nothing;
+  #forgetSignal = nothing;
+  #resolve: (answer: Answer) => void = nothing;
+  #reject: (error: StoreError) => void = nothing;
+
+  constructor(path: string, request: Uint8Array, options: CallOptions, route: Route) {
+    this.#path = path;
+    this.#request = request;
+    this.#options = options;
+    this.#route = route;
+    this.#isChange = options.isChange ?? !options.isRepeatable;
+    this.#untilMs = performance.now() + route.timeoutMs;
+    this.#patienceMs = options.firstAttemptMs ?? firstAttemptMs;
+  }
+
+  /** @throws StoreError */
+  run(): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const { signal } = this.#options;
+      this.#resolve = resolve;
+      this.#reject = reject;
+      if (signal) this.#forgetSignal = onAbort(signal, () => this.#fail(signal.reason));
+      this.#failIfLate(this.#route.timeoutMs);
+      void this.#attempt();
+    });
+  }
+
+  async #attempt(): Promise<void> {
+    const { lane, login, sameStore } = this.#route;
+    const { isRepeatable, store } = this.#options;
+    const { open } = lane;
+    const doubted = [...this.#open].some(({ client }) => client === open) ? open : null;
+    const sending: Sending = {
+      client: doubted ? null : open,
+      metadata: [],
+      stream: null,
+      sentMs: 0,
+    };
+    this.#open.add(sending);
+    this.#newest = sending;
+    try {
+      // Others may have taken all that the server allows on a new connection.
+      while (!sending.client?.isOpen) {
+        sending.client = await lane.connected(doubted);
+        if (!this.#open.has(sending)) return;
+      }
+      const { client } = sending;
+      if (login !== null) sending.metadata = await login.metadata();
+      if (store !== undefined && !isRepeatable && !sameStore.hasAnsweredOn(client)) {
+        const asking = { timeoutMs: this.#leftMs, metadata: sending.metadata };
+        sameStore.note(await client.unary(memberListPath, new Uint8Array(0), asking), client);
+      }
+      store?.throwIfAborted();
+      if (this.#open.has(sending)) this.#send(sending, client);
+    } catch (error) {
+      this.#failed(sending, error);
+    }
+  }
+
+  #send(sending: Sending, client: GrpcClient): void {
+    const timeoutMs = this.#route.isStrict ? this.#leftMs : Number.POSITIVE_INFINITY;
+    let bytes: Buffer | null = null;
+    sending.sentMs = performance.now();
+    sending.stream = client.stream(
+      this.#path,
+      { timeoutMs, metadata: sending.metadata },
+      {
+        onPart: () => this.#prefer(sending),
+        onMessage: (message) => {
+          bytes = Buffer.from(message);
+        },
+        onEnd: (error) => {
+          if (error === null && bytes !== null) this.#answered(sending, client, bytes);
+          else this.#failed(sending, error ?? new GrpcError(codes.internal, 'there is no answer'));
+        },
+      },
+    );
+    sending.stream.send(this.#request);
+    sending.stream.end();
+    if (this.#options.isRepeatable) this.#repeatIfLate(sending, this.#patienceMs);
+  }
+
+  #repeatIfLate(sending: Sending, afterMs: number): void {
+    this.#cancelRepetition = after(afterMs, () => {
+      const leftMs = sending.sentMs + movingMsOf(sending) + this.#patienceMs - performance.now();
+      if (leftMs > 0) return this.#repeatIfLate(sending, leftMs);
+      this.#patienceMs *= 2;
+      void this.#attempt();
+    });
+  }
+
+  /** The answer to this attempt has begun to arrive. */
+  #prefer(sending: Sending): void {
+    if (this.#newest === sending && this.#open.size === 1) return;
+    if (!this.#open.delete(sending)) return;
+    this.#cancelAttempts();
+    this.#open.add(sending);
+    this.#newest = sending;
+    this.#repeatIfLate(sending, this.#patienceMs);
+  }
+
+  #answered(sending: Sending, client: GrpcClient, bytes: Buffer): void {
+    const { isRepeatable, store } = this.#options;
+    try {
+      this.#route.sameStore.note(bytes, client);
+      if (isRepeatable) store?.throwIfAborted();
+    } catch (error) {
+      return this.#fail(error);
+    }
+    this.#end();
+    this.#resolve({ bytes, sentMs: sending.sentMs });
+  }
+
+  #failed(sending: Sending, error: unknown): void {
+    if (!this.#open.delete(sending)) return;
+    if (!(error instanceof GrpcError)) return this.#fail(error);
+    const isLost = error.code === codes.unavailable;
+    const isLate = error.code === codes.deadlineExceeded;
+    const { timeoutMs, login } = this.#route;
+    const isPatient = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
+    // Another server may have a leader, or may just answer.
+    if (isLost || (isLate && isPatient)) sending.client?.retire();
+    const isRefused = isNotBegun(error) || login?.isOutdated(sending.metadata, error.message);
+    const hasBegun = sending.stream !== null && !isRefused;
+    this.#isUnclear ||= this.#isChange && hasBegun && !isRefusal(error);
+    const isPassing = isLost || isLate;
+    const mayRepeat = hasBegun ? this.#options.isRepeatable && isPassing : isRefused || isPassing;
+    if (!mayRepeat) return this.#fail(error);
+    this.#lastFailure = error;
+    if (this.#newest === sending) void this.#repeatSoon(sending);
+    if (this.#newest === null && this.#open.size === 0) this.#fail(error);
+  }
+
+  async #repeatSoon(failed: Sending): Promise<void> {
+    const waitMs = this.#waitMs;
+    this.#waitMs = Math.min(2 * waitMs, waitsMs.longest);
+    this.#untilMs += this.#freeMsOf(failed);
+    this.#cancelRepetition();
+    if (this.#leftMs <= waitMs) this.#newest = null;
+    else await pause(waitMs, this.#route.closed);
+    if (this.#newest === failed) await this.#attempt();
+  }
+
+  get #leftMs(): number {
+    return this.#untilMs - performance.now();
+  }
+
+  /** The time of an attempt that does not count. */
+  #freeMsOf(sending: Sending): number {
+    return this.#route.isStrict ? 0 : movingMsOf(sending);
+  }
+
+  #failIfLate(afterMs: number): void {
+    this.#cancelDeadline = after(afterMs, () => {
+      const sent = [...this.#open].filter(({ stream }) => stream !== null);
+      const leftMs = this.#leftMs + Math.max(0, ...sent.map((one) => this.#freeMsOf(one)));
+      if (leftMs > 0) return this.#failIfLate(leftMs);
+      this.#newest = null;
+      const late = new GrpcError(codes.deadlineExceeded, 'no answer in time');
+      for (const sending of sent) {
+        this.#failed(sending, late);
+        sending.stream?.cancel();
+      }
+      // The reason why there is no connection says more than that there was no time for another one.
+      const unreached = new GrpcError(codes.deadlineExceeded, 'no server could be reached in time');
+      this.#fail(this.#lastFailure ?? unreached);
+    });
+  }
+
+  #fail(error: unknown): void {
+    this.#end();
+    this.#reject(storeErrorOf(error, this.#isUnclear));
+  }
+
+  #end(): void {
+    this.#cancelAttempts();
+    this.#cancelDeadline();
+    this.#forgetSignal();
+  }
+
+  #cancelAttempts(): void {
+    this.#cancelRepetition();
+    this.#newest = null;
+    for (const sending of this.#open) {
+      this.#open.delete(sending);
+      this.#isUnclear ||= this.#isChange && sending.stream !== null;
+      sending.stream?.cancel();
+    }
+  }
+}
+
+/** For how long long messages have moved since an attempt was sent. */
+const movingMsOf = ({ stream, sentMs }: Sending): number =>
+  Math.max(0, (stream?.movedMs() ?? 0) - sentMs);

@@ -1,0 +1,23 @@
+/** The wait before a retry. */
+
+import { randomInt } from 'node:crypto';
+import { onAbort } from '../../common/on-abort.ts';
+import { after } from '../../rpc/timers.ts';
+
+/**
+ * Waits for a random time of up to `ms`, so that waiting clients do not all retry together.
+ *
+ * @param closed ends the wait
+ */
+export async function pause(ms: number, closed: AbortSignal): Promise<void> {
+  if (closed.aborted) return;
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      forget();
+      resolve();
+    };
+    const cancel = after(ms * (0.5 + randomInt(1000) / 2000), end);
+    const forget = onAbort(closed, end);
+  });
+}

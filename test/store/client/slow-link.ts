@@ -1,0 +1,128 @@
+/** A slow link to a scripted server, in virtual time. The sockets are real, and on the loopback. */
+
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import type { TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { serveCall, type UnaryMethod } from '../../../src/rpc/grpc/server.ts';
+import { Connection } from '../../../src/rpc/http2/connection.ts';
+
+const stepMs = 50;
+
+interface Shape {
+  readonly roundTripMs: number;
+  readonly bytesPerSecond: number;
+}
+
+/** One direction. Each connection has a buffer without a limit, like the kernel's, and they share the link evenly. */
+class Direction {
+  readonly #shape: Shape;
+  readonly #buffers = new Map<Socket, Buffer>();
+  carriedBytes = 0;
+
+  constructor(shape: Shape) {
+    this.#shape = shape;
+  }
+
+  link(from: Socket, to: Socket): void {
+    from.setNoDelay().on('error', () => {});
+    from.on('close', () => to.destroy());
+    from.on('data', (chunk: Buffer) => {
+      this.#buffers.set(to, Buffer.concat([this.#buffers.get(to) ?? Buffer.alloc(0), chunk]));
+    });
+  }
+
+  step(): void {
+    const { bytesPerSecond, roundTripMs } = this.#shape;
+    const share = Math.floor((bytesPerSecond * stepMs) / 1000 / this.#buffers.size);
+    for (const [to, buffer] of this.#buffers) {
+      const part = buffer.subarray(0, share);
+      if (buffer.length > share) this.#buffers.set(to, buffer.subarray(share));
+      else this.#buffers.delete(to);
+      this.carriedBytes += part.length;
+      setTimeout(() => to.write(part), roundTripMs / 2);
+    }
+  }
+}
+
+export class SlowLink {
+  readonly #timers = new Set<{ readonly atMs: number; readonly action: () => void }>();
+  readonly up: Direction;
+  readonly down: Direction;
+  endpoint = '';
+  /** How many connections were opened. */
+  opened = 0;
+  nowMs = 0;
+
+  private constructor(t: TestContext, shape: Shape) {
+    this.up = new Direction(shape);
+    this.down = new Direction(shape);
+    // The mock timers of Node.js 20 lose a timer when one that has fired is cleared.
+    t.mock.method(globalThis, 'setTimeout', (action: () => void, ms: number) => {
+      const timer = { atMs: this.nowMs + ms, action, unref() {} };
+      this.#timers.add(timer);
+      return timer;
+    });
+    t.mock.method(globalThis, 'clearTimeout', (timer: never) => this.#timers.delete(timer));
+    t.mock.method(performance, 'now', () => this.nowMs);
+  }
+
+  /** @param handlers by names such as `KV/Put` */
+  static async start(
+    t: TestContext,
+    shape: Shape,
+    handlers: Record<string, UnaryMethod['handle']>,
+  ): Promise<SlowLink> {
+    const link = new SlowLink(t, shape);
+    const methods = new Map<string, UnaryMethod>();
+    for (const [name, handle] of Object.entries(handlers)) {
+      methods.set(`/etcdserverpb.${name}`, { kind: 'unary', handle });
+    }
+    const serverPort = await listen(t, (socket) => {
+      new Connection(socket, {
+        isServer: true,
+        onStream: (stream, headers) =>
+          serveCall(stream, headers, { methods, maxMessageBytes: 1e7 }),
+      });
+    });
+    const port = await listen(t, (socket) => {
+      link.opened++;
+      const other = connect({ port: serverPort, host: '127.0.0.1' });
+      link.up.link(socket, other);
+      link.down.link(other, socket);
+    });
+    link.endpoint = `127.0.0.1:${port}`;
+    return link;
+  }
+
+  /** Lets time pass until the promise is settled, or for two minutes. */
+  async run<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => {
+      isSettled = true;
+    });
+    for (const untilMs = this.nowMs + 120_000; !isSettled; ) {
+      if (this.nowMs > untilMs) throw new Error('it takes too long');
+      this.up.step();
+      this.down.step();
+      this.nowMs += stepMs;
+      for (const timer of [...this.#timers]) {
+        if (timer.atMs <= this.nowMs && this.#timers.delete(timer)) timer.action();
+      }
+      // The kernel hands bytes over at once, and each socket on their way reads them in the next turn.
+      for (let turn = 0; turn < 4; turn++) await setImmediate();
+    }
+    return promise;
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.run(new Promise((resolve) => setTimeout(resolve, ms)));
+  }
+}
+
+async function listen(t: TestContext, onSocket: (socket: Socket) => void): Promise<number> {
+  const server = createServer(onSocket);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  return (server.address() as AddressInfo).port;
+}

@@ -1,0 +1,175 @@
+/** The client behind a far and thin link, and in front of a slow cluster. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { UnaryMethod } from '../../../src/rpc/grpc/server.ts';
+import { keyValue, putResponse, rangeRequest, rangeResponse } from '../../../src/store/api/kv.ts';
+import { leaseGrantResponse, leaseKeepAliveResponse } from '../../../src/store/api/lease.ts';
+import { connect } from '../../../src/store/client/index.ts';
+import { SlowLink } from './slow-link.ts';
+
+type Handle = UnaryMethod['handle'];
+
+/** 1 Mbit/s. */
+const thin = { roundTripMs: 600, bytesPerSecond: 125_000 };
+const near = { roundTripMs: 0, bytesPerSecond: 1_000_000 };
+
+/** It takes 16 s on the thin link. */
+const long = 'x'.repeat(2_000_000);
+
+const found = (value: string): Buffer =>
+  rangeResponse.encode({ kvs: [keyValue.create({ value })] });
+
+const quick = {
+  'KV/Put': (_, call) => call.reply(putResponse.encode({})),
+  'KV/Range': (bytes, call) =>
+    call.reply(found(rangeRequest.decode(bytes).key === 'long' ? long : 'short')),
+  'Lease/LeaseGrant': (_, call) => call.reply(leaseGrantResponse.encode({ ID: 1n, TTL: 5 })),
+  'Lease/LeaseKeepAlive': (_, call) => call.reply(leaseKeepAliveResponse.encode({ TTL: 5 })),
+} satisfies Record<string, Handle>;
+
+function delayed(ms: number, handle: Handle): Handle {
+  return (bytes, call) => {
+    const kept = Buffer.from(bytes);
+    setTimeout(() => handle(kept, call), ms);
+  };
+}
+
+test('a slow answer is used, although the request has gone to another server meanwhile', async (t) => {
+  const link = await SlowLink.start(t, near, { 'KV/Range': delayed(8000, quick['KV/Range']) });
+  using store = connect({ endpoints: [link.endpoint] });
+  assert.equal(await link.run(store.get('a')), 'short');
+  assert.equal(link.opened, 2);
+});
+
+test('a read that a server does not answer is answered by the next', async (t) => {
+  const handlers: Handle[] = [() => {}, quick['KV/Range']];
+  const link = await SlowLink.start(t, near, {
+    'KV/Range': (bytes, call) => handlers.shift()?.(bytes, call),
+  });
+  using store = connect({ endpoints: [link.endpoint] });
+  assert.equal(await link.run(store.get('a')), 'short');
+  assert.ok(link.nowMs < 4000, `${link.nowMs} ms`);
+});
+
+for (const delayMs of [0, 4000]) {
+  test(`a long answer that begins after ${delayMs} ms is sent once`, async (t) => {
+    const link = await SlowLink.start(t, thin, { 'KV/Range': delayed(delayMs, quick['KV/Range']) });
+    using store = connect({ endpoints: [link.endpoint] });
+    assert.ok((await link.run(store.get('long'))) === long);
+    assert.ok(link.down.carriedBytes < 1.01 * long.length, `${link.down.carriedBytes} bytes`);
+  });
+}
+
+test('a long request is sent once, and the ping behind it does not end the connection', async (t) => {
+  const link = await SlowLink.start(t, { ...thin, bytesPerSecond: 50_000 }, quick);
+  using store = connect({ endpoints: [link.endpoint] });
+  await link.run(store.put('a', long));
+  assert.ok(link.up.carriedBytes < 1.01 * long.length, `${link.up.carriedBytes} bytes`);
+});
+
+test('a time limit that the program has set also ends a long message', async (t) => {
+  const link = await SlowLink.start(t, thin, quick);
+  using store = connect({ endpoints: [link.endpoint], timeoutMs: 10_000 });
+  await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
+  await assert.rejects(link.run(store.get('long')), { code: 4, mayHaveHappened: false });
+  assert.ok(link.nowMs < 20_500, `${link.nowMs} ms`);
+});
+
+test('the default time limit goes on when a long request has arrived', async (t) => {
+  const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
+  using store = connect({ endpoints: [link.endpoint] });
+  await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
+  assert.ok(link.nowMs > 25_000 && link.nowMs < 30_000, `${link.nowMs} ms`);
+});
+
+test('a short call does not wait for the whole of a long request or answer', async (t) => {
+  const link = await SlowLink.start(t, thin, quick);
+  using store = connect({ endpoints: [link.endpoint] });
+  for (const begin of [() => store.put('a', long), () => store.get('long')]) {
+    const moving: Promise<unknown> = begin();
+    await link.pass(5000);
+    const askedMs = link.nowMs;
+    await link.run(store.get('a'));
+    assert.ok(link.nowMs - askedMs < 2000, `${link.nowMs - askedMs} ms`);
+    await link.run(moving);
+  }
+});
+
+test('a lease of 5 s lasts while many long requests and answers fill the link', async (t) => {
+  const link = await SlowLink.start(t, thin, quick);
+  using store = connect({ endpoints: [link.endpoint] });
+  const lease = await link.run(store.lease(5));
+  const puts = Array.from({ length: 50 }, () => store.put('a', 'x'.repeat(50_000)));
+  await link.run(Promise.all([...puts, store.get('long')]));
+  assert.equal(lease.signal.aborted, false);
+});
+
+test('a lease of 5 s lasts when each renewal takes 3 s', async (t) => {
+  const link = await SlowLink.start(t, thin, {
+    'Lease/LeaseGrant': delayed(1000, quick['Lease/LeaseGrant']),
+    'Lease/LeaseKeepAlive': delayed(2300, quick['Lease/LeaseKeepAlive']),
+  });
+  using store = connect({ endpoints: [link.endpoint] });
+  const lease = await link.run(store.lease(5));
+  const { opened } = link;
+  await link.pass(30_000);
+  assert.equal(lease.signal.aborted, false);
+  assert.equal(link.opened, opened);
+});
+
+test('a lease without answers is lost in time, and is not renewed after that', async (t) => {
+  let grantedMs = 0;
+  let renewals = 0;
+  const link = await SlowLink.start(t, thin, {
+    'Lease/LeaseGrant': (bytes, call) => {
+      grantedMs = performance.now();
+      quick['Lease/LeaseGrant'](bytes, call);
+    },
+    'Lease/LeaseKeepAlive': () => renewals++,
+  });
+  using store = connect({ endpoints: [link.endpoint] });
+  const lease = await link.run(store.lease(5));
+  await link.pass(grantedMs + 5000 - link.nowMs);
+  assert.equal(lease.signal.aborted, true);
+  await link.pass(thin.roundTripMs);
+  const before = renewals;
+  await link.pass(10_000);
+  assert.equal(renewals, before);
+});
+
+test('when renewals leave a server, the next write does not use the idle connection to it', async (t) => {
+  const handlers: Handle[] = [() => {}];
+  const link = await SlowLink.start(t, near, {
+    ...quick,
+    'Lease/LeaseKeepAlive': (bytes, call) =>
+      (handlers.shift() ?? quick['Lease/LeaseKeepAlive'])(bytes, call),
+  });
+  using store = connect({ endpoints: [link.endpoint] });
+  await link.run(Promise.all([store.put('a', 'x'), store.lease(5)]));
+  await link.pass(5000);
+  const { opened } = link;
+  await link.run(store.put('a', 'y'));
+  assert.equal(link.opened, opened + 1);
+});
+
+for (const [what, valueBytes, delayMs, expected] of [
+  ['grow while they are small and quick', 0, 0, [500, 1000, 2000, 4000, 8000, 8000]],
+  ['do not grow when they are large', 3_000_000, 0, [500, 500]],
+  ['do not grow when they take a quarter of the time limit', 0, 2500, [500, 500]],
+] as const) {
+  test(`the pages of a range ${what}`, async (t) => {
+    const limits: number[] = [];
+    const kvs = [keyValue.create({ key: 'a', value: 'x'.repeat(valueBytes) })];
+    const page: Handle = (bytes, call) => {
+      limits.push(rangeRequest.decode(bytes).limit);
+      call.reply(rangeResponse.encode({ kvs, more: limits.length < expected.length }));
+    };
+    const fast = { roundTripMs: 0, bytesPerSecond: 1e8 };
+    const link = await SlowLink.start(t, fast, { 'KV/Range': delayed(delayMs, page) });
+    using store = connect({ endpoints: [link.endpoint] });
+    const range = store.range({ prefix: 'a' });
+    while (!(await link.run(range.next())).done);
+    assert.deepEqual(limits, expected);
+  });
+}

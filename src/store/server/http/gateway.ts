@@ -30,6 +30,12 @@ const prefix = /^\/v3(?:beta)?\//;
 /** Whether a path belongs to the gateway. */
 export const isGatewayPath = (path: string): boolean => prefix.test(path);
 
+/** The route of a path of the gateway. */
+export function routeAt(path: string): Route | undefined {
+  const name = path.replace(prefix, '');
+  return Object.hasOwn(routes, name) ? routes[name] : undefined;
+}
+
 export interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
   /** The longest request, in bytes of protobuf. */
@@ -51,8 +57,7 @@ export async function answerJson(
 ): Promise<void> {
   const refuse = (code: number, message: string): void =>
     send(exchange, errorAnswer({ code, message }), fields);
-  const name = path.replace(prefix, '');
-  const route = Object.hasOwn(routes, name) ? routes[name] : undefined;
+  const route = routeAt(path);
   const method = methods.get(route?.method ?? '');
   if (route === undefined || method === undefined) return refuse(codes.notFound, 'Not Found');
   if (exchange.verb !== 'POST' && exchange.upgrade === undefined) {

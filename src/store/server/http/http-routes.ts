@@ -13,8 +13,9 @@ import { alarmsOf } from '../maintenance/alarms.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
 import { type Answer, type HttpExchange, send, textAnswer as text } from '../net/http-exchange.ts';
+import { probeMethods } from '../net/probes.ts';
 import { corsFields, refusalOfHost, refusalOfOrigin } from './access.ts';
-import { answerJson, type GatewayOptions, isGatewayPath } from './gateway.ts';
+import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gateway.ts';
 import type { RecentFigures } from './recent-figures.ts';
 
 export interface HttpOptions extends GatewayOptions {
@@ -76,6 +77,12 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
   } finally {
     reply(answer);
   }
+}
+
+/** Whether a request may use the reserve of connections. */
+export function isProbeTarget(target: string): boolean {
+  const path = placeOf(target)?.path ?? '';
+  return !isGatewayPath(path) || probeMethods.has(routeAt(path)?.method ?? '');
 }
 
 /** The address of a request, and its path without escapes. Null if it is malformed. */

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import { type Account, type Pool, Share } from '../../../rpc/shares.ts';
+import type { Reserve } from './reserve.ts';
 
 export type ClientSocket = Pick<
   Socket,
@@ -73,6 +74,8 @@ export class Client implements Account {
   queuedBytes: () => number = () => 0;
   /** Null unless the client speaks HTTP/2. */
   ping: (() => void) | null = null;
+  /** Null unless it is beyond the limit of connections. */
+  reserve: Reserve | null = null;
   hasCalled = false;
   /** When it was last seen to be in use. */
   activeMs: number;

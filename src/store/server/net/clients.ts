@@ -1,6 +1,6 @@
 /**
  * The connections of clients, and their limits. Each needs a file descriptor, and memory for its calls. When either is
- * short, idle and stalled connections are closed.
+ * short, idle and stalled connections are closed. Beyond the limit, there are reserves for probes.
  */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
@@ -12,6 +12,7 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Keepalive } from '../config/connection-flags.ts';
 import type { Problems } from '../log/problems.ts';
 import { Client, type ClientSocket, type Pools } from './client.ts';
+import { Reserve } from './reserve.ts';
 
 /** The memory of a connection, with its guarantees, in bytes. */
 const connectionBytes = 2 * guaranteedBytes;
@@ -22,25 +23,39 @@ const lookMs = 500;
 export const stalledMs = 2000;
 
 /**
- * After these times, a connection that has never had a call, or has none now, may be closed to make room for a new one.
+ * After these times without a call, a connection may be closed to make room for a new one: if it has sent nothing, if it
+ * has never had a call, and otherwise. With TLS, a first call takes three round trips.
  */
-const unusedMs = 1000;
+const silentMs = 1000;
+const unusedMs = 3000;
 const idleMs = 30_000;
+
+function patienceMsFor({ hasCalled, socket }: Client): number {
+  if (hasCalled) return idleMs;
+  return socket.bytesRead === 0 ? silentMs : unusedMs;
+}
+
+/** What a listener serves. Each kind has a reserve of its own, so clients never reach that for metrics. */
+export type ListenerKind = 'clients' | 'metrics';
 
 export interface ClientsOptions {
   readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
+  /** The most connections in each part of a reserve. */
+  readonly reservePartSize: number;
   /** Left out or null: clients get no pings. */
   readonly keepalive?: Keepalive | null;
-  readonly clock: Pick<Clock, 'now' | 'every'>;
+  readonly clock: Pick<Clock, 'now' | 'every' | 'after'>;
   readonly problems: Pick<Problems, 'note'>;
 }
 
 export class Clients {
   readonly #options: ClientsOptions;
   readonly #pools: Pools;
+  /** Includes those in the reserves. */
   readonly #open = new Set<Client>();
+  readonly #reserves: Readonly<Record<ListenerKind, Reserve>>;
   #countedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ClientsOptions) {
@@ -51,12 +66,48 @@ export class Clients {
       requests: new Pool(requestsBytes),
       answers: new Pool(answersBytes),
     };
-    options.clock.every(lookMs, () => this.#look());
+    const { reservePartSize: partSize, clock } = options;
+    const close = (client: Client): void => this.#close(client);
+    this.#reserves = {
+      clients: new Reserve({ partSize, clock, close }),
+      metrics: new Reserve({ partSize, clock, close }),
+    };
+    clock.every(lookMs, () => this.#look());
   }
 
-  /** Returns null if there is no room for another connection. The caller must close it then. */
+  /** Returns null if there is no room for another connection. */
   admit(socket: ClientSocket): Client | null {
-    if (this.#open.size >= this.#maxConnections && !this.#closeIdle(socket)) return null;
+    return this.#makeRoom(socket) ? this.#add(socket) : null;
+  }
+
+  /** For a connection that `admit` has not taken. */
+  admitToReserve(socket: ClientSocket, kind: ListenerKind): Client {
+    const client = this.#add(socket);
+    this.#reserves[kind].add(client);
+    return client;
+  }
+
+  /**
+   * Whether a connection may make a call. For any call but a probe, it must leave the reserve. If there is no room for
+   * that, the caller must send it away.
+   */
+  admitCall(client: Client, isProbe: boolean): boolean {
+    const { reserve } = client;
+    if (reserve === null) return true;
+    if (isProbe) reserve.serve(client);
+    else if (this.#makeRoom(client.socket)) reserve.delete(client);
+    else {
+      reserve.takeTurns();
+      return false;
+    }
+    return true;
+  }
+
+  #makeRoom(socket: ClientSocket): boolean {
+    return this.#excess < 0 || this.#closeIdle(socket);
+  }
+
+  #add(socket: ClientSocket): Client {
     const client: Client = new Client(socket, this.#pools, this.#options.clock.now(), {
       recount: () => this.#recount(),
       refuse: () => this.#refuse(client),
@@ -71,7 +122,14 @@ export class Clients {
     return Math.min(descriptors(), Math.floor(thresholds.connectionsBytes / connectionBytes));
   }
 
+  /** By how many the connections outside the reserves exceed their limit. */
+  get #excess(): number {
+    const { clients, metrics } = this.#reserves;
+    return this.#open.size - clients.size - metrics.size - this.#maxConnections;
+  }
+
   #forget(client: Client): void {
+    client.reserve?.delete(client);
     this.#open.delete(client);
     client.closed();
   }
@@ -88,14 +146,14 @@ export class Clients {
     const isOfFiles = limit === descriptors();
     problems.note('connections', {
       what: 'clients have too many connections',
-      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones are refused`,
+      cause: `${isOfFiles ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve probes`,
       remedy: `find the client that leaks connections, or raise ${isOfFiles ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
       details: { address: remoteHostOf(socket) },
     });
     const nowMs = clock.now();
     for (const client of this.#open) {
-      const patienceMs = client.hasCalled ? idleMs : unusedMs;
-      if (client.calls.heldBytes > 0 || nowMs - client.activeMs < patienceMs) continue;
+      if (client.reserve !== null || client.calls.heldBytes > 0) continue;
+      if (nowMs - client.activeMs < patienceMsFor(client)) continue;
       this.#close(client);
       return true;
     }
@@ -129,9 +187,10 @@ export class Clients {
     requests.wasShort = false;
     answers.wasShort = false;
     // The state has grown, and its tables need descriptors.
-    const excess = this.#open.size - this.#maxConnections;
+    const excess = this.#excess;
     if (excess <= 0) return;
-    const byUse = [...this.#open].sort((a, b) => a.activeMs - b.activeMs);
+    const ordinary = [...this.#open].filter(({ reserve }) => reserve === null);
+    const byUse = ordinary.sort((a, b) => a.activeMs - b.activeMs);
     for (const client of byUse.slice(0, excess)) this.#close(client);
   }
 

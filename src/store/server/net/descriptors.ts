@@ -16,6 +16,10 @@ export function maxOpenFiles(): number {
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }
 
+/** The most connections in each part of a reserve for probes. There are two reserves of two parts. */
+export const reservePartSize = (limit: number): number =>
+  Math.min(32, Math.max(8, Math.floor(limit / 32)));
+
 /** @param tables the number of the engine's tables. Each stays open, and a merge or snapshot may replace all */
 export const descriptorsForClients = (limit: number, tables: number): number =>
-  Math.max(fewest, limit - reserved - 2 * tables);
+  Math.max(fewest, limit - reserved - 4 * reservePartSize(limit) - 2 * tables);

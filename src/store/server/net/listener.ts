@@ -16,22 +16,28 @@ import {
 } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { Connection, type ConnectionOptions } from '../../../rpc/http2/connection.ts';
-import { preface } from '../../../rpc/http2/protocol.ts';
+import type { Headers } from '../../../rpc/http2/header-table.ts';
+import { errors, preface } from '../../../rpc/http2/protocol.ts';
+import { headerOf } from '../../../rpc/http2/requests.ts';
+import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
 import type { Account } from '../../../rpc/shares.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { addressOf, carrierOf } from './address.ts';
 import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
-import { type HttpExchange, http2Exchange } from './http-exchange.ts';
+import { type Fields, type HttpExchange, http2Exchange } from './http-exchange.ts';
 import { Http1Server } from './http1-server.ts';
+import { examineCall } from './probes.ts';
 import { SecureServer } from './secure-server.ts';
 
 export interface ListenerOptions
   extends SocketAddress,
     Pick<ConnectionOptions, 'maxStreams' | 'pingPauseMs'>,
     Omit<GrpcServerOptions, 'openStreams' | 'account'> {
-  readonly clients: Pick<Clients, 'admit'>;
+  readonly clients: Pick<Clients, 'admit' | 'admitToReserve' | 'admitCall'>;
+  /** Whether a request over HTTP may use the reserve of connections. Default: none may. */
+  readonly isProbeTarget?: (target: string) => boolean;
   /** Left out: connections are not encrypted. */
   readonly tls?: Certificates;
   /** Whether clients may also connect without `tls`. */
@@ -69,9 +75,13 @@ const tlsHandshake = 0x16;
  */
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
 
+/** Like a refused connection, this error makes a client use another member. */
+const crowded = new GrpcError(codes.unavailable, 'this member has too many connections');
+
 /** @throws Error when the address cannot be used */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const { ready } = options;
+  const kind = options.methods.size === 0 ? 'metrics' : 'clients';
   /** By the socket that was accepted, which may carry an encrypted one. */
   const clients = new Map<Socket, Client>();
   /**
@@ -91,8 +101,12 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     return idle.delete(socket);
   };
   const http = new Http1Server({
-    onRequest: (exchange, client) =>
-      serveHttp(exchange, { ...options, openStreams: streams }, client),
+    onRequest(exchange, client) {
+      const isProbe = client.reserve !== null && options.isProbeTarget?.(exchange.target) === true;
+      if (options.clients.admitCall(client, isProbe)) {
+        serveHttp(exchange, { ...options, openStreams: streams }, client);
+      } else refuse(exchange, 503, crowded, { Connection: 'close' });
+    },
     onBusy: endIdle,
     onIdle: (socket) => void (isClosing ? socket.end() : idle.set(socket, () => {})),
   });
@@ -132,8 +146,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   };
   const tls = options.tls && new SecureServer(options.tls, options.problems, onConnection);
   const tcp = createTcpServer({ noDelay: true }, (socket) => {
-    const client = options.clients.admit(socket);
-    if (client === null) return void socket.destroy();
+    const client = options.clients.admit(socket) ?? options.clients.admitToReserve(socket, kind);
     clients.set(socket, client);
     socket.on('close', () => clients.delete(socket));
     if (tls === undefined) return onConnection(socket);
@@ -182,8 +195,16 @@ function serveHttp(exchange: HttpExchange, options: Serving, client: Client): vo
   if (client.calls.hasRoom(0) && !client.answers.isOverdrawn) {
     return options.onRequest(exchange, options.openStreams, client);
   }
-  const { code, message } = client.refuse();
-  exchange.begin(429, { 'Content-Type': 'application/json' });
+  refuse(exchange, 429, client.refuse());
+}
+
+function refuse(
+  exchange: HttpExchange,
+  status: number,
+  { code, message }: GrpcError,
+  more?: Fields,
+): void {
+  exchange.begin(status, { 'Content-Type': 'application/json', ...more });
   exchange.write(JSON.stringify({ code, message }));
   exchange.end();
 }
@@ -205,25 +226,40 @@ function serveHttp2(
     certificateName: options.hasCertificateUsers ? certificateNameOf(socket) : undefined,
     address: addressOf(socket),
   };
-  const connection = new Connection(socket, {
+  const serve = (stream: Stream, headers: Headers): StreamReceiver => {
+    client.hasCalled = true;
+    if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
+    const isEncrypted = socket instanceof TLSSocket;
+    const { exchange, receiver } = http2Exchange(stream, headers, callOptions.address, isEncrypted);
+    serveHttp(exchange, options, client);
+    return receiver;
+  };
+  const serveInReserve = (stream: Stream, headers: Headers): StreamReceiver | null => {
+    // Not every client waits for its greeting.
+    socket.uncork();
+    const path = headerOf(headers, ':path') ?? '';
+    const begin = (isProbe: boolean): StreamReceiver | null => {
+      if (options.clients.admitCall(client, isProbe)) return serve(stream, headers);
+      // In this order, a gRPC client repeats even a write, at another member.
+      connection.close();
+      stream.reset(errors.refusedStream);
+      return null;
+    };
+    if (isGrpc(headers)) return examineCall(path, begin);
+    return begin(options.isProbeTarget?.(path) === true);
+  };
+  if (client.reserve !== null) {
+    socket.cork();
+    client.reserve.greetInTurn(client, () => socket.uncork());
+  }
+  const connection: Connection = new Connection(socket, {
     isServer: true,
     streams: client.calls,
     maxStreams: options.maxStreams,
     pingPauseMs: options.pingPauseMs,
     onClose,
-    onStream(stream, headers) {
-      client.hasCalled = true;
-      if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
-      const { address } = callOptions;
-      const { exchange, receiver } = http2Exchange(
-        stream,
-        headers,
-        address,
-        socket instanceof TLSSocket,
-      );
-      serveHttp(exchange, options, client);
-      return receiver;
-    },
+    onStream: (stream, headers) =>
+      client.reserve === null ? serve(stream, headers) : serveInReserve(stream, headers),
   });
   client.queuedBytes = () => connection.queuedBytes;
   client.ping = () => connection.ping();

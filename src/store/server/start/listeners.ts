@@ -5,7 +5,7 @@ import { addressText } from '../../../common/socket-address.ts';
 import type { Registry } from '../../../observe/metrics/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from '../config/urls.ts';
-import { answerHttp } from '../http/http-routes.ts';
+import { answerHttp, isProbeTarget } from '../http/http-routes.ts';
 import { RecentFigures } from '../http/recent-figures.ts';
 import { noteFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
@@ -114,6 +114,7 @@ export class Listeners implements Front {
       problems,
       ready,
       clients,
+      isProbeTarget,
       maxStreams: flags.maxStreams,
       pingPauseMs: flags.pingPauseMs,
       hasCertificateUsers: flags.hasCertificateUsers,

@@ -21,7 +21,7 @@ import type { StoreMachine, StoreQuery } from '../machine/store-machine.ts';
 import { registerStoreMetrics, type StoreMetrics } from '../maintenance/metrics.ts';
 import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
-import { descriptorsForClients } from '../net/descriptors.ts';
+import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
 import { Services } from '../services.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
@@ -119,6 +119,7 @@ export function createNetwork(
     thresholds: flags.thresholds,
     keepalive: flags.keepalive,
     descriptors: () => descriptorsForClients(maxFiles, state.tableCount),
+    reservePartSize: reservePartSize(maxFiles),
     clock: timers,
     problems,
   });

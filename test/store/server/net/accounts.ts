@@ -27,7 +27,7 @@ export class FakeSocket {
 export interface ClientsSetup {
   readonly budgetBytes?: number;
   readonly descriptors?: () => number;
-  readonly clock?: Pick<Clock, 'now' | 'every'>;
+  readonly clock?: Pick<Clock, 'now' | 'every' | 'after'>;
   readonly noted?: Problem[];
 }
 
@@ -35,11 +35,17 @@ export interface ClientsSetup {
 export function clientsOf({
   budgetBytes = 2 ** 32,
   descriptors = () => 1000,
-  clock = { now: realClock.now, every: () => () => {} },
+  clock = { now: realClock.now, after: realClock.after, every: () => () => {} },
   noted = [],
 }: ClientsSetup = {}): Clients {
   const problems = { note: (_: string, problem: Problem): void => void noted.push(problem) };
-  return new Clients({ thresholds: thresholdsFor(budgetBytes), descriptors, clock, problems });
+  return new Clients({
+    thresholds: thresholdsFor(budgetBytes),
+    descriptors,
+    reservePartSize: 4,
+    clock,
+    problems,
+  });
 }
 
 export const accountOf = (clients: Clients = clientsOf()): Client =>

@@ -22,9 +22,16 @@ function watched(...args: string[]): { clients: Clients; pass: (ms: number) => v
     };
     return () => {};
   };
-  const [clock, problems] = [{ now: () => 0, every }, { note: () => {} }];
+  const [clock, problems] = [{ now: () => 0, after: () => () => {}, every }, { note: () => {} }];
   return {
-    clients: new Clients({ thresholds, keepalive, descriptors: () => 9, clock, problems }),
+    clients: new Clients({
+      thresholds,
+      keepalive,
+      descriptors: () => 9,
+      reservePartSize: 4,
+      clock,
+      problems,
+    }),
     pass,
   };
 }

@@ -1,0 +1,121 @@
+/**
+ * A few connections beyond the limit, for probes, metrics and the doctor.
+ *
+ * Only its first call shows whether a connection is a probe. So the reserve takes every connection, and closes an older
+ * one for it. It has two parts, so that connections that say nothing never replace one that is being served.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Client } from './client.ts';
+
+/** While gRPC clients are being sent away, one is greeted in this time, in milliseconds. */
+const turnMs = 50;
+
+/** A client that has not had its turn after this time is closed, so that it backs off. In milliseconds. */
+const longestWaitMs = 2000;
+
+export interface ReserveOptions {
+  /** The most connections in each of the two parts. */
+  readonly partSize: number;
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+  /** Closes a connection, and deletes it from the reserve. */
+  readonly close: (client: Client) => void;
+}
+
+export class Reserve {
+  readonly #options: ReserveOptions;
+  /** In both parts, the oldest is first. */
+  readonly #arrived = new Set<Client>();
+  readonly #served = new Set<Client>();
+  /** How to greet the clients that wait for their turn. */
+  readonly #greetings = new Map<Client, () => void>();
+  #isTakingTurns = false;
+
+  constructor(options: ReserveOptions) {
+    this.#options = options;
+  }
+
+  get size(): number {
+    return this.#arrived.size + this.#served.size;
+  }
+
+  add(client: Client): void {
+    this.#enter(this.#arrived, client);
+  }
+
+  delete(client: Client): void {
+    client.reserve = null;
+    this.#arrived.delete(client);
+    this.#served.delete(client);
+    this.#greetings.delete(client);
+  }
+
+  /** To be called for each call of a probe. */
+  serve(client: Client): void {
+    this.delete(client);
+    this.#enter(this.#served, client);
+  }
+
+  /**
+   * Calls `greet` when it is the turn of a gRPC client.
+   *
+   * Such a client makes no call before the server has greeted it. If it is sent away after that, it connects again at
+   * once, without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest client
+   * comes first, so a probe passes those that have come back.
+   */
+  greetInTurn(client: Client, greet: () => void): void {
+    this.#greetings.set(client, greet);
+    if (!this.#isTakingTurns) this.#greet(client);
+  }
+
+  /** To be called when a client is sent away. */
+  takeTurns(): void {
+    if (this.#isTakingTurns) return;
+    this.#isTakingTurns = true;
+    this.#options.clock.after(turnMs, () => this.#nextTurn());
+  }
+
+  #nextTurn(): void {
+    const { clock, close } = this.#options;
+    this.#isTakingTurns = false;
+    const waiting = [...this.#arrived].filter((client) => this.#greetings.has(client));
+    const next = byCrowdOfHost(waiting).pop();
+    if (next === undefined) return;
+    this.takeTurns();
+    this.#greet(next);
+    for (const client of waiting) {
+      if (client !== next && clock.now() - client.activeMs >= longestWaitMs) close(client);
+    }
+  }
+
+  #greet(client: Client): void {
+    const greet = this.#greetings.get(client);
+    this.serve(client);
+    greet?.();
+  }
+
+  #enter(part: Set<Client>, client: Client): void {
+    this.#makeRoom(part);
+    part.add(client);
+    client.reserve = this;
+  }
+
+  /** Closes a connection of a full part: the oldest of the most crowded host, or an old one that has sent nothing. */
+  #makeRoom(part: ReadonlySet<Client>): void {
+    const { partSize, close } = this.#options;
+    if (part.size < partSize) return;
+    const older = byCrowdOfHost([...part]).slice(0, partSize / 2);
+    const leaving = older.find(({ socket }) => socket.bytesRead === 0) ?? older[0];
+    if (leaving === undefined) return;
+    if (leaving.ping !== null) this.takeTurns();
+    close(leaving);
+  }
+}
+
+/** Puts the clients of the host that has the most first, and otherwise keeps their order. */
+function byCrowdOfHost(clients: readonly Client[]): Client[] {
+  const counts = new Map<string | undefined, number>();
+  const countOf = ({ socket }: Client): number => counts.get(socket.remoteAddress) ?? 0;
+  for (const client of clients) counts.set(client.socket.remoteAddress, countOf(client) + 1);
+  return clients.toSorted((a, b) => countOf(b) - countOf(a));
+}

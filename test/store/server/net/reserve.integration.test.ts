@@ -1,0 +1,84 @@
+/** Probes at a member whose clients have all connections that its limit of open files allows. */
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { request as plainRequest } from 'node:http';
+import { request as secureRequest } from 'node:https';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { connect as connectSecurely } from 'node:tls';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { CallNotBegun, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
+import { run } from '../../../process.ts';
+import { Authority } from '../../client/certificates.ts';
+import { Members, program } from '../members.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-reserve-'));
+after(() => rmSync(directory, { recursive: true }));
+const limited = join(directory, 'limited');
+writeFileSync(limited, `#!/bin/sh\nulimit -n 220\nexec '${program}' "$@"\n`, { mode: 0o755 });
+
+const host = '127.0.0.1';
+const authority = new Authority();
+const { certFile, keyFile } = authority.issue('member', { names: `IP:${host}` });
+const trusting = { host, ca: authority.cert };
+const empty = new Uint8Array(0);
+
+for (const scheme of ['http', 'https']) {
+  test(`over ${scheme}, probes are answered at the limit of connections, and other calls are not`, async (t) => {
+    const isSecure = scheme === 'https';
+    const [metricsPort = 0] = await freePorts(1);
+    const flags = [
+      ...['--listen-metrics-urls', `${scheme}://${host}:${metricsPort}`],
+      ...(isSecure ? ['--cert-file', certFile, '--key-file', keyFile, '--peer-auto-tls'] : []),
+    ];
+    const members = await Members.start(1, flags, [limited]);
+    const [port = 0] = members.ports;
+    /** Resolves to the status. The connection stays open. */
+    const ask = async (port: number, path: string, body?: object): Promise<number> => {
+      const options = { ...trusting, port, path, method: body ? 'POST' : 'GET', agent: false };
+      const request = (isSecure ? secureRequest : plainRequest)(options).on('error', () => {});
+      t.after(() => request.destroy());
+      const [response] = await once(request.end(JSON.stringify(body)), 'response');
+      return response.on('error', () => {}).statusCode;
+    };
+    const call = async (path: string, request: Uint8Array): Promise<Buffer> => {
+      const socket = isSecure ? connectSecurely({ ...trusting, port }) : connect(port, host);
+      t.after(() => socket.destroy());
+      return new GrpcClient(socket, host).unary(path, request);
+    };
+    const watch = (): Promise<number> =>
+      ask(port, '/v3/watch', { create_request: { key: 'YQ==' } });
+    let watches = 0;
+    while ((await watch()) === 200) watches++;
+    assert.equal(watches, 28);
+    // Neither requests nor handshakes that never end use up a reserve.
+    for (let at = 0; at < 100; at++) {
+      const socket = connect(at % 2 ? port : metricsPort, host).on('error', () => {});
+      t.after(() => socket.destroy());
+      await new Promise((resolve) => socket.write(isSecure ? '\x16\x03' : 'GET', resolve));
+    }
+
+    for (const path of ['/livez', '/readyz', '/health', '/metrics']) {
+      assert.deepEqual([await ask(port, path), await ask(metricsPort, path)], [200, 200], path);
+    }
+    assert.equal(await ask(port, '/v3/maintenance/status', {}), 200);
+    await call('/grpc.health.v1.Health/Check', empty);
+    await call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'health' }));
+    const endpoint = ['--endpoints', `${scheme}://${host}:${port}`, '--command-timeout', '1000'];
+    const trust = isSecure ? ['--cacert', authority.certFile] : [];
+    const doctor = await run(program, ['ctl', 'doctor', ...endpoint, ...trust]);
+    assert.match(doctor.stdout, /too many connections/, doctor.stderr);
+
+    assert.equal(await watch(), 503);
+    const put = call('/etcdserverpb.KV/Put', putRequest.encode({ key: 'a' }));
+    await assert.rejects(put, CallNotBegun);
+    const get = call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
+    await assert.rejects(get, CallNotBegun);
+    assert.doesNotMatch(members.logOf(0), /EMFILE|handshake/);
+  });
+}

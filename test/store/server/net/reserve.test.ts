@@ -1,0 +1,106 @@
+/** The reserves for probes, on virtual time. Each part has four places. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import type { ListenerKind } from '../../../../src/store/server/net/clients.ts';
+import { accountOf, clientsOf, FakeSocket } from './accounts.ts';
+
+/** One client with an open call has the only ordinary connection. */
+function setUp() {
+  const clock = new VirtualClock();
+  const clients = clientsOf({ descriptors: () => 1, clock });
+  const watcher = accountOf(clients);
+  watcher.calls.add(100);
+  const connect = (fields: Partial<FakeSocket> = {}, kind: ListenerKind = 'clients') => {
+    const socket = Object.assign(new FakeSocket(), fields);
+    assert.equal(clients.admit(socket), null);
+    return { socket, client: clients.admitToReserve(socket, kind) };
+  };
+  const crowd = (fields: Partial<FakeSocket> = {}) =>
+    Array.from({ length: 100 }, () => connect(fields));
+  return { clock, clients, watcher, connect, crowd };
+}
+
+test('the reserve is bounded, and a crowd that makes no call replaces no probe that is served', async () => {
+  const { clock, clients, watcher, connect, crowd } = setUp();
+  const [probe, scraper] = [connect(), connect({}, 'metrics')];
+  assert.ok(clients.admitCall(probe.client, true));
+  const open = crowd({ bytesRead: 1 }).filter(({ socket }) => !socket.isClosed);
+  await clock.advance(1000);
+  assert.equal(open.length, 4);
+  assert.deepEqual([probe.socket.isClosed, scraper.socket.isClosed], [false, false]);
+  assert.equal((watcher.socket as FakeSocket).isClosed, false);
+});
+
+test('a probe in its handshake outlasts silent connections, and the crowd of another host', () => {
+  const { connect, crowd } = setUp();
+  const near = connect({ bytesRead: 1 });
+  crowd();
+  assert.equal(near.socket.isClosed, false);
+  const far = connect({ remoteAddress: '10.0.0.1' });
+  crowd({ bytesRead: 1 });
+  assert.equal(far.socket.isClosed, false);
+});
+
+test('probes that keep their connections make way for new ones', () => {
+  const { clients, connect } = setUp();
+  const probes = Array.from({ length: 6 }, () => {
+    const probe = connect();
+    clients.admitCall(probe.client, true);
+    return probe.socket;
+  });
+  assert.deepEqual(
+    probes.map(({ isClosed }) => isClosed),
+    [true, true, false, false, false, false],
+  );
+});
+
+test('an ordinary call needs an ordinary connection, and gets one that has become free', () => {
+  const { clients, watcher, connect, crowd } = setUp();
+  const [first, second] = [connect(), connect()];
+  assert.equal(clients.admitCall(first.client, false), false);
+  watcher.socket.destroy();
+  assert.equal(clients.admitCall(first.client, false), true);
+  assert.equal(clients.admitCall(second.client, false), false);
+  crowd();
+  assert.equal(first.socket.isClosed, false);
+});
+
+test('a gRPC client that comes back at once is slowed down, and a probe passes it', async () => {
+  const { clock, clients, connect } = setUp();
+  const greeted: string[] = [];
+  const comeBack = (): void => {
+    const { client, socket } = connect();
+    client.reserve?.greetInTurn(client, () => {
+      greeted.push('client');
+      clients.admitCall(client, false);
+      socket.destroy();
+      clock.after(1, comeBack);
+    });
+  };
+  comeBack();
+  await clock.advance(1010);
+  assert.equal(greeted.splice(0).length, 21);
+  const { client } = connect();
+  client.reserve?.greetInTurn(client, () => greeted.push('probe'));
+  await clock.advance(100);
+  assert.deepEqual(greeted, ['probe', 'client']);
+});
+
+test('a gRPC client that gets no turn is closed, so that it backs off', async () => {
+  const { clock, clients, connect } = setUp();
+  clients.admitCall(connect().client, false);
+  const arrive = () => {
+    const { client, socket } = connect();
+    client.reserve?.greetInTurn(client, () => {});
+    return socket;
+  };
+  const passed = arrive();
+  for (let turn = 0; turn < 40; turn++) {
+    assert.equal(passed.isClosed, false);
+    arrive();
+    await clock.advance(50);
+  }
+  assert.equal(passed.isClosed, true);
+});

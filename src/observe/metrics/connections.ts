@@ -23,8 +23,9 @@ const askedAlwaysMax = 5;
  * Tracks the clients' connections, the rate of all their requests, and their unread responses.
  *
  * If there are too many connections, one is closed: the one that has been idle longest, among those
- * without a request if there are any, otherwise among all. If too many clients connect or send
- * requests within a second, they are refused until it is over, except those with very few requests.
+ * without a request if they have a quarter of the places, otherwise among the others. So a probe has
+ * time to send its request. If too many clients connect or send requests within a second, they are
+ * refused until it is over, except those with very few requests.
  * So clients that hold connections or flood the server cost little, and a scraper that keeps its
  * connection is still served.
  */
@@ -77,10 +78,10 @@ export class Connections {
       this.#forget(socket);
       this.#keepTime();
     });
-    if (this.#strangers.size + this.#guests.size >= this.#limits.connectionsMax) {
-      const [stranger] = this.#strangers.keys();
-      const [guest] = this.#guests.keys();
-      const silent = stranger ?? guest;
+    const { connectionsMax } = this.#limits;
+    if (this.#strangers.size + this.#guests.size >= connectionsMax) {
+      const hasManyStrangers = this.#strangers.size >= connectionsMax / 4;
+      const [silent] = (hasManyStrangers ? this.#strangers : this.#guests).keys();
       if (silent !== undefined) this.#cut(silent);
     }
     this.#strangers.set(socket, { heldBytes: 0, askedSecondMs: 0, asked: 0 });

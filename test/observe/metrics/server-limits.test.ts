@@ -187,6 +187,18 @@ test('a connection without a request is closed before one that has sent a reques
   assert.equal(scraper.closed, false);
 });
 
+test('probes that connect together do not close each other, though others hold all connections', async (t) => {
+  const { port } = await serve(t, { limits: { connectionsMax: 8 } });
+  for (let count = 0; count < 8; count++) {
+    const holder = await connectTo(port);
+    holder.write(getLivez);
+    await once(holder, 'data');
+  }
+  const probes = [await connectTo(port), await connectTo(port)];
+  const answers = probes.map((probe) => readToEnd(probe.end(getLivez)));
+  for (const answer of await Promise.all(answers)) assert.match(answer, /^HTTP\/1.1 200/);
+});
+
 test('clients that hold all connections keep nobody out', async (t) => {
   const { port } = await serve(t, { limits: { connectionsMax: 8 } });
   const held = await Promise.all(Array.from({ length: 50 }, () => connectTo(port)));

@@ -6,6 +6,7 @@ import { TimerScope } from '../../replica/timer-scope.ts';
 import type { Method } from '../../rpc/grpc/server.ts';
 import { compactionRequest } from '../api/kv.ts';
 import { authService } from './auth/auth-service.ts';
+import { PasswordQueue } from './auth/password-queue.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
 import { withUsers } from './auth/users.ts';
@@ -205,6 +206,7 @@ export class Services {
     };
     const reads = new Reads(thresholds, clock, loop);
     const drawLeaseId = (): bigint => newLeaseId(host.randomBytes);
+    const passwords = new PasswordQueue({ host, clock, bcryptCost: flags.bcryptCost });
     const methods = [
       ...kvService(member, reads, limits),
       rangeStream(member, reads),
@@ -241,7 +243,7 @@ export class Services {
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
-      ...authService({ member, host, isolation, tokens, signedTokens }, flags.bcryptCost),
+      ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
     ];
     // The check of a user may wait for a leader, so it comes second.
     const checked = withUsers(methods, { member, tokens, signedTokens });

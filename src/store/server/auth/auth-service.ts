@@ -20,15 +20,15 @@ import { commandKinds } from '../machine/commands.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
 import { isBcrypt } from '../passwords/bcrypt.ts';
 import { type LoginOptions, logIn } from './login.ts';
+import type { PasswordQueue } from './password-queue.ts';
 import { newSecret } from './tokens.ts';
 
 type Entry = [path: string, method: Method];
 
 const service = '/etcdserverpb.Auth/';
 
-export function authService(options: LoginOptions, bcryptCost?: number): Entry[] {
-  const { member, host } = options;
-  const hashOf = (password: string): Promise<string> => host.hashPassword(password, bcryptCost);
+export function authService(options: LoginOptions): Entry[] {
+  const { member, host, passwords } = options;
   const { machine } = member;
   const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
     const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
@@ -65,7 +65,7 @@ export function authService(options: LoginOptions, bcryptCost?: number): Entry[]
         const add = (hash: string): void =>
           change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
         if (options?.noPassword) add('');
-        else withHash({ password, hashedPassword, hashOf }, call, add);
+        else withHash(passwords, { password, hashedPassword }, call, add);
       }),
     ],
     [
@@ -80,7 +80,7 @@ export function authService(options: LoginOptions, bcryptCost?: number): Entry[]
         };
         // An empty password is often a mistake. A random secret in its place refuses every login.
         const chosen = password || newSecret(host.randomBytes).secret;
-        withHash({ password: chosen, hashedPassword, hashOf }, call, (hash) =>
+        withHash(passwords, { password: chosen, hashedPassword }, call, (hash) =>
           member.query(() => set(hash), call),
         );
       }),
@@ -133,12 +133,12 @@ function checkPermission(request: Buffer): void {
 interface NewPassword {
   readonly password: string;
   readonly hashedPassword: string;
-  readonly hashOf: (password: string) => Promise<string>;
 }
 
 /** Hashes a password, or takes the bcrypt hash that the client has sent instead, in base64. */
 function withHash(
-  { password, hashedPassword, hashOf }: NewPassword,
+  passwords: PasswordQueue,
+  { password, hashedPassword }: NewPassword,
   call: UnaryCall,
   use: (hash: string) => void,
 ): void {
@@ -147,7 +147,7 @@ function withHash(
     if (isBcrypt(hash)) return use(hash);
     throw new GrpcError(codes.invalidArgument, 'hashedPassword is not a bcrypt hash in base64');
   }
-  hashOf(password).then(
+  passwords.hash(passwords.callerOf(call), password).then(
     (hash) => attempt(call, () => use(hash)),
     (error) => call.fail(grpcErrorOf(error)),
   );

@@ -13,36 +13,44 @@ import type { Isolation } from '../member/isolation.ts';
 import type { Member } from '../member/member.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
+import type { PasswordQueue } from './password-queue.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { newSecret, type Tokens } from './tokens.ts';
 
 export interface LoginOptions {
   readonly member: Member;
-  readonly host: Pick<Host, 'randomBytes' | 'hashPassword' | 'isPassword'>;
+  readonly host: Pick<Host, 'randomBytes'>;
+  readonly passwords: PasswordQueue;
   readonly isolation: Isolation;
   readonly tokens: Tokens;
   /** Null: all tokens are in `tokens`. */
   readonly signedTokens: SignedTokens | null;
 }
 
-interface LoginRequest {
-  readonly name: string;
-  readonly password: string;
+interface Login {
+  readonly user: string;
+  /** Whether the client has sent the password with this hash. Rejects if the client has left. */
+  readonly hasPassword: (hash: string) => Promise<boolean>;
 }
 
 export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): void {
-  const request = authenticateRequest.decode(bytes);
+  const { name: user, password } = authenticateRequest.decode(bytes);
+  const caller = options.passwords.callerOf(call);
+  const login: Login = {
+    user,
+    hasPassword: (hash) => options.passwords.check(caller, user, password, hash),
+  };
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
   // The call gets whichever answer comes first.
-  const withMajority = (): void => void logInWithMajority(options, request, call).catch(fail);
+  const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);
-  options.isolation.during(call, () => void logInAlone(options, request, call).catch(fail));
+  options.isolation.during(call, () => void logInAlone(options, login, call).catch(fail));
 }
 
 /** Logs in after a majority has answered. The token is announced to all members, unless it is signed. */
 async function logInWithMajority(
   { member, host, signedTokens }: LoginOptions,
-  { name: user, password }: LoginRequest,
+  { user, hasPassword }: Login,
   call: UnaryCall,
 ): Promise<void> {
   if (call.isOver) return;
@@ -55,8 +63,7 @@ async function logInWithMajority(
     const text = 'auth: authentication failed, password was given for no password user';
     throw new GrpcError(codes.unknown, text);
   }
-  if (!(await host.isPassword(password, known?.password ?? '')))
-    throw apiError('authenticationFailed');
+  if (!(await hasPassword(known?.password ?? ''))) throw apiError('authenticationFailed');
   if (signedTokens !== null) {
     const token = signedTokens.create({ username: user, revision });
     return call.reply(member.header(), authenticateResponse.encode({ token }));
@@ -77,7 +84,7 @@ async function logInWithMajority(
  */
 async function logInAlone(
   { member, host, tokens, signedTokens }: LoginOptions,
-  { name: user, password }: LoginRequest,
+  { user, hasPassword }: Login,
   call: UnaryCall,
 ): Promise<void> {
   const { access } = member.machine;
@@ -86,8 +93,7 @@ async function logInAlone(
   if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
   const { isEnabled, revision } = access;
   const known = access.find(user);
-  if (!isEnabled || known === undefined || !(await host.isPassword(password, known.password)))
-    return;
+  if (!isEnabled || known === undefined || !(await hasPassword(known.password))) return;
   const token =
     signedTokens?.create({ username: user, revision }) ??
     tokens.addLocal({ user, since: known.since }, revision, newSecret(host.randomBytes));

@@ -13,25 +13,37 @@ const pattern = /^\$2[aby]\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/;
 /** A check with more rounds would take minutes. */
 export const mostCost = 16;
 
+/** Is called between the steps of a long hash. It may throw to end the work. */
+export type OnStep = () => void;
+
 export function isBcrypt(hash: string): boolean {
   const cost = Number(pattern.exec(hash)?.[1]);
   return cost >= 4 && cost <= mostCost;
 }
 
 /** Takes some 100 ms with etcd's hashes, in small steps. */
-export async function isBcryptPassword(password: string, hash: string): Promise<boolean> {
+export async function isBcryptPassword(
+  password: string,
+  hash: string,
+  onStep?: OnStep,
+): Promise<boolean> {
   const [, cost = '', saltText = '', expected = ''] = pattern.exec(hash) ?? [];
-  const derived = await derive(password, decode(saltText).subarray(0, 16), Number(cost));
+  const derived = await derive(password, decode(saltText).subarray(0, 16), Number(cost), onStep);
   return timingSafeEqual(derived, decode(expected).subarray(0, 23));
 }
 
 /** @param cost at least 10 */
-export async function bcryptHash(password: string, cost: number): Promise<string> {
+export async function bcryptHash(password: string, cost: number, onStep?: OnStep): Promise<string> {
   const salt = randomBytes(16);
-  return `$2a$${cost}$${encode(salt)}${encode(await derive(password, salt, cost))}`;
+  return `$2a$${cost}$${encode(salt)}${encode(await derive(password, salt, cost, onStep))}`;
 }
 
-async function derive(password: string, salt: Buffer, cost: number): Promise<Buffer> {
+async function derive(
+  password: string,
+  salt: Buffer,
+  cost: number,
+  onStep?: OnStep,
+): Promise<Buffer> {
   const saltWords = [0, 4, 8, 12].map((at) => salt.readInt32BE(at));
   const key = Buffer.from(`${password}\0`);
   const cipher = new Blowfish();
@@ -41,7 +53,9 @@ async function derive(password: string, salt: Buffer, cost: number): Promise<Buf
     cipher.mix(key);
     cipher.mix(salt);
     const waiting = pause();
-    if (waiting !== null) await waiting;
+    if (waiting === null) continue;
+    await waiting;
+    onStep?.();
   }
   const text = Buffer.from('OrpheanBeholderScryDoubt');
   for (let at = 0; at < text.length; at += 8) {

@@ -1,8 +1,7 @@
 /** Passwords as hashes by scrypt: the method, its cost, the salt and the key, with colons between. */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { apiError } from '../../api/errors.ts';
-import { bcryptHash, isBcrypt, isBcryptPassword } from './bcrypt.ts';
+import { bcryptHash, isBcrypt, isBcryptPassword, type OnStep } from './bcrypt.ts';
 
 const method = 'scrypt';
 
@@ -11,39 +10,24 @@ const costBits = 14;
 
 const keyBytes = 32;
 
-/** Hashes run one at a time, because they share the thread pool with file I/O. */
-let last: Promise<unknown> = Promise.resolve();
-let waiting = 0;
-
-/** The maximum number of queued hashes. */
-const maxWaiting = 200;
-
-function enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
-  if (waiting >= maxWaiting) throw apiError('tooManyRequests');
-  waiting++;
-  const next = last.then(work).finally(() => {
-    waiting--;
-  });
-  last = next.catch(() => {});
-  return next;
-}
-
 function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
-  const work = (): Promise<Buffer> =>
-    new Promise((resolve, reject) => {
-      scrypt(password.normalize('NFC'), salt, keyBytes, { N: 2 ** bits }, (error, key) => {
-        if (error) reject(error);
-        else resolve(key);
-      });
+  return new Promise((resolve, reject) => {
+    scrypt(password.normalize('NFC'), salt, keyBytes, { N: 2 ** bits }, (error, key) => {
+      if (error) reject(error);
+      else resolve(key);
     });
-  return enqueue(work);
+  });
 }
 
 /** @param bcryptCost above 10, bcrypt takes longer than this scrypt, and is used instead */
-export async function hashPassword(password: string, bcryptCost = 10): Promise<string> {
+export async function hashPassword(
+  password: string,
+  bcryptCost = 10,
+  onStep?: OnStep,
+): Promise<string> {
   // bcrypt reads only the first 72 bytes.
   if (bcryptCost > 10 && Buffer.byteLength(password) <= 72) {
-    return enqueue(() => bcryptHash(password, bcryptCost));
+    return bcryptHash(password, bcryptCost, onStep);
   }
   const salt = randomBytes(16);
   const key = await derive(password, salt, costBits);
@@ -54,8 +38,12 @@ export async function hashPassword(password: string, bcryptCost = 10): Promise<s
 export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.startsWith(`${method}:`);
 
 /** Takes the same time when there is no such user, whose hash is then ''. */
-export async function isPassword(password: string, hash: string): Promise<boolean> {
-  if (isBcrypt(hash)) return enqueue(() => isBcryptPassword(password, hash));
+export async function isPassword(
+  password: string,
+  hash: string,
+  onStep?: OnStep,
+): Promise<boolean> {
+  if (isBcrypt(hash)) return isBcryptPassword(password, hash, onStep);
   const [name, bits, salt = '', key = ''] = hash.split(':');
   const isKnown = name === method;
   const expected = Buffer.from(key, 'base64');

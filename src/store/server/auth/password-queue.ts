@@ -1,0 +1,156 @@
+/**
+ * Hashes passwords one at a time, because the hashes share the thread pool with file I/O.
+ *
+ * A crowd of logins takes longer than its clients wait. So equal logins share one hash, nothing is hashed for callers
+ * who have left, and callers who are about to leave do not come first.
+ */
+
+import { createHash } from 'node:crypto';
+import type { Clock } from '../../../replica/index.ts';
+import type { UnaryCall } from '../../../rpc/grpc/server.ts';
+import { callBytes } from '../../../rpc/shares.ts';
+import { apiError } from '../../api/errors.ts';
+import type { Host } from '../host.ts';
+import type { OnStep } from '../passwords/bcrypt.ts';
+
+/** The most hashes that wait. */
+const maxWaiting = 200;
+
+/** For how long the queue expects other callers to leave as early as the last one, in milliseconds. */
+const rememberedMs = 10_000;
+
+export interface Caller {
+  readonly call: Pick<UnaryCall, 'isOver' | 'timeoutMs' | 'account'>;
+  /** When its call has arrived. */
+  readonly sinceMs: number;
+}
+
+interface Waiter extends Caller {
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Job {
+  readonly work: (onStep: OnStep) => Promise<unknown>;
+  /** The oldest is first. */
+  waiters: Waiter[];
+}
+
+export interface PasswordQueueOptions {
+  readonly host: Pick<Host, 'hashPassword' | 'isPassword'>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly bcryptCost?: number | undefined;
+}
+
+export class PasswordQueue {
+  readonly #options: PasswordQueueOptions;
+  /** The oldest is first. A job stays here while it runs, so that equal logins can join it. */
+  readonly #jobs = new Map<string | symbol, Job>();
+  #isWorking = false;
+  /** The last caller who has left without an answer. */
+  #left = { atMs: Number.NEGATIVE_INFINITY, afterMs: 0 };
+
+  constructor(options: PasswordQueueOptions) {
+    this.#options = options;
+  }
+
+  /** To be called when a call arrives, because its deadline counts from then. */
+  callerOf(call: Caller['call']): Caller {
+    return { call, sinceMs: this.#options.clock.now() };
+  }
+
+  /** Rejects if the queue is full, or the caller has left. */
+  hash(caller: Caller, password: string): Promise<string> {
+    const { host, bcryptCost } = this.#options;
+    return this.#add(caller, Symbol(), password, (onStep) =>
+      host.hashPassword(password, bcryptCost, onStep),
+    );
+  }
+
+  /** Whether a password has this hash. Rejects like `hash`. */
+  check(caller: Caller, user: string, password: string, hash: string): Promise<boolean> {
+    // All unknown users have the same hash. Without the name, the time of the answer would reveal them.
+    const login = JSON.stringify([user, password, hash]);
+    const key = createHash('sha256').update(login).digest('base64');
+    return this.#add(caller, key, login, (onStep) =>
+      this.#options.host.isPassword(password, hash, onStep),
+    );
+  }
+
+  /**
+   * @param key jobs with the same key have the same result
+   * @param kept what stays in memory while the caller waits
+   */
+  async #add<Result>(
+    caller: Caller,
+    key: string | symbol,
+    kept: string,
+    work: (onStep: OnStep) => Promise<Result>,
+  ): Promise<Result> {
+    const isFull = (): boolean => this.#jobs.size >= maxWaiting && !this.#jobs.has(key);
+    if (isFull()) this.#dropAbandoned();
+    if (isFull()) throw apiError('tooManyRequests');
+    const { account } = caller.call;
+    const bytes = callBytes + kept.length;
+    if (!account.requests.take(bytes)) throw account.refuse();
+    const job = this.#jobs.get(key) ?? { work, waiters: [] };
+    this.#jobs.set(key, job);
+    const result = new Promise((resolve, reject) => {
+      job.waiters.push({ ...caller, resolve, reject });
+    });
+    if (!this.#isWorking) void this.#workOff();
+    try {
+      return (await result) as Result;
+    } finally {
+      account.requests.giveBack(bytes);
+    }
+  }
+
+  async #workOff(): Promise<void> {
+    this.#isWorking = true;
+    for (let next = this.#next(); next !== undefined; next = this.#next()) {
+      const [key, job] = next;
+      try {
+        const result = await job.work(() => {
+          if (!this.#isWanted(job)) throw apiError('timedOut');
+        });
+        if (this.#isWanted(job)) for (const { resolve } of job.waiters) resolve(result);
+      } catch (error) {
+        for (const { reject } of job.waiters) reject(error);
+      }
+      if (this.#jobs.get(key) === job) this.#jobs.delete(key);
+    }
+    this.#isWorking = false;
+  }
+
+  /**
+   * The oldest job, as long as callers wait for their answers. When they give up, the oldest caller would leave during
+   * its hash, and so would each one after it. Then a job must have a caller with half of its time left, or be the newest.
+   */
+  #next(): [string | symbol, Job] | undefined {
+    this.#dropAbandoned();
+    const nowMs = this.#options.clock.now();
+    const { atMs, afterMs } = this.#left;
+    const patienceMs = nowMs - atMs < rememberedMs ? afterMs : Number.POSITIVE_INFINITY;
+    const hasTime = ({ sinceMs }: Caller): boolean => nowMs - sinceMs < patienceMs / 2;
+    const jobs = [...this.#jobs];
+    return jobs.find(([, { waiters }]) => waiters.some(hasTime)) ?? jobs.at(-1);
+  }
+
+  #dropAbandoned(): void {
+    for (const [key, job] of this.#jobs) if (!this.#isWanted(job)) this.#jobs.delete(key);
+  }
+
+  /** Rejects the waiters who have left, or whose deadline has passed. Returns whether any remain. */
+  #isWanted(job: Job): boolean {
+    const nowMs = this.#options.clock.now();
+    job.waiters = job.waiters.filter(({ call, sinceMs, reject }) => {
+      const afterMs = nowMs - sinceMs;
+      if (!call.isOver && afterMs < call.timeoutMs) return true;
+      this.#left = { atMs: nowMs, afterMs };
+      reject(apiError('timedOut'));
+      return false;
+    });
+    return job.waiters.length > 0;
+  }
+}

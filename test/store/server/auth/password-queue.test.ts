@@ -1,0 +1,123 @@
+/** Crowds of logins, on virtual time. A hash takes 100 ms. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { PasswordQueue } from '../../../../src/store/server/auth/password-queue.ts';
+import type { OnStep } from '../../../../src/store/server/passwords/bcrypt.ts';
+import { wait } from '../../../../src/store/server/pauses.ts';
+import { accountOf, clientsOf } from '../net/accounts.ts';
+
+const never = Number.POSITIVE_INFINITY;
+
+function setUp() {
+  const clock = new VirtualClock();
+  const clients = clientsOf();
+  /** The passwords whose hashes have begun. */
+  const hashed: string[] = [];
+  const hashOf = async (password: string, onStep?: OnStep): Promise<string> => {
+    hashed.push(password);
+    await wait(clock, 10);
+    onStep?.();
+    await wait(clock, 90);
+    return `hash of ${password}`;
+  };
+  const queue = new PasswordQueue({
+    clock,
+    host: {
+      hashPassword: (password, _, onStep) => hashOf(password, onStep),
+      isPassword: async (password, hash, onStep) => (await hashOf(password, onStep)) === hash,
+    },
+  });
+  const account = accountOf(clients);
+  const callOf = (timeoutMs = never) => ({ isOver: false, timeoutMs, account });
+  /** Resolves to the result, or the text of the error. Each user's password is the name. */
+  const logIn = (user: string, call = callOf(), password = user): Promise<boolean | string> =>
+    queue
+      .check(queue.callerOf(call), user, password, `hash of ${user}`)
+      .catch(({ message }: Error) => message);
+  return { clock, queue, hashed, account, callOf, logIn };
+}
+
+const users = (count: number): string[] => Array.from({ length: count }, (_, at) => `user ${at}`);
+
+test('nothing is hashed for a caller who has left, or whose deadline has passed', async () => {
+  const { clock, queue, hashed, account, callOf, logIn } = setUp();
+  const gone = callOf();
+  const answers = Promise.allSettled([
+    logIn('first'),
+    logIn('gone', gone),
+    logIn('late', callOf(50)),
+    queue.hash(queue.callerOf(gone), 'new password'),
+    logIn('last'),
+  ]);
+  gone.isOver = true;
+  await clock.advance(200);
+  await answers;
+  assert.deepEqual(hashed, ['first', 'last']);
+  assert.equal(account.requests.heldBytes, 0);
+});
+
+test('a long hash ends when its caller leaves', async () => {
+  const { clock, hashed, callOf, logIn } = setUp();
+  const leaving = callOf();
+  void logIn('leaving', leaving);
+  void logIn('next');
+  leaving.isOver = true;
+  await clock.advance(20);
+  assert.deepEqual(hashed, ['leaving', 'next']);
+});
+
+test('equal logins share a hash, but no other password does, and no later login', async () => {
+  const { clock, hashed, callOf, logIn } = setUp();
+  const leaving = callOf();
+  void logIn('ann', leaving);
+  const crowd = Promise.all(users(500).map(() => logIn('ann')));
+  const wrong = logIn('ann', callOf(), 'guess');
+  leaving.isOver = true;
+  await clock.advance(200);
+  assert.deepEqual(new Set(await crowd), new Set([true]));
+  assert.equal(await wrong, false);
+  void logIn('ann');
+  assert.deepEqual(hashed, ['ann', 'guess', 'ann']);
+});
+
+test('unknown users share no hash, because a quick answer would reveal them', async () => {
+  const { clock, queue, hashed, callOf } = setUp();
+  for (const user of users(2)) void queue.check(queue.callerOf(callOf()), user, 'guess', '');
+  await clock.advance(200);
+  assert.equal(hashed.length, 2);
+});
+
+test('patient callers are served in order, and those who have left take no place', async () => {
+  const { clock, hashed, callOf, logIn } = setUp();
+  for (const user of users(200)) void logIn(user);
+  assert.equal(await logIn('one more'), 'etcdserver: too many requests');
+  await clock.advance(20_000);
+  assert.deepEqual(hashed, users(200));
+  const gone = callOf();
+  for (const user of users(200)) void logIn(user, gone);
+  gone.isOver = true;
+  const answer = logIn('one more');
+  await clock.advance(200);
+  assert.equal(await answer, true);
+});
+
+test('when 150 callers give up after 5 s and come again, almost every hash is a success', async () => {
+  const { clock, callOf, logIn } = setUp();
+  const successes: string[] = [];
+  // They tell no deadline, like the clients of the gateway.
+  const keepLoggingIn = async (user: string): Promise<void> => {
+    while (clock.now() < 45_000) {
+      const call = callOf();
+      if ((await Promise.race([logIn(user, call), wait(clock, 5000)])) === true) {
+        successes.push(user);
+      }
+      call.isOver = true;
+    }
+  };
+  for (const [at, user] of users(150).entries())
+    clock.after(at * 33, () => void keepLoggingIn(user));
+  await clock.advance(45_000);
+  assert.ok(successes.length >= 440, `${successes.length} of 450`);
+});

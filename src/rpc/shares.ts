@@ -35,6 +35,14 @@ export class Share {
     return hasRoom;
   }
 
+  /**
+   * For something small, which should not wait behind large things. It may exceed the share of its connection, and the
+   * pool by a quarter.
+   */
+  hasRoomForSmall(bytes: number): boolean {
+    return this.hasRoom(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;
+  }
+
   protected fits(bytes: number): boolean {
     const { limitBytes, heldBytes } = this.pool;
     const freeBytes = limitBytes - heldBytes;

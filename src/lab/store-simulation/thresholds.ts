@@ -52,6 +52,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   rewrittenKeys: [1, 10],
   shortRangeKeys: [0, 30],
   freeReadBytes: [0, 5000],
+  smallAnswerBytes: [0, 10_000],
   unreadBytes: [100, 30_000],
   streamPartBytes: [1, 5000],
   liveRevisions: [1, 10],

@@ -39,6 +39,7 @@ export const modes = [
   'rewritten keys stop writes',
   // Reads.
   'a read waits for a long slot',
+  'a read waits for a streaming slot',
   'an answer is read twice',
   'a read waits for its client',
   'a key has more versions than a step reads',

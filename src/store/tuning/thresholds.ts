@@ -115,6 +115,8 @@ export interface Thresholds {
   readonly shortRangeKeys: number;
   /** Each read may hold this much without asking, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
+  /** An answer of up to this size may use the memory that larger ones cannot take. The longest usual value fits. */
+  readonly smallAnswerBytes: number;
   /** A client with more unread bytes gets no more pairs or events until it has caught up. */
   readonly unreadBytes: number;
   /** The messages of `RangeStream` do not grow beyond about this size. */
@@ -209,6 +211,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
 
     shortRangeKeys: 1000,
     freeReadBytes: 64 * kibibyte,
+    smallAnswerBytes: 2 * mebibyte,
     unreadBytes: mebibyte,
     streamPartBytes: mebibyte,
 

@@ -47,8 +47,10 @@ export function kvService(
     isOwn: boolean,
     answer: () => Promise<void> | null,
   ): void => {
-    const run = (): void =>
+    const run = (): void => {
+      if (call.isOver) return;
       attempt(call, () => void answer()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
+    };
     if (isOwn) member.queryOwn(run, call.timeoutMs);
     else batches.add(run, call, request.length);
   };

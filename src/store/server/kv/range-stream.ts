@@ -31,7 +31,9 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
     }
     const read = (): void => {
       reads
-        .run(call, 0, (slot) => send(member, request, call, slot))
+        .run(call, request.rangeEnd === '' ? 'oneKey' : 1, (slot) =>
+          send(member, request, call, slot),
+        )
         .catch((error: unknown) => call.fail(grpcErrorOf(error)));
     };
     if (request.serializable) member.queryOwn(read, call.timeoutMs);
@@ -49,28 +51,44 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
   ];
 }
 
-/** Sends pairs while it reads them, and no faster than the client takes them. */
+/**
+ * Sends pairs while it reads them, and no faster than the client takes them. A small answer is sent only at its end, so
+ * it needs no streaming slot.
+ */
 async function send(
   member: Member,
   request: RangeRequest,
   call: StreamCall,
   slot: ReadSlot,
 ): Promise<void> {
-  slot.prolong();
   member.rightsOf(call)?.read(request);
   let part: KeyValue[] = [];
   let bytes = 0;
   let pairs = firstPairs;
-  const respond = (rangeResponse: Partial<RangeResponse>): void =>
-    call.send(rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse));
+  const unsent: Uint8Array[] = [];
+  let wholeBytes = 0;
+  const flush = (): void => {
+    slot.release();
+    for (const message of unsent.splice(0)) call.send(message);
+  };
+  /** Returns whether the message is sent at once. */
+  const respond = (rangeResponse: Partial<RangeResponse>): boolean => {
+    const message = rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse);
+    unsent.push(message);
+    wholeBytes += message.length;
+    if (wholeBytes <= member.thresholds.smallAnswerBytes && slot.hold(message.length)) return false;
+    slot.beginStreaming();
+    flush();
+    return true;
+  };
   const take = async (kvs: readonly KeyValue[]): Promise<void> => {
     for (const kv of kvs) {
       if (part.length >= pairs || bytes >= member.thresholds.streamPartBytes) {
-        respond({ kvs: part });
+        const isSent = respond({ kvs: part });
         part = [];
         bytes = 0;
         pairs *= 2;
-        await slot.untilRead();
+        if (isSent) await slot.untilRead();
       }
       part.push(kv);
       bytes += kv.key.length + kv.value.length;
@@ -81,5 +99,6 @@ async function send(
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });
+  flush();
   call.end();
 }

@@ -71,7 +71,7 @@ async function longRange(
         for (const earlier of parts) giveBack(earlier);
         parts = null;
         slot.release();
-        slot.prolong();
+        slot.beginStreaming();
       }
       if (parts === null) giveBack(part);
       else parts.push(part);
@@ -109,9 +109,7 @@ export function answerTransaction(
   call: UnaryCall,
 ): Promise<void> {
   member.rightsOf(call)?.transact(request);
-  const { compare, success, failure } = request;
-  const count = compare.length + Math.max(success.length, failure.length);
-  return reads.run(call, count, async (slot) => {
+  return reads.run(call, partsOf(request), async (slot) => {
     const state = viewFor(member, call, slot);
     const answer = function* (): Steps<readonly Uint8Array[]> {
       const result = yield* readTransaction(state, request);
@@ -122,6 +120,13 @@ export function answerTransaction(
     const parts = await stepByStep(answer(), slot.pause);
     call.reply(member.header(state.revision), ...parts);
   });
+}
+
+/** The most comparisons and ranges that a transaction reads, with those of nested ones. */
+function partsOf({ compare, success, failure }: TxnRequest): number {
+  const partsIn = (branch: TxnRequest['success']): number =>
+    branch.reduce((sum, { requestTxn }) => sum + (requestTxn ? partsOf(requestTxn) : 1), 0);
+  return compare.length + Math.max(partsIn(success), partsIn(failure));
 }
 
 /** The most memory that one read can get, in bytes. */

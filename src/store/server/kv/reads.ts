@@ -2,15 +2,16 @@
  * Runs reads in steps, within the memory for answers.
  *
  * A step may load half a megabyte, and a read keeps the state at which it began alive. So each read needs one of a
- * limited number of slots. It begins in a *quick* slot, where it never waits for a client. A read that needs more steps
- * moves to a *long* slot. Reads of one key have quick slots of their own. So reads of the whole store do not hold up
- * small ones.
+ * limited number of slots. It begins in a *quick* slot. Reads of one key have quick slots of their own. A read that
+ * needs more steps moves to a *long* slot. Only in a *streaming* slot may it wait for its client. So reads of the whole
+ * store do not hold up small ones, and slow clients do not hold up any answer that fits into memory.
  */
 
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
+import type { Account } from '../../../rpc/shares.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import type { Held } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
@@ -27,11 +28,13 @@ const rangeBytes = 5 * 1024 * 1024;
 /** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
 const abandonedMs = 5 * 60_000;
 
-/** An earlier version of a key may take this many steps. */
-const oneKeySteps = 6;
+/** The steps of a quick read: each range reads its keys, their values and their count. An earlier version takes more. */
+const partSteps = 3;
+const spareSteps = 6;
 
-/** Ends a read that cannot go on in its quick slot. */
-const notQuick = new Error('the read needs a long slot');
+/** These end a read that cannot go on in its slot. It begins again when it has another. */
+const noLongSlot = new Error('the read needs a long slot');
+const noStreamingSlot = new Error('the read needs a streaming slot');
 
 /** What a read may use in its slot. */
 export interface ReadSlot {
@@ -43,9 +46,9 @@ export interface ReadSlot {
   hold(bytes: number): boolean;
   /** Gives all that memory back. */
   release(): void;
-  /** Moves the read to a long slot. @throws if none is free. The read then begins again when it has one */
-  prolong(): void;
-  /** Resolves when the client has read most of what was sent. Only for a long slot. */
+  /** Moves the read to a streaming slot. @throws if none is free. The read then begins again when it has one */
+  beginStreaming(): void;
+  /** Resolves when the client has read most of what was sent. Only for a streaming slot. */
   untilRead(): Promise<void>;
 }
 
@@ -56,6 +59,7 @@ export class Reads {
   readonly #ofOneKey: ReadSlots;
   readonly #quick: ReadSlots;
   readonly #long: ReadSlots;
+  readonly #streaming: ReadSlots;
 
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
     const { answersBytes } = thresholds;
@@ -65,24 +69,29 @@ export class Reads {
     this.#ofOneKey = new ReadSlots(answersBytes / oneKeyBytes, clock);
     this.#quick = new ReadSlots(answersBytes / rangeBytes, clock);
     this.#long = new ReadSlots(answersBytes / rangeBytes, clock);
+    this.#streaming = new ReadSlots(answersBytes / rangeBytes, clock);
   }
 
   /**
    * @param parts how many ranges and comparisons it has, or `oneKey`
-   * @param read may be called a second time, unless it has had a long slot
+   * @param read may be called again, unless it has had a streaming slot
    */
   async run(
     call: UnaryCall,
     parts: number | 'oneKey',
     read: (slot: ReadSlot) => Promise<void>,
   ): Promise<void> {
-    try {
-      if (parts === 'oneKey') await this.#runIn(this.#ofOneKey, call, oneKeySteps, read);
-      else await this.#runIn(this.#quick, call, 1 + 2 * parts, read);
-    } catch (error) {
-      if (error !== notQuick) throw error;
-      this.#thresholds.onMode?.('a read waits for a long slot');
-      await this.#runIn(this.#long, call, 0, read);
+    const quickSteps = spareSteps + partSteps * (parts === 'oneKey' ? 1 : parts);
+    let slots = parts === 'oneKey' ? this.#ofOneKey : this.#quick;
+    for (;;) {
+      try {
+        return await this.#runIn(slots, call, quickSteps, read);
+      } catch (error) {
+        if (error !== noLongSlot && error !== noStreamingSlot) throw error;
+        const isLong = error === noLongSlot;
+        slots = isLong ? this.#long : this.#streaming;
+        this.#thresholds.onMode?.(`a read waits for a ${isLong ? 'long' : 'streaming'} slot`);
+      }
     }
   }
 
@@ -97,30 +106,30 @@ export class Reads {
     let slots = first;
     let steps = 0;
     let heldBytes = 0;
-    const { freeReadBytes } = this.#thresholds;
     const pause = sharedPauses(this.#loop);
     let view: (RangeState & Held) | undefined;
+    const moveTo = (next: ReadSlots, ifNoneIsFree: Error): void => {
+      if (slots === next || slots === this.#streaming) return;
+      if (!next.tryBegin(account)) throw ifNoneIsFree;
+      slots.end(account);
+      slots = next;
+    };
     const slot: ReadSlot = {
       view: (keyspace) => (view ??= keyspace.view()),
       pause: () => {
         if (call.isOver) throw gone();
-        if (++steps > quickSteps) slot.prolong();
+        if (++steps > quickSteps) moveTo(this.#long, noLongSlot);
         return pause();
       },
-      hold(bytes) {
-        const isFree = bytes <= 0 || heldBytes + bytes <= freeReadBytes;
-        if (!isFree && !account.answers.hasRoom(bytes)) return false;
+      hold: (bytes) => {
+        if (bytes > 0 && !mayHold(account, bytes, heldBytes + bytes, this.#thresholds))
+          return false;
         account.answers.add(bytes);
         heldBytes += bytes;
         return true;
       },
       release: () => void slot.hold(-heldBytes),
-      prolong: () => {
-        if (slots === this.#long) return;
-        if (!this.#long.tryBegin(account)) throw notQuick;
-        slots = this.#long;
-        first.end(account);
-      },
+      beginStreaming: () => moveTo(this.#streaming, noStreamingSlot),
       untilRead: () => this.#untilRead(call),
     };
     try {
@@ -143,12 +152,23 @@ export class Reads {
         waitingBytes = call.waitingBytes;
       }
       const waitedMs = this.#clock.now() - sinceMs;
-      if (waitedMs >= (this.#long.isWaitedFor ? stalledMs : abandonedMs))
+      if (waitedMs >= (this.#streaming.isWaitedFor ? stalledMs : abandonedMs))
         throw call.account.refuse();
       await wait(this.#clock, nextCheckMs(waitedMs));
     }
     if (call.isOver) throw gone();
   }
+}
+
+/** Whether there is room for more bytes of an answer, which then has `wholeBytes`. */
+export function mayHold(
+  { answers }: Account,
+  bytes: number,
+  wholeBytes: number,
+  { freeReadBytes, smallAnswerBytes }: Thresholds,
+): boolean {
+  if (wholeBytes <= freeReadBytes) return true;
+  return wholeBytes <= smallAnswerBytes ? answers.hasRoomForSmall(bytes) : answers.hasRoom(bytes);
 }
 
 const gone = (): GrpcError => new GrpcError(codes.cancelled, 'the client is gone');

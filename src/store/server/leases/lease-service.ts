@@ -11,6 +11,7 @@ import {
   leaseTimeToLiveResponse,
 } from '../../api/lease.ts';
 import type { KvLimits } from '../kv/kv-service.ts';
+import { mayHold } from '../kv/reads.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, unary } from '../net/unary.ts';
@@ -66,7 +67,7 @@ export function leaseService(
             ...(keys && { keys: [...(lease?.keys ?? [])] }),
           };
           const response = { ID, TTL: isThere ? remaining : -1, ...(isThere && known) };
-          replyIfRoom(call, member.header(), leaseTimeToLiveResponse.encode(response));
+          replyIfRoom(member, call, leaseTimeToLiveResponse.encode(response));
         };
         // Read linearizably, so that this member knows the lease that the leader has reported.
         const read = (remaining: number): void => member.query(() => reply(remaining), call);
@@ -80,7 +81,7 @@ export function leaseService(
           const rights = member.rightsOf(call);
           const leases = [...member.machine.keyspace.leases.all()].map(({ id }) => ({ ID: id }));
           for (const { ID } of leases) rights?.readLease(ID);
-          replyIfRoom(call, member.header(), leaseLeasesResponse.encode({ leases }));
+          replyIfRoom(member, call, leaseLeasesResponse.encode({ leases }));
         }, call),
       ),
     ],
@@ -88,9 +89,10 @@ export function leaseService(
 }
 
 /** For lists, which may be long. */
-function replyIfRoom(call: UnaryCall, header: Uint8Array, body: Uint8Array): void {
-  if (!call.account.answers.hasRoom(body.length)) throw call.account.refuse();
-  call.reply(header, body);
+function replyIfRoom(member: Member, call: UnaryCall, body: Uint8Array): void {
+  const { account } = call;
+  if (!mayHold(account, body.length, body.length, member.thresholds)) throw account.refuse();
+  call.reply(member.header(), body);
 }
 
 /** Answers renewals in the order in which they came. */

@@ -1,6 +1,6 @@
 /** etcd's maintenance service, and the method that drains a member. */
 
-import type { Method } from '../../../rpc/grpc/server.ts';
+import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
   downgradeRequest,
@@ -17,7 +17,7 @@ import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
-import { pauses } from '../pauses.ts';
+import { sharedPauses } from '../pauses.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
@@ -38,10 +38,15 @@ export function maintenanceServices(
 ): [path: string, method: Method][] {
   const { machine, replica } = member;
   /** Never 0, because JSON omits it and clients would see no hash. */
-  const hashAt = async (revision: number): Promise<number> =>
-    (await releasing(machine.keyspace.view(), (state) =>
-      hashOf(state, revision, pauses(member.loop)),
-    )) || 1;
+  const hashAt = async (revision: number, call: UnaryCall): Promise<number> => {
+    const pause = sharedPauses(member.loop);
+    const pauseOrEnd = (): Promise<void> | null => {
+      if (call.isOver) throw cancellation;
+      return pause();
+    };
+    const view = machine.keyspace.view();
+    return (await releasing(view, (state) => hashOf(state, revision, pauseOrEnd))) || 1;
+  };
   return [
     [
       '/etcdserverpb.Maintenance/Status',
@@ -62,7 +67,7 @@ export function maintenanceServices(
     [
       '/etcdserverpb.Maintenance/Hash',
       unary((_, call) => {
-        hashAt(0).then(
+        hashAt(0, call).then(
           (hash) => call.reply(member.header(), hashResponse.encode({ hash })),
           (error) => call.fail(grpcErrorOf(error)),
         );
@@ -73,7 +78,7 @@ export function maintenanceServices(
       unary((bytes, call) => {
         const { revision, compactRevision } = machine.keyspace;
         const hashRevision = hashKvRequest.decode(bytes).revision || revision;
-        hashAt(hashRevision).then(
+        hashAt(hashRevision, call).then(
           (hash) => {
             const response = { hash, compactRevision: compactRevision || -1, hashRevision };
             call.reply(member.header(), hashKvResponse.encode(response));

@@ -177,11 +177,12 @@ class WatchStream implements MessageReceiver {
 
   isFull(bytes: number): boolean {
     const { waitingBytes, account } = this.#call;
+    const { freeReadBytes, unreadBytes } = this.#member.thresholds;
+    // A few events do not wait behind the long answers of other calls.
+    if (waitingBytes + bytes <= freeReadBytes) return !account.answers.hasRoomForSmall(bytes);
     // The events of one revision must be sent together, even if they are more than the pool ever has free.
     const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
-    return (
-      waitingBytes > this.#member.thresholds.unreadBytes || !account.answers.hasRoom(neededBytes)
-    );
+    return waitingBytes > unreadBytes || !account.answers.hasRoom(neededBytes);
   }
 
   /** This many events are joined into one part of a message. */

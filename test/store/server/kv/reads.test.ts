@@ -11,7 +11,7 @@ import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
-/** With two long slots. */
+/** With two slots of each kind. */
 function setUp() {
   const clock = new VirtualClock();
   const reads = new Reads({ ...defaultThresholds, answersBytes: 8 * 2 ** 20 }, clock, realLoop);
@@ -26,7 +26,7 @@ function setUp() {
     );
   };
   const longFor = (ms: number) => async (slot: ReadSlot) => {
-    slot.prolong();
+    slot.beginStreaming();
     await new Promise<void>((resolve) => clock.after(ms, resolve));
   };
   return { clock, clients, events, callOf, run, longFor };
@@ -38,6 +38,19 @@ test('long reads wait for a slot or are refused, and hold up no short one', asyn
   run('short', callOf(), async () => {});
   await clock.advance(20_000);
   assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
+});
+
+test('a read of many steps does not wait for slow clients, and holds up no short one', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const manySteps = async (slot: ReadSlot): Promise<void> => {
+    for (let step = 0; step < 100; step++) void slot.pause();
+    await new Promise<void>((resolve) => clock.after(100, resolve));
+  };
+  for (const name of 'ab') run(name, callOf(), longFor(5000));
+  for (const name of 'cde') run(name, callOf(), manySteps);
+  run('short', callOf(), async () => {});
+  await clock.advance(1000);
+  assert.deepEqual(events, ['short', 'c', 'd', 'e']);
 });
 
 test('one connection does not get all slots, however many reads it has', async () => {
@@ -55,7 +68,7 @@ test('a client that has stopped reading keeps its slot only until another needs 
   const { clock, events, callOf, run, longFor } = setUp();
   const call = callOf(undefined, 2 ** 21);
   run('stalled', call, (slot) => {
-    slot.prolong();
+    slot.beginStreaming();
     slot.hold(1000);
     return slot.untilRead();
   });
@@ -72,7 +85,7 @@ test('a client that reads slowly keeps its slot, and one that has stopped does n
   const { clock, events, callOf, run, longFor } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {
-    slot.prolong();
+    slot.beginStreaming();
     return slot.untilRead();
   };
   run('slow', slow, untilRead);
@@ -92,9 +105,12 @@ test('a small read has room beside the large answers of its connection', async (
   const { clock, events, callOf, run } = setUp();
   const call = callOf();
   call.account.answers.add(call.account.answers.pool.limitBytes);
-  run('read', call, async (slot) =>
-    assert.deepEqual([slot.hold(1000), slot.hold(1e6)], [true, false]),
-  );
+  run('read', call, async (slot) => {
+    assert.deepEqual([slot.hold(1.5e6), slot.hold(1e6)], [true, false]);
+    slot.release();
+    call.account.answers.add(call.account.answers.pool.limitBytes / 4);
+    assert.deepEqual([slot.hold(1000), slot.hold(1e6)], [true, false]);
+  });
   await clock.advance(1);
   assert.deepEqual(events, ['read']);
 });

@@ -3,12 +3,14 @@
 import type { Socket } from 'node:net';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import { type Account, type Pool, Share } from '../../../rpc/shares.ts';
-import type { Reserve } from './reserve.ts';
 
 export type ClientSocket = Pick<
   Socket,
   'remoteAddress' | 'bytesRead' | 'bytesWritten' | 'writableLength'
 > & { destroy(): unknown; once(event: 'close', action: () => void): unknown };
+
+/** What a listener serves. Each kind has a reserve of its own, so clients never reach that for metrics. */
+export type ListenerKind = 'clients' | 'metrics';
 
 export interface Pools {
   readonly calls: Pool;
@@ -74,8 +76,10 @@ export class Client implements Account {
   queuedBytes: () => number = () => 0;
   /** Null unless the client speaks HTTP/2. */
   ping: (() => void) | null = null;
-  /** Null unless it is beyond the limit of connections. */
-  reserve: Reserve | null = null;
+  /** Tells the client that the member begins no more of its calls, so it may repeat those that are on their way. */
+  goAway: () => void = () => {};
+  /** The reserve that it is in, if it is beyond the limit of connections. */
+  reserve: ListenerKind | null = null;
   hasCalled = false;
   /** When it was last seen to be in use. */
   activeMs: number;

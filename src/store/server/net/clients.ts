@@ -11,7 +11,7 @@ import { apiError } from '../../api/errors.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Keepalive } from '../config/connection-flags.ts';
 import type { Problems } from '../log/problems.ts';
-import { Client, type ClientSocket, type Pools } from './client.ts';
+import { Client, type ClientSocket, type ListenerKind, type Pools } from './client.ts';
 import { Reserve } from './reserve.ts';
 
 /** The memory of a connection, with its guarantees, in bytes. */
@@ -34,9 +34,6 @@ function patienceMsFor({ hasCalled, socket }: Client): number {
   if (hasCalled) return idleMs;
   return socket.bytesRead === 0 ? silentMs : unusedMs;
 }
-
-/** What a listener serves. Each kind has a reserve of its own, so clients never reach that for metrics. */
-export type ListenerKind = 'clients' | 'metrics';
 
 export interface ClientsOptions {
   readonly thresholds: Thresholds;
@@ -83,8 +80,15 @@ export class Clients {
   /** For a connection that `admit` has not taken. */
   admitToReserve(socket: ClientSocket, kind: ListenerKind): Client {
     const client = this.#add(socket);
+    client.reserve = kind;
     this.#reserves[kind].add(client);
     return client;
+  }
+
+  /** Calls `greet` when a connection of HTTP/2 may get its first frames. In a reserve, it may have to wait. */
+  greetInTurn(client: Client, greet: () => void): void {
+    if (client.reserve === null) greet();
+    else this.#reserves[client.reserve].greetInTurn(client, greet);
   }
 
   /**
@@ -92,15 +96,20 @@ export class Clients {
    * that, the caller must send it away.
    */
   admitCall(client: Client, isProbe: boolean): boolean {
-    const { reserve } = client;
-    if (reserve === null) return true;
+    if (client.reserve === null) return true;
+    const reserve = this.#reserves[client.reserve];
     if (isProbe) reserve.serve(client);
-    else if (this.#makeRoom(client.socket)) reserve.delete(client);
+    else if (this.#makeRoom(client.socket)) this.#leaveReserve(client);
     else {
       reserve.takeTurns();
       return false;
     }
     return true;
+  }
+
+  #leaveReserve(client: Client): void {
+    if (client.reserve !== null) this.#reserves[client.reserve].delete(client);
+    client.reserve = null;
   }
 
   #makeRoom(socket: ClientSocket): boolean {
@@ -129,13 +138,14 @@ export class Clients {
   }
 
   #forget(client: Client): void {
-    client.reserve?.delete(client);
+    this.#leaveReserve(client);
     this.#open.delete(client);
     client.closed();
   }
 
   #close(client: Client): void {
     this.#forget(client);
+    client.goAway();
     client.socket.destroy();
   }
 

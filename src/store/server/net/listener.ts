@@ -35,7 +35,7 @@ export interface ListenerOptions
   extends SocketAddress,
     Pick<ConnectionOptions, 'maxStreams' | 'pingPauseMs'>,
     Omit<GrpcServerOptions, 'openStreams' | 'account'> {
-  readonly clients: Pick<Clients, 'admit' | 'admitToReserve' | 'admitCall'>;
+  readonly clients: Clients;
   /** Whether a request over HTTP may use the reserve of connections. Default: none may. */
   readonly isProbeTarget?: (target: string) => boolean;
   /** Left out: connections are not encrypted. */
@@ -248,10 +248,8 @@ function serveHttp2(
     if (isGrpc(headers)) return examineCall(path, begin);
     return begin(options.isProbeTarget?.(path) === true);
   };
-  if (client.reserve !== null) {
-    socket.cork();
-    client.reserve.greetInTurn(client, () => socket.uncork());
-  }
+  socket.cork();
+  options.clients.greetInTurn(client, () => socket.uncork());
   const connection: Connection = new Connection(socket, {
     isServer: true,
     streams: client.calls,
@@ -263,5 +261,9 @@ function serveHttp2(
   });
   client.queuedBytes = () => connection.queuedBytes;
   client.ping = () => connection.ping();
+  client.goAway = () => {
+    connection.output.goAway(connection.ids.lastRemote, errors.noError, '');
+    connection.output.flush();
+  };
   return connection;
 }

@@ -8,8 +8,9 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { Client } from './client.ts';
 
-/** While gRPC clients are being sent away, one is greeted in this time, in milliseconds. */
-const turnMs = 50;
+/** While gRPC clients are being sent away, only a few are greeted in each turn. */
+const turnMs = 100;
+const clientsPerTurn = 4;
 
 /** A client that has not had its turn after this time is closed, so that it backs off. In milliseconds. */
 const longestWaitMs = 2000;
@@ -40,11 +41,11 @@ export class Reserve {
   }
 
   add(client: Client): void {
-    this.#enter(this.#arrived, client);
+    this.#makeRoom(this.#arrived);
+    this.#arrived.add(client);
   }
 
   delete(client: Client): void {
-    client.reserve = null;
     this.#arrived.delete(client);
     this.#served.delete(client);
     this.#greetings.delete(client);
@@ -53,15 +54,16 @@ export class Reserve {
   /** To be called for each call of a probe. */
   serve(client: Client): void {
     this.delete(client);
-    this.#enter(this.#served, client);
+    this.#makeRoom(this.#served);
+    this.#served.add(client);
   }
 
   /**
    * Calls `greet` when it is the turn of a gRPC client.
    *
    * Such a client makes no call before the server has greeted it. If it is sent away after that, it connects again at
-   * once, without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest client
-   * comes first, so a probe passes those that have come back.
+   * once, without a backoff. Turns slow that loop down, and the client uses other members meanwhile. The newest clients
+   * come first, so a probe passes those that have come back.
    */
   greetInTurn(client: Client, greet: () => void): void {
     this.#greetings.set(client, greet);
@@ -79,12 +81,10 @@ export class Reserve {
     const { clock, close } = this.#options;
     this.#isTakingTurns = false;
     const waiting = [...this.#arrived].filter((client) => this.#greetings.has(client));
-    const next = byCrowdOfHost(waiting).pop();
-    if (next === undefined) return;
-    this.takeTurns();
-    this.#greet(next);
-    for (const client of waiting) {
-      if (client !== next && clock.now() - client.activeMs >= longestWaitMs) close(client);
+    if (waiting.length > 0) this.takeTurns();
+    for (const [place, client] of byCrowdOfHost(waiting).reverse().entries()) {
+      if (place < clientsPerTurn) this.#greet(client);
+      else if (clock.now() - client.activeMs >= longestWaitMs) close(client);
     }
   }
 
@@ -92,12 +92,6 @@ export class Reserve {
     const greet = this.#greetings.get(client);
     this.serve(client);
     greet?.();
-  }
-
-  #enter(part: Set<Client>, client: Client): void {
-    this.#makeRoom(part);
-    part.add(client);
-    client.reserve = this;
   }
 
   /** Closes a connection of a full part: the oldest of the most crowded host, or an old one that has sent nothing. */

@@ -42,7 +42,7 @@ export function clientsOf({
   return new Clients({
     thresholds: thresholdsFor(budgetBytes),
     descriptors,
-    reservePartSize: 4,
+    reservePartSize: 8,
     clock,
     problems,
   });

@@ -1,9 +1,9 @@
-/** The reserves for probes, on virtual time. Each part has four places. */
+/** The reserves for probes, on virtual time. Each part has eight places. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import type { ListenerKind } from '../../../../src/store/server/net/clients.ts';
+import type { ListenerKind } from '../../../../src/store/server/net/client.ts';
 import { accountOf, clientsOf, FakeSocket } from './accounts.ts';
 
 /** One client with an open call has the only ordinary connection. */
@@ -28,7 +28,7 @@ test('the reserve is bounded, and a crowd that makes no call replaces no probe t
   assert.ok(clients.admitCall(probe.client, true));
   const open = crowd({ bytesRead: 1 }).filter(({ socket }) => !socket.isClosed);
   await clock.advance(1000);
-  assert.equal(open.length, 4);
+  assert.equal(open.length, 8);
   assert.deepEqual([probe.socket.isClosed, scraper.socket.isClosed], [false, false]);
   assert.equal((watcher.socket as FakeSocket).isClosed, false);
 });
@@ -45,14 +45,14 @@ test('a probe in its handshake outlasts silent connections, and the crowd of ano
 
 test('probes that keep their connections make way for new ones', () => {
   const { clients, connect } = setUp();
-  const probes = Array.from({ length: 6 }, () => {
+  const probes = Array.from({ length: 10 }, () => {
     const probe = connect();
     clients.admitCall(probe.client, true);
     return probe.socket;
   });
   assert.deepEqual(
     probes.map(({ isClosed }) => isClosed),
-    [true, true, false, false, false, false],
+    [true, true, ...Array(8).fill(false)],
   );
 });
 
@@ -72,7 +72,7 @@ test('a gRPC client that comes back at once is slowed down, and a probe passes i
   const greeted: string[] = [];
   const comeBack = (): void => {
     const { client, socket } = connect();
-    client.reserve?.greetInTurn(client, () => {
+    clients.greetInTurn(client, () => {
       greeted.push('client');
       clients.admitCall(client, false);
       socket.destroy();
@@ -81,9 +81,9 @@ test('a gRPC client that comes back at once is slowed down, and a probe passes i
   };
   comeBack();
   await clock.advance(1010);
-  assert.equal(greeted.splice(0).length, 21);
+  assert.equal(greeted.splice(0).length, 11);
   const { client } = connect();
-  client.reserve?.greetInTurn(client, () => greeted.push('probe'));
+  clients.greetInTurn(client, () => greeted.push('probe'));
   await clock.advance(100);
   assert.deepEqual(greeted, ['probe', 'client']);
 });
@@ -93,14 +93,14 @@ test('a gRPC client that gets no turn is closed, so that it backs off', async ()
   clients.admitCall(connect().client, false);
   const arrive = () => {
     const { client, socket } = connect();
-    client.reserve?.greetInTurn(client, () => {});
+    clients.greetInTurn(client, () => {});
     return socket;
   };
   const passed = arrive();
-  for (let turn = 0; turn < 40; turn++) {
+  for (let turn = 0; turn < 20; turn++) {
     assert.equal(passed.isClosed, false);
-    arrive();
-    await clock.advance(50);
+    for (let newer = 0; newer < 4; newer++) arrive();
+    await clock.advance(100);
   }
   assert.equal(passed.isClosed, true);
 });

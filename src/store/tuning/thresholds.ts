@@ -113,6 +113,11 @@ export interface Thresholds {
 
   /** Ranges in memory with more keys are read in steps. */
   readonly shortRangeKeys: number;
+  /**
+   * A quick read has this many steps for each range: for its keys, their values and their count. Twice as many are
+   * spare, because an earlier version takes more.
+   */
+  readonly quickSteps: number;
   /** Each read may hold this much without asking, because the slots for reads limit how many there are. */
   readonly freeReadBytes: number;
   /** An answer of up to this size may use the memory that larger ones cannot take. The longest usual value fits. */
@@ -210,6 +215,7 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     rewrittenKeys: 200,
 
     shortRangeKeys: 1000,
+    quickSteps: 3,
     freeReadBytes: 64 * kibibyte,
     smallAnswerBytes: 2 * mebibyte,
     unreadBytes: mebibyte,

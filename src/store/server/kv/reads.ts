@@ -28,10 +28,6 @@ const rangeBytes = 5 * 1024 * 1024;
 /** A read keeps replaced tables on the disk. So it ends after this time without progress, in milliseconds. */
 const abandonedMs = 5 * 60_000;
 
-/** The steps of a quick read: each range reads its keys, their values and their count. An earlier version takes more. */
-const partSteps = 3;
-const spareSteps = 6;
-
 /** These end a read that cannot go on in its slot. It begins again when it has another. */
 const noLongSlot = new Error('the read needs a long slot');
 const noStreamingSlot = new Error('the read needs a streaming slot');
@@ -81,7 +77,7 @@ export class Reads {
     parts: number | 'oneKey',
     read: (slot: ReadSlot) => Promise<void>,
   ): Promise<void> {
-    const quickSteps = spareSteps + partSteps * (parts === 'oneKey' ? 1 : parts);
+    const quickSteps = this.#thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
     let slots = parts === 'oneKey' ? this.#ofOneKey : this.#quick;
     for (;;) {
       try {

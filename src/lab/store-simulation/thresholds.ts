@@ -21,7 +21,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   connectionsBytes: [1_000_000, 10_000_000],
   callsBytes: [20_000, 1_000_000],
   requestsBytes: [50_000, 1_000_000],
-  answersBytes: [30_000, 2_000_000],
+  answersBytes: [3000, 2_000_000],
   revisionBytes: [5000, 2_000_000],
   leasesBytes: [3000, 100_000],
   segmentBytes: [8000, 100_000],

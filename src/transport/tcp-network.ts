@@ -68,6 +68,10 @@ export class TcpNetwork implements Network {
     if (!(maxWaitingBytes > 0)) {
       throw new RangeError(`maxWaitingBytes must be above 0: ${maxWaitingBytes}`);
     }
+    const { maxConnections } = options;
+    if (maxConnections !== undefined && !(maxConnections >= 2)) {
+      throw new RangeError(`maxConnections must be at least 2: ${maxConnections}`);
+    }
     this.#options = options;
     this.#tls = tls;
     this.#limits = { maxMessageBytes, maxWaitingBytes };
@@ -142,6 +146,7 @@ export class TcpNetwork implements Network {
       addresses: listen.split(',').map((address) => parseAddress(address)),
       tls: this.#tls,
       maxMessageBytes: this.maxMessageBytes,
+      maxConnections: this.#options.maxConnections,
       clock,
       observer,
       introduction,

@@ -257,6 +257,15 @@ test('callers that say nothing are turned away, and do not fill the house', asyn
   await until('a peer is welcome', () => b.told.includes('connected a'));
 });
 
+test('a connection beyond maxConnections is closed, and a limit without room for a peer is refused', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  await open(t, 'a', addresses, { maxConnections: 2, clock: stoppedClock });
+  const silent = Array.from({ length: 3 }, () => new Stranger(addresses['a'] ?? ''));
+  await until('one is too many', () => silent.filter(({ isClosed }) => isClosed).length === 1);
+  for (const maxConnections of [1, Number.NaN])
+    assert.throws(() => new TcpNetwork({ addresses, maxConnections }), /maxConnections/);
+});
+
 /** A node that lets itself be called, and does nothing else: it may not even read. */
 async function deafNode(t: TestContext, port = 0): Promise<{ address: string; calls: Socket[] }> {
   const calls: Socket[] = [];

@@ -36,6 +36,8 @@ export interface CallersOptions {
   readonly addresses: readonly Address[];
   readonly tls: TcpNetworkOptions['tls'];
   readonly maxMessageBytes: number;
+  /** Includes peers, strangers, and connections whose TLS handshake is not complete. */
+  readonly maxConnections: number | undefined;
   readonly clock: Clock;
   readonly observer: TcpObserver;
   readonly introduction: TcpNetworkOptions['introduction'];
@@ -67,8 +69,7 @@ interface Caller {
   silentLooks: number;
 }
 
-/** Includes peers, strangers, and connections whose TLS handshake is not complete. */
-const maxConnections = 2048;
+const defaultMaxConnections = 2048;
 
 /** The number of earlier runs to remember for each peer. */
 const maxEarlierLives = 16;
@@ -127,7 +128,7 @@ export class Callers {
       tls === undefined
         ? createTcpServer({ noDelay: true }, (socket) => this.#called(socket))
         : this.#createTlsServer(tls);
-    server.maxConnections = maxConnections;
+    server.maxConnections = this.#options.maxConnections ?? defaultMaxConnections;
     server.on('connection', (socket: Socket) => {
       this.#sockets.add(socket);
       socket.on('close', () => this.#sockets.delete(socket));

@@ -57,6 +57,11 @@ export interface TcpNetworkOptions {
    * most. Default: 64 MiB.
    */
   readonly maxWaitingBytes?: number;
+  /**
+   * The most incoming connections at each address: two of each peer, and those of callers that are not identified yet.
+   * Each needs a file descriptor. Default: 2048.
+   */
+  readonly maxConnections?: number;
   readonly observer?: TcpObserver;
   /** The answer to a node that asks for the members. Default: such questions are refused. */
   readonly introduction?: () => Promise<string>;
@@ -104,6 +109,7 @@ export const tcpOptionKinds: OptionKinds<TcpNetworkOptions> = {
   tls: 'object',
   maxMessageBytes: 'number',
   maxWaitingBytes: 'number',
+  maxConnections: 'number',
   observer: 'object',
   introduction: 'function',
   about: 'text',

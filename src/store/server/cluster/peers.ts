@@ -13,6 +13,7 @@ import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member/member.ts';
+import { peerConnections } from '../net/descriptors.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
@@ -30,6 +31,8 @@ export interface PeersOptions {
   readonly peerTls: Certificates | null;
   /** The package version. */
   readonly version: string;
+  /** The limit of open files. */
+  readonly maxFiles: number;
   /** The data directory. */
   readonly disk: Disk;
   readonly machine: StoreMachine;
@@ -105,6 +108,7 @@ export class Peers {
       // Other members may allow longer requests than this one.
       maxMessageBytes: 256 * 2 ** 20,
       maxWaitingBytes: flags.thresholds.peerBytes,
+      maxConnections: peerConnections(options.maxFiles),
       admit: (peer, about) => {
         if (this.#addressBook.admit(peer)) this.levels.check(about);
       },

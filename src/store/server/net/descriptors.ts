@@ -1,7 +1,7 @@
 /** How many file descriptors are left for clients, so that a member can always open its own files. */
 
-/** For Node.js, the log, snapshots, other members, and strangers at the peer port. */
-const reserved = 160;
+/** For Node.js, the log, snapshots, and the two connections to each other member. */
+const reserved = 80;
 
 /** This many clients are accepted, however low the limit is. */
 const fewest = 16;
@@ -16,10 +16,17 @@ export function maxOpenFiles(): number {
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }
 
+/** The most connections at the peer port: two of each other member, strangers, and unfinished handshakes. */
+export const peerConnections = (limit: number): number =>
+  Math.min(2048, Math.max(80, Math.floor(limit / 16)));
+
 /** The most connections in each part of a reserve for probes. There are two reserves of two parts. */
 export const reservePartSize = (limit: number): number =>
   Math.min(32, Math.max(8, Math.floor(limit / 32)));
 
 /** @param tables the number of the engine's tables. Each stays open, and a merge or snapshot may replace all */
 export const descriptorsForClients = (limit: number, tables: number): number =>
-  Math.max(fewest, limit - reserved - 4 * reservePartSize(limit) - 2 * tables);
+  Math.max(
+    fewest,
+    limit - reserved - peerConnections(limit) - 4 * reservePartSize(limit) - 2 * tables,
+  );

@@ -56,11 +56,13 @@ for (const scheme of ['http', 'https']) {
     let watches = 0;
     while ((await watch()) === 200) watches++;
     assert.equal(watches, 28);
-    // Neither requests nor handshakes that never end use up a reserve.
-    for (let at = 0; at < 100; at++) {
-      const socket = connect(at % 2 ? port : metricsPort, host).on('error', () => {});
-      t.after(() => socket.destroy());
-      await new Promise((resolve) => socket.write(isSecure ? '\x16\x03' : 'GET', resolve));
+    // Neither requests nor handshakes that never end use up a reserve, or the descriptors for files.
+    for (const target of [port, metricsPort, Number(new URL(members.peerUrlOf(0)).port)]) {
+      for (let at = 0; at < 150; at++) {
+        const socket = connect(target, host).on('error', () => {});
+        t.after(() => socket.destroy());
+        await new Promise((resolve) => socket.write(isSecure ? '\x16\x03' : 'GET', resolve));
+      }
     }
 
     for (const path of ['/livez', '/readyz', '/health', '/metrics']) {
@@ -79,6 +81,6 @@ for (const scheme of ['http', 'https']) {
     await assert.rejects(put, CallNotBegun);
     const get = call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
     await assert.rejects(get, CallNotBegun);
-    assert.doesNotMatch(members.logOf(0), /EMFILE|handshake/);
+    assert.doesNotMatch(members.logOf(0), /EMFILE|handshake of a client/);
   });
 }

@@ -6,6 +6,7 @@ import { pieceBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 import type { Text } from './text.ts';
 import { type Question, StateReplaced } from './text-machine.ts';
+import type { TimeLimits } from './time-limits.ts';
 
 export interface BackupsOptions<Query> {
   readonly replica: Pick<Replica<Text, Question<Query>, Text>, 'submit'>;
@@ -29,12 +30,12 @@ export class Backups<Query> {
   /**
    * Writes the state to a file. It includes everything that was completed before the call.
    *
-   * @param timeoutMs how long it may take until the leader has confirmed the state
+   * @param limits how long it may take until the leader has confirmed the state
    * @returns how the question to the leader ended; only `done` has written the file
    * @throws Error when the file cannot be written
    */
-  async write(path: string, timeoutMs: number): Promise<Outcome<unknown>> {
-    const writing = this.#write(resolve(path), timeoutMs);
+  async write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
+    const writing = this.#write(resolve(path), limits);
     this.#running.add(writing);
     try {
       return await writing;
@@ -43,7 +44,7 @@ export class Backups<Query> {
     }
   }
 
-  async #write(path: string, timeoutMs: number): Promise<Outcome<unknown>> {
+  async #write(path: string, { timeoutMs, limitMs }: TimeLimits): Promise<Outcome<unknown>> {
     const { replica, machineVersion, cluster, appliedIndex } = this.#options;
     for (;;) {
       let parts: Iterable<Uint8Array> = [];
@@ -53,7 +54,12 @@ export class Backups<Query> {
         index = appliedIndex();
       };
       const question = { take, failure: null as { readonly error: unknown } | null };
-      const outcome = await replica.submit({ kind: 'query', query: question }, timeoutMs);
+      const outcome = await replica.submit(
+        { kind: 'query', query: question },
+        timeoutMs,
+        0,
+        limitMs,
+      );
       if (question.failure !== null) throw question.failure.error;
       if (outcome.kind !== 'done') return outcome;
       const header = { machineVersion, index: Math.max(index, outcome.index), cluster };

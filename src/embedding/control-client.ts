@@ -11,8 +11,8 @@ import type { Cancel, Clock } from '../replica/index.ts';
 import type { Attempt, ControlMessage, ControlRequest } from './control-request.ts';
 import { doubts, type Failure, type failed, refusals, whyRefused } from './errors.ts';
 
-/** How often to look for a leader, and to repeat a request, in milliseconds. */
-const repeatMs = 100;
+/** How often to look for a leader, and for a request to repeat, in milliseconds. */
+const lookMs = 100;
 
 export interface ControlClientOptions {
   readonly id: string;
@@ -20,7 +20,9 @@ export interface ControlClientOptions {
   /** See `Attempt`. */
   readonly life: number;
   /** How long to look for a leader, and how long a leader may be silent. */
-  readonly timeoutMs: number;
+  readonly timeoutMs: () => number;
+  /** How long an answer may take on the link with a node, in milliseconds. */
+  readonly linkPatienceMs: (node: string) => number;
   readonly status: () => RaftStatus;
   readonly reaches: (node: string) => boolean;
   readonly tell: (to: string, message: ControlMessage) => void;
@@ -37,6 +39,8 @@ interface Asked {
   readonly term: number;
   /** When the leader was heard last, or was asked first. */
   heardMs: number;
+  /** When to repeat the request. */
+  againMs: number;
 }
 
 interface OpenRequest {
@@ -65,7 +69,7 @@ export class ControlClient {
         request,
         askedMs: clock.now(),
         at: null,
-        cancel: clock.every(repeatMs, () => this.#advance(open)),
+        cancel: clock.every(lookMs, () => this.#advance(open)),
         settle,
       };
       this.#open.add(open);
@@ -95,7 +99,7 @@ export class ControlClient {
     if (open.at === 'here') return;
     const nowMs = clock.now();
     if (open.at !== null) {
-      if (nowMs - open.at.heardMs < timeoutMs) return this.#send(open.request, open.at);
+      if (nowMs - open.at.heardMs < timeoutMs()) return this.#sendIfDue(open.request, open.at);
       const what = `${open.at.leader} led, was asked to do this, and has not answered since`;
       return this.#end(open, failed('leadershipLost', true, what));
     }
@@ -103,16 +107,19 @@ export class ControlClient {
     if (leader === id) {
       open.at = 'here';
       void carryOut(open.request).then((failure) => this.#ended(open, failure));
-    } else if (nowMs - open.askedMs >= timeoutMs) {
+    } else if (nowMs - open.askedMs >= timeoutMs()) {
       this.#end(open, failed('noLeader', false, whyRefused('noLeader', status())));
     } else if (leader !== null && reaches(leader)) {
-      open.at = { number: this.#nextNumber++, leader, term, heardMs: nowMs };
-      this.#send(open.request, open.at);
+      open.at = { number: this.#nextNumber++, leader, term, heardMs: nowMs, againMs: nowMs };
+      this.#sendIfDue(open.request, open.at);
     }
   }
 
-  #send(request: ControlRequest, { number, leader, term }: Asked): void {
-    const { life, tell } = this.#options;
+  #sendIfDue(request: ControlRequest, asked: Asked): void {
+    const { clock, life, linkPatienceMs, tell } = this.#options;
+    const { number, leader, term, againMs } = asked;
+    if (clock.now() < againMs) return;
+    asked.againMs = clock.now() + linkPatienceMs(leader);
     const numbers = [...this.#open].flatMap(({ at }) =>
       at === null || at === 'here' ? [] : [at.number],
     );

@@ -3,6 +3,7 @@
  * leadership. Any node accepts them and passes them on.
  */
 
+import { asNodeId } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import { ControlClient } from './control-client.ts';
 import {
@@ -14,6 +15,7 @@ import {
 import { ControlServer } from './control-server.ts';
 import { atNode, type Failure, failed } from './errors.ts';
 import { LeaderControls, type LeaderControlsOptions } from './leader-controls.ts';
+import { timeLimits } from './time-limits.ts';
 
 export interface ControlsOptions extends LeaderControlsOptions {
   readonly clock: Clock;
@@ -43,7 +45,12 @@ export class Controls {
       },
       failed: (...about: Parameters<typeof failed>) => named(failed(...about)),
     };
-    this.#client = new ControlClient({ ...options, ...shared });
+    this.#client = new ControlClient({
+      ...options,
+      ...shared,
+      timeoutMs: () => timeLimits(options.timeoutMs, replica).timeoutMs,
+      linkPatienceMs: (node) => replica.measures(asNodeId(node))?.patienceMs ?? 0,
+    });
     this.#server = new ControlServer(shared);
   }
 

@@ -4,6 +4,7 @@ import { asNodeId, type RaftStatus } from '../raft/index.ts';
 import type { Clock, ControlOutcome, Replica } from '../replica/index.ts';
 import type { ControlRequest } from './control-request.ts';
 import { doubts, type Failure, failed, refusals } from './errors.ts';
+import { timeLimits } from './time-limits.ts';
 
 /** How often to check whether a membership change is complete, in milliseconds. */
 const pollMs = 10;
@@ -14,11 +15,11 @@ export interface LeaderControlsOptions {
   readonly id: string;
   readonly replica: Pick<
     Replica<never, never, never>,
-    'status' | 'changeMembership' | 'transferLeadership'
+    'status' | 'measures' | 'patienceMs' | 'changeMembership' | 'transferLeadership'
   >;
   readonly clock: Clock;
-  /** How long a leader that is cut off waits to lead again. */
-  readonly timeoutMs: number;
+  /** The node's option. It says how long a leader that is cut off waits to lead again. */
+  readonly timeoutMs: number | undefined;
   /** Whether the network has an address for a node, running or not. */
   readonly knows: (node: string) => boolean;
   readonly isStopped: () => boolean;
@@ -75,7 +76,8 @@ export class LeaderControls {
    * leader again. So it gets as much time as an operation, and then the result is null.
    */
   #untilDeposed(change: Promise<ControlOutcome>): Promise<ControlOutcome | null> {
-    const { clock, timeoutMs } = this.#options;
+    const { clock, replica } = this.#options;
+    const { timeoutMs } = timeLimits(this.#options.timeoutMs, replica);
     return new Promise((resolve) => {
       let ledMs = clock.now();
       const cancel = clock.every(pollMs, () => {

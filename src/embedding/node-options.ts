@@ -66,7 +66,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly cluster?: string;
   /** Converts values to bytes. Default: JSON, which refuses values that it would change. */
   readonly formats?: Partial<Formats<Command, Result, Snapshot>>;
-  /** The time limit for an operation, in milliseconds, unless it has its own. Default: 5000. */
+  /** The time limit for an operation, in milliseconds, unless it has its own. Default: 5000, or more on a slow network. */
   readonly timeoutMs?: number;
   /** The most operations that may be open at once. More are refused. Default: 10,000. */
   readonly maxOpenRequests?: number;

@@ -20,6 +20,7 @@ import type { Formats } from './formats.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
 import { asText, bytesOf, faultOf, type Text, writtenFor } from './text.ts';
 import type { Question } from './text-machine.ts';
+import { type TimeLimits, timeLimits } from './time-limits.ts';
 
 /** The options of one operation. */
 export interface OperationOptions {
@@ -39,7 +40,8 @@ export interface NodeParts<Command, Query, Result> {
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
   readonly backups: Pick<Backups<Query>, 'write'>;
-  readonly timeoutMs: number;
+  /** The node's option. */
+  readonly timeoutMs: number | undefined;
   readonly maxCommandBytes: number;
   /** Resolves when the replica has stopped for any reason and everything is closed. */
   readonly stopped: Promise<string | null>;
@@ -128,7 +130,7 @@ export class RaftNode<Command, Query, Result> {
     operation: Operation<Command, Query>,
     options: OperationOptions = {},
   ): Promise<Outcome<Result>> {
-    const timeoutMs = this.#timeoutOf(options);
+    const { timeoutMs, limitMs } = this.#limitsOf(options);
     let question: Question<Query> | null = null;
     let asked: Operation<Text, Question<Query>>;
     if (operation.kind === 'command') {
@@ -137,18 +139,18 @@ export class RaftNode<Command, Query, Result> {
       question = { query: operation.query, failure: null };
       asked = { kind: 'query', query: question };
     }
-    const outcome = await this.#parts.replica.submit(asked, timeoutMs);
+    const outcome = await this.#parts.replica.submit(asked, timeoutMs, undefined, limitMs);
     if (question?.failure) throw question.failure.error;
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, result: this.#read(outcome.result, operation.kind) };
   }
 
-  #timeoutOf(options: OperationOptions): number {
+  #limitsOf(options: OperationOptions): TimeLimits {
     if (typeof options !== 'object') throw new TypeError('options are an object: { timeoutMs }');
     checkOptionalsOf('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
-    checkTimeout(timeoutMs);
-    return timeoutMs;
+    if (timeoutMs !== undefined) checkTimeout(timeoutMs);
+    return timeLimits(timeoutMs, this.#parts.replica);
   }
 
   /** @throws TypeError which says, for a command, that it has already taken effect */
@@ -254,7 +256,7 @@ export class RaftNode<Command, Query, Result> {
     if (typeof path !== 'string' || path === '') {
       throw new TypeError(`a backup needs the path of a file, and not ${shown(path)}`);
     }
-    this.#resultOf(await this.#parts.backups.write(path, this.#timeoutOf(options)));
+    this.#resultOf(await this.#parts.backups.write(path, this.#limitsOf(options)));
   }
 
   /** Stops the node. A leader first hands over, so that clients need not wait for an election. */

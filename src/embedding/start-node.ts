@@ -32,7 +32,6 @@ import {
   clusterOf,
   clusterOnNetwork,
   defaultMaxCommandBytes,
-  defaultTimeoutMs,
   type NodeObserver,
   type NodeOptions,
 } from './node-options.ts';
@@ -134,7 +133,7 @@ export async function startNode<Command, Query, Result, Snapshot>(
   }
   instruments.attach(replica);
   upkeep.begin(replica);
-  const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
+  const { timeoutMs } = options;
   const isStopped = (): boolean => ending.hasBegun;
   const haltReason = (): string | null => ending.reason;
   const { controls, backups } = createTools({

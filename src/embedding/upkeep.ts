@@ -33,7 +33,8 @@ export class Upkeep<Query> {
   #replica: AnyReplica<Query> | null = null;
   #stopLooking: Cancel = () => {};
   #hasStopped = false;
-  #isWriting = false;
+  /** The index of this node's last note; infinite while it is under way. Its own ledger may show it much later. */
+  #notedIndex = 0;
   #comparedAtMs: number;
 
   constructor(options: UpkeepOptions<Query>) {
@@ -70,13 +71,15 @@ export class Upkeep<Query> {
 
   #look(): void {
     const replica = this.#replica;
-    if (replica === null || this.#isWriting) return;
-    const { leader, membership } = replica.status();
+    if (replica === null) return;
+    const { leader, membership, appliedIndex } = replica.status();
+    if (appliedIndex < this.#notedIndex) return;
     const note = leader === null ? null : this.#due(leader, membership.voters);
     if (note === null) return;
-    this.#isWriting = true;
-    void replica.submit({ kind: 'command', command: noteText(note) }, comparisonMs).then(() => {
-      this.#isWriting = false;
+    this.#notedIndex = Number.POSITIVE_INFINITY;
+    const operation = { kind: 'command', command: noteText(note) } as const;
+    void replica.submit(operation, Number.POSITIVE_INFINITY).then((outcome) => {
+      this.#notedIndex = outcome.kind === 'done' ? outcome.index : 0;
     });
   }
 

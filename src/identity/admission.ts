@@ -14,6 +14,7 @@ import {
   type NodeId,
   type RaftView,
 } from '../raft/index.ts';
+import { patienceFor } from '../raft/timing/links.ts';
 import { defaultTickMs } from '../replica/index.ts';
 import type { Greeting, Heard, RejoinRole } from './greeting.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
@@ -21,6 +22,9 @@ import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } fro
 
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
 const silenceMs = 5000;
+
+/** That is also at least this many election timeouts, because the leader seldom asks an idle member. */
+const silentTimeouts = 3;
 
 /** The claims of connected members whose names are vacant. Any admitted node may add them. */
 export function claims(record: ClusterRecord, core: RaftView, heard: Heard): Binding[] {
@@ -93,7 +97,11 @@ export function rejoiningStep(
   const learners = membership.learners.filter((it) => it !== node);
   if (loss !== null) {
     const former = core.role.progress.find(({ peer }) => peer === node);
-    const isSilent = (former?.ticksSinceContact ?? 0) * defaultTickMs >= silenceMs;
+    const leastTicks = Math.max(
+      silenceMs / defaultTickMs,
+      silentTimeouts * patienceFor(core, node),
+    );
+    const isSilent = (former?.ticksSinceContact ?? 0) >= leastTicks;
     return isSilent && hasMember(node)(membership) ? { voters, learners } : null;
   }
   const { generation, directory: holder } = bindingOf(record, node) ?? unbound(node);

@@ -371,7 +371,7 @@ test('a backup begins again when a snapshot from the leader replaces the state',
     cluster: 'a',
     appliedIndex: () => 0,
   });
-  assert.equal((await backups.write(path, 1000)).kind, 'done');
+  assert.equal((await backups.write(path, { timeoutMs: 1000, limitMs: 1000 })).kind, 'done');
   assert.equal(asked, 2);
   const { node } = await startParts({ backup: path });
   assert.equal(await node.query(null), 9);

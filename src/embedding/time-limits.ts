@@ -1,0 +1,28 @@
+/** How long an operation waits. */
+
+import type { Replica } from '../replica/index.ts';
+import { defaultTimeoutMs } from './node-options.ts';
+
+/** In milliseconds: see `Replica.submit`. */
+export interface TimeLimits {
+  readonly timeoutMs: number;
+  readonly limitMs: number;
+}
+
+/** The part of the default time that is for queues and disks, in milliseconds. */
+const workMs = 4000;
+
+/** While long messages move slowly between nodes, the default grows up to this, in milliseconds. */
+const slowMs = 60_000;
+
+/** A given time is exact. The default follows the network, and leaves time for two elections. */
+export function timeLimits(
+  givenMs: number | undefined,
+  replica: Pick<Replica<never, never, never>, 'patienceMs'>,
+): TimeLimits {
+  if (givenMs !== undefined) return { timeoutMs: givenMs, limitMs: givenMs };
+  return {
+    timeoutMs: Math.max(defaultTimeoutMs, workMs + 2 * replica.patienceMs()),
+    limitMs: slowMs,
+  };
+}

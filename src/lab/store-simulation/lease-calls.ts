@@ -35,6 +35,7 @@ export class LeaseCalls {
     const startMs = this.#scene.world.clock.now();
     const { answer } = await client.write(grant(id, ttl));
     if (answer === undefined) return;
+    if (answer.TTL < Math.max(2, ttl)) this.#wrong(client, grant(id, ttl), answer);
     // The moment of the last grant of this id.
     const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
@@ -65,8 +66,11 @@ export class LeaseCalls {
           this.#lasts(id, each.moment, ledger.now) &&
           each.untilMs > world.clock.now(),
       );
-      const isRight =
-        ttl === 0 ? wasGone || !isAssured : since.some(({ leases }) => leases.get(id) === ttl);
+      // Until its renewal is in the log, a long lease is promised less.
+      const leastLongTtl = Math.floor(client.connection.life.thresholds.longLeaseMs / 1000);
+      const isGranted = ({ leases }: State): boolean =>
+        ttl === leastLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
+      const isRight = ttl === 0 ? wasGone || !isAssured : since.some(isGranted);
       if (!isRight) this.#wrong(client, operation, reply);
       else if (ttl && !wasGone) this.#assure({ id, moment, untilMs: startMs + 1000 * ttl });
       else if (ttl) this.#judgeLateRenewal(id, moment, startMs + 1000 * ttl, since);

@@ -167,7 +167,8 @@ export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL
   ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
   response: leaseGrantResponse,
   takesSpace: true,
-  name: `a lease of ${Math.max(2, ttl)} s`,
+  // The least time depends on the network.
+  name: ttl > 60 ? `a lease of ${ttl} s` : 'a short lease',
   isPermitted: () => true,
   apply(model) {
     model.grant(id, ttl);

@@ -34,14 +34,15 @@ import { Locks } from './locks/locks.ts';
 import type { OpenFile } from './log/line-file.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
-import { commandKinds } from './machine/commands.ts';
-import { type LeaseExpiry, leaseExpiry } from './machine/lease-expiry.ts';
+import { type CommandKind, commandKinds } from './machine/commands.ts';
+import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
 import { watchSpace } from './maintenance/space-watch.ts';
 import { Isolation, withRequiredLeader } from './member/isolation.ts';
 import type { Member } from './member/member.ts';
+import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
 import { withSlowRequests } from './request-log/slow-requests.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
@@ -133,13 +134,21 @@ export class Services {
       thresholds,
       leases: () => machine.keyspace.leases,
       hasLeader: () => member.replica.leader !== null,
-      submit: (expiry) => expireLeases(member, expiry),
+      allowanceMs: () => quorumWaitMs(member),
+      roundTripMs: () => roundTripMs(member),
+      submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
     });
     const tellOn =
       (channel: number) =>
       (to: string, bytes: Uint8Array): void =>
         tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
-    const times = new LeaseTimes({ member, leaseClock, clock, tell: tellOn(channels.leases) });
+    const times = new LeaseTimes({
+      member,
+      leaseClock,
+      clock,
+      tell: tellOn(channels.leases),
+      firstNumber: host.randomBytes(5).readUIntBE(0, 5),
+    });
     machine.onChanged = () => hub.changed();
     machine.onCompacting = () => hub.beforeCompaction();
     keepCollecting(machine, clock, loop, async () => {
@@ -150,11 +159,8 @@ export class Services {
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;
     if (retention !== null) {
-      const compact = (at: number): void => {
-        const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
-        const request = compactionRequest.encode({ revision: at });
-        member.command(commandKinds.ownCompact, request, call, () => {});
-      };
+      const compact = (revision: number): Promise<boolean> =>
+        ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
       compactRegularly({
         retention,
         clock,
@@ -239,6 +245,7 @@ export class Services {
       this.#doctor.method,
       ...maintenanceServices(member, {
         compareKeys: () => this.#corruptionCheck.compareSoon(),
+        clock,
         quota,
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
@@ -262,11 +269,10 @@ export class Services {
   }
 }
 
-/** Expires leases by a command. Resolves to whether it was applied. */
-function expireLeases(member: Member, expiry: LeaseExpiry): Promise<boolean> {
+/** Proposes a command that no client has asked for. Resolves to whether it was applied. */
+function ownCommand(member: Member, kind: CommandKind, request: Uint8Array): Promise<boolean> {
   return new Promise((resolve) => {
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
-    const request = leaseExpiry.encode(expiry);
-    member.command(commandKinds.leaseExpire, request, call, () => resolve(true));
+    member.command(kind, request, call, () => resolve(true));
   });
 }

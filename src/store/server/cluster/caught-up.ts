@@ -2,26 +2,42 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
+import { wait } from '../pauses.ts';
 
-/** How long clients wait for a member that finds no leader, in milliseconds. */
+/** Clients wait at least this long for a member that finds no leader, in milliseconds. */
 const leaderlessMs = 3000;
 
-/** How often to ask whether it has caught up, in milliseconds. */
+/** How often to check for that, in milliseconds. */
 const lookMs = 100;
+
+/** Resolves when the member has applied all that was acknowledged before, however long that takes, or has stopped. */
+export async function catchUp(member: Member, clock: Clock): Promise<void> {
+  const query = (): void => {
+    member.hasCaughtUp = true;
+  };
+  for (;;) {
+    const outcome = await member.replica.submit({ kind: 'query', query }, Number.POSITIVE_INFINITY);
+    if (outcome.kind === 'done' || outcome.reason === 'stopped') return;
+    await wait(clock, lookMs);
+  }
+}
 
 /**
  * Resolves when the member has applied its log, has stopped, or finds no leader. Until then its reads would wait, while
  * other members could answer them at once.
  */
-export function caughtUp(member: Member, clock: Clock, hasEnded: () => boolean): Promise<void> {
+export function caughtUp(member: Member, clock: Clock): Promise<void> {
+  const { replica } = member;
   return new Promise((resolve) => {
-    const ask = (): void => {
-      const fail = (): void => {
-        if (member.replica.leader === null || hasEnded()) resolve();
-        else clock.after(lookMs, ask);
-      };
-      member.query(() => resolve(), { timeoutMs: leaderlessMs, fail });
+    const end = (): void => {
+      cancel();
+      resolve();
     };
-    ask();
+    let hadLeaderMs = clock.now();
+    const cancel = clock.every(lookMs, () => {
+      if (replica.leader !== null) hadLeaderMs = clock.now();
+      if (clock.now() - hadLeaderMs >= Math.max(leaderlessMs, 2 * replica.patienceMs())) end();
+    });
+    void catchUp(member, clock).then(end);
   });
 }

@@ -3,6 +3,7 @@
 import type { Guard } from '../../../identity/index.ts';
 import { type Membership, membersOf as raftMembersOf } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
+import { endOfWait } from '../../../replica/requests.ts';
 import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
@@ -17,15 +18,12 @@ import { isPeerUrl, tidy } from '../config/urls.ts';
 import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
-import type { Answering, Member } from '../member/member.ts';
+import { type Answering, type Member, slowRequestMs } from '../member/member.ts';
 import { unary } from '../net/unary.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
 /** How often to check whether a change is complete, in milliseconds. */
 const lookMs = 20;
-
-/** How long a call waits for that, in milliseconds. */
-const patienceMs = 7000;
 
 /**
  * All members, including those that were added and have not started, and removed ones that the quorum may still need.
@@ -139,13 +137,14 @@ export function clusterService(
    * needed.
    */
   const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
-    const untilMs = clock.now() + Math.min(call.timeoutMs, patienceMs);
+    const afterMs = (ms: number): number => clock.now() + Math.min(call.timeoutMs, ms);
+    const times = { deadlineMs: afterMs(member.timeoutMs), latestMs: afterMs(slowRequestMs) };
     const isThere = (membership: Membership): boolean =>
       membership.outgoing.length === 0 && isWanted(membership);
     const look = (): void => {
       const { membership, committedMembership } = replica.status();
       if (isThere(membership) && isThere(committedMembership)) replyList(call);
-      else if (clock.now() > untilMs) call.fail(apiError('timedOut'));
+      else if (clock.now() > endOfWait(times, replica.slowUntilMs)) call.fail(apiError('timedOut'));
       else clock.after(lookMs, look);
     };
     look();

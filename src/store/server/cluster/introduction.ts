@@ -33,7 +33,7 @@ export interface IntroducedMember {
 /** An introduction, and the address that it came from. */
 export type Answer = Introduction & { readonly url: string };
 
-/** How long to wait for one answer, in milliseconds. */
+/** How long to wait for one answer, in milliseconds. Twice `--election-timeout` is added. */
 const answerMs = { joining: 10_000, new: 5000 } as const;
 
 /** Why the member at an address has not answered. */
@@ -46,13 +46,13 @@ export type NoAnswer = Exclude<Reply, { readonly kind: 'answer' }>;
  */
 export async function ask(
   urls: readonly string[],
-  { clusterToken: cluster, name: from, isJoining }: MemberFlags,
+  { clusterToken: cluster, name: from, isJoining, electionTimes }: MemberFlags,
   certificates: Certificates | null,
   { clock, ask: askNode }: Pick<Host, 'clock' | 'ask'>,
   onAsked: (url: string, failure: NoAnswer | null) => void = () => {},
 ): Promise<Answer[]> {
   const tls = certificates ?? undefined;
-  const timeoutMs = isJoining ? answerMs.joining : answerMs.new;
+  const timeoutMs = answerMs[isJoining ? 'joining' : 'new'] + 2 * (electionTimes?.electionMs ?? 0);
   const askAt = async (url: string): Promise<Answer | []> => {
     const address = parseAddress(dialled(url));
     const reply = await askNode({ address, cluster, from, tls, clock, timeoutMs });

@@ -13,6 +13,7 @@ import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
 import { peerConnections } from '../net/descriptors.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
@@ -51,8 +52,8 @@ export interface PeersOptions {
 const lookMs = 250;
 
 /**
- * How long to wait for a quorum before answering from local state, in milliseconds. A new member must get that answer
- * before it gives up: see `answerMs` in introduction.ts.
+ * How long a member without a leader waits for one before it answers from local state, in milliseconds. A new member must
+ * get that answer before it gives up: see `answerMs` in introduction.ts.
  */
 const introductionMs = 1000;
 
@@ -255,10 +256,11 @@ export class Peers {
     return new Promise((resolve) => {
       const answer = (isNewest: boolean): void =>
         resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
-      const call = { timeoutMs: introductionMs, fail: () => answer(false) };
+      const member = this.#member;
       // A member without a cluster has no quorum to ask.
-      if (this.#member === null || this.#standing === 'founding') answer(false);
-      else this.#member.query(() => answer(true), call);
+      if (member === null || this.#standing === 'founding') return answer(false);
+      const timeoutMs = member.replica.leader === null ? introductionMs : quorumWaitMs(member);
+      member.query(() => answer(true), { timeoutMs, fail: () => answer(false) });
     });
   }
 

@@ -45,8 +45,8 @@ export class PreferredLeader {
   #wrongMs = 0;
   /** Whether a request may still be granted. */
   #hasAsked = false;
-  /** The end of the log at the last check, as far as this member knew it. */
-  #knownIndex = 0;
+  /** The end of the log and the commit index at the last check, as far as this member knew them. */
+  #known = { last: 0, commit: 0 };
 
   constructor(options: PreferredLeaderOptions) {
     this.#options = options;
@@ -98,8 +98,9 @@ export class PreferredLeader {
     const { member, ask } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
     // Under load, a follower always lags. So it only needs the entries that it knew of at the last check.
-    const keepsUp = Math.min(indices.durableIndex, indices.appliedIndex) >= this.#knownIndex;
-    this.#knownIndex = Math.max(indices.lastIndex, indices.leaderCommit);
+    const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
+    const keepsUp = durableIndex >= this.#known.last && appliedIndex >= this.#known.commit;
+    this.#known = { last: Math.max(lastIndex, leaderCommit), commit: leaderCommit };
     if (role === 'leader') return this.#lead();
     this.#ledMs = 0;
     const isFit =

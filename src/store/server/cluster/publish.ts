@@ -10,6 +10,7 @@ import type { Renewal } from '../machine/roster.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
 import type { AddressBook } from './address-book.ts';
+import { catchUp } from './caught-up.ts';
 
 export interface PublishOptions {
   readonly member: Member;
@@ -29,13 +30,22 @@ export function publish({ member, flags, clock, log, hasEnded, onReady }: Publis
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {
     if (hasEnded()) return;
-    const call = { timeoutMs: 5000, fail: () => void clock.after(100, attempt) };
+    const call = {
+      timeoutMs: Number.POSITIVE_INFINITY,
+      fail: () => void clock.after(100, attempt),
+    };
     if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
     const ready = (): void => {
+      if (hasEnded()) return;
       log('info', 'ready to serve client requests', { member: name });
       onReady();
     };
-    member.command(commandKinds.member, request, call, () => member.query(ready, call));
+    member.command(
+      commandKinds.member,
+      request,
+      call,
+      () => void catchUp(member, clock).then(ready),
+    );
   };
   attempt();
 }
@@ -79,12 +89,17 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
       isBusy = false;
     };
     const request = Buffer.from(JSON.stringify(renewal));
-    member.command(commandKinds.renewal, request, { timeoutMs: 5000, fail }, () => {
-      isBusy = false;
-      addressBook.notePublished(now);
-      if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
-      if (isReplaced) log('info', 'this member has replaced its previous incarnation');
-    });
+    member.command(
+      commandKinds.renewal,
+      request,
+      { timeoutMs: Number.POSITIVE_INFINITY, fail },
+      () => {
+        isBusy = false;
+        addressBook.notePublished(now);
+        if (isMoved) log('info', 'the others know the new address of this member', { peerURLs });
+        if (isReplaced) log('info', 'this member has replaced its previous incarnation');
+      },
+    );
   });
 }
 

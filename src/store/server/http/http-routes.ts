@@ -42,7 +42,7 @@ const notAllowed = text(405, 'Method Not Allowed\n');
 /** The store's page, cached at the first request. */
 let page: string | null = null;
 
-/** How long a health check waits for a quorum, in milliseconds. */
+/** A health check waits this long for a quorum, or two election timeouts. In milliseconds. */
 const healthTimeoutMs = 5000;
 
 /** If a route fails, this answers with status 500, and rejects. */
@@ -189,7 +189,8 @@ async function probe(checks: readonly Check[], isVerbose: boolean): Promise<Answ
 
 function isLinearizable(member: Member): Promise<boolean> {
   return new Promise((resolve) => {
-    const call = { timeoutMs: healthTimeoutMs, fail: () => resolve(false) };
+    const timeoutMs = Math.max(healthTimeoutMs, 2 * member.replica.patienceMs());
+    const call = { timeoutMs, fail: () => resolve(false) };
     queryAfterRestore(member, () => resolve(true), call);
   });
 }

@@ -13,7 +13,8 @@ export interface AutoCompactionOptions {
   readonly clock: Clock;
   readonly keyspace: () => { readonly revision: number; readonly compactRevision: number };
   readonly isLeader: () => boolean;
-  readonly compact: (revision: number) => void;
+  /** Resolves when the command has ended. */
+  readonly compact: (revision: number) => Promise<unknown>;
   readonly file: Pick<SampleFile, 'load' | 'save'>;
 }
 
@@ -25,9 +26,14 @@ const maxSamples = 500;
 
 export function compactRegularly(options: AutoCompactionOptions): void {
   const { retention, clock, keyspace, file } = options;
+  let isBusy = false;
   const compact = (revision: number): void => {
-    if (options.isLeader() && revision > Math.max(0, keyspace().compactRevision))
-      options.compact(revision);
+    const isDue = options.isLeader() && revision > Math.max(0, keyspace().compactRevision);
+    if (isBusy || !isDue) return;
+    isBusy = true;
+    void options.compact(revision).then(() => {
+      isBusy = false;
+    });
   };
   if (retention.mode === 'revision') {
     clock.every(longestIntervalMs, () => compact(keyspace().revision - retention.revisions));

@@ -2,9 +2,9 @@
  * Counts, on every member, for how long each long lease has not been renewed. Without it, a lease would never end if
  * elections came more often than its time to live.
  *
- * The leader writes the renewal of a long lease to the log before it answers, unless it has done so less than
- * `longLeaseMs / 2` before. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not sure
- * counts too little:
+ * The leader promises a long lease its whole time only if the log has a renewal from the last `longLeaseMs`. It writes one
+ * after half of that time. So the next leader may continue its own count, if it adds `longLeaseMs`. A member that is not
+ * sure counts too little:
  *
  * - It counts from 0 after its start, and after a snapshot from the leader. Then it asks the leader: see `learn`.
  * - It counts from 0 after a leader of an earlier version, which does not write renewals to the log.

@@ -4,6 +4,7 @@
  *
  * - A new leader gives each short lease its whole time again, and some more, because its predecessor may
  *   have renewed one a moment ago. For long leases, see lease-ages.ts.
+ * - A lease ends a round trip late, because a renewal that was sent in time may still be on its way.
  * - Time in which this process stalls does not count, because renewals may wait in its sockets.
  * - Leases end by commands that name the leader's term. The machine ignores those of earlier terms.
  */
@@ -20,6 +21,9 @@ export interface LeaseClockOptions {
   readonly thresholds: Thresholds;
   readonly leases: () => Leases;
   readonly hasLeader: () => boolean;
+  /** What a new leader adds to each lease, in milliseconds. */
+  readonly allowanceMs: () => number;
+  readonly roundTripMs: () => number;
   /** Resolves to whether the command was applied. */
   readonly submit: (command: LeaseExpiry) => Promise<boolean>;
 }
@@ -27,8 +31,8 @@ export interface LeaseClockOptions {
 /** How often to check for expired leases, in milliseconds. */
 const lookMs = 250;
 
-/** A new leader adds this to each lease. A renewal must be confirmed within this time. */
-export const allowanceMs = 1000;
+/** The longest pause between two commands that end leases, in milliseconds. etcd also ends 1000 a second. */
+const expiryPauseMs = 100;
 
 /**
  * The deadline of a lease whose expiry has been proposed. Even if the outcome is unknown, the command may be applied at
@@ -42,8 +46,12 @@ interface Timing {
   endMs: number;
   /** Its place in `#periods`. */
   period: number;
-  /** When this leader last began to write its renewal to the log, by the clock. */
+  /** When this leader proposed the last renewal that is in the log, by the clock. */
   loggedMs: number | null;
+  /** Whether that is under way. */
+  isLogging: boolean;
+  /** How many of its renewals wait for their answer. Meanwhile it does not end. */
+  holds: number;
 }
 
 export class LeaseClock {
@@ -60,6 +68,8 @@ export class LeaseClock {
   readonly #periods = new Map<number, Set<Timing>>();
   #period = 0;
   #ages: LeaseAges | null = null;
+  /** Resolves when this leader has begun to count, or has stopped leading. */
+  announcement: Promise<void> = Promise.resolve();
   expiredCount = 0;
 
   constructor(options: LeaseClockOptions) {
@@ -93,7 +103,7 @@ export class LeaseClock {
     this.#isCounting = false;
     this.#timings.clear();
     this.#periods.clear();
-    if (term !== null) void this.#announce(term);
+    if (term !== null) this.announcement = this.#announce(term);
   }
 
   async #announce(term: number): Promise<void> {
@@ -104,6 +114,7 @@ export class LeaseClock {
     if (this.#leading !== term) return;
     this.#isCounting = true;
     const { ages } = this;
+    const allowanceMs = this.#options.allowanceMs();
     for (const lease of ages.leases.all()) this.#begin(lease, ages.leftMs(lease) + allowanceMs);
   }
 
@@ -116,44 +127,70 @@ export class LeaseClock {
     if (this.#isCounting) this.#begin(lease, 1000 * lease.ttl);
   }
 
-  /**
-   * Writes the renewals of long leases to the log, where that is due. Resolves to whether it has succeeded. Null if
-   * none is due: only then may `renew` follow, within `allowanceMs`.
-   */
-  logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
+  /** Keeps leases from ending, until the returned function is called. They then have their whole time. */
+  hold(ids: readonly bigint[]): () => void {
+    const timings = ids.flatMap((id) => this.#timingOf(id) ?? []);
+    for (const timing of timings) timing.holds++;
+    return () => {
+      for (const timing of timings) {
+        timing.holds--;
+        this.#extend(timing);
+      }
+    };
+  }
+
+  /** Writes the renewals of long leases to the log, where that is due and not under way. Null if there are none. */
+  logRenewals(ids: readonly bigint[]): Promise<void> | null {
     const nowMs = this.#options.clock.now();
     const { longLeaseMs, onMode } = this.#options.thresholds;
-    const due = new Set<Timing>();
+    const due: Timing[] = [];
     for (const id of ids) {
       const timing = this.#timingOf(id);
-      if (timing === undefined || !this.ages.isLong(timing.lease) || timing.endMs === ending)
-        continue;
-      if (timing.loggedMs === null || nowMs - timing.loggedMs >= longLeaseMs / 2) due.add(timing);
+      if (timing === undefined || timing.isLogging || timing.endMs === ending) continue;
+      if (!this.#isUnlogged(timing, longLeaseMs / 2)) continue;
+      timing.isLogging = true;
+      due.push(timing);
     }
-    if (due.size === 0) return null;
+    if (due.length === 0) return null;
     onMode?.('a renewal is logged');
-    const renewed = [...due].map(({ lease }) => lease.id);
-    // They must not expire meanwhile.
-    for (const id of renewed) this.renew(id);
+    const renewed = due.map(({ lease }) => lease.id);
     return this.#submit(this.term, { renewed }).then((isLogged) => {
-      if (isLogged) for (const timing of due) timing.loggedMs = nowMs;
-      return isLogged;
+      for (const timing of due) {
+        timing.isLogging = false;
+        if (isLogged) timing.loggedMs = nowMs;
+      }
     });
   }
 
-  /** Gives a lease its whole time again, and returns that in seconds; 0 if there is no such lease. */
+  /** Whether this is a long lease with no renewal in the log during the last `ms`. */
+  #isUnlogged({ lease, loggedMs }: Timing, ms: number): boolean {
+    if (!this.ages.isLong(lease)) return false;
+    return loggedMs === null || this.#options.clock.now() - loggedMs >= ms;
+  }
+
+  /**
+   * Gives a lease its whole time again. Returns the time that the client may rely on, in seconds; 0 if there is no such
+   * lease. If the log lacks a recent renewal of a long lease, that is only the least that a new leader would give it.
+   */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
     if (timing === undefined || timing.endMs === ending) return 0;
-    timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
+    this.#extend(timing);
+    const { longLeaseMs } = this.#options.thresholds;
+    if (this.#isUnlogged(timing, longLeaseMs)) return Math.floor(longLeaseMs / 1000);
     return timing.lease.ttl;
+  }
+
+  #extend(timing: Timing): void {
+    if (timing.endMs !== ending) timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
   }
 
   /** The time that a lease has left, in whole seconds; -1 if there is no such lease. */
   remaining(id: bigint): number {
     const timing = this.#timingOf(id);
     if (timing === undefined) return -1;
-    return Math.max(0, Math.floor((timing.endMs - this.#nowMs) / 1000));
+    const seconds = Math.floor((timing.endMs - this.#nowMs) / 1000);
+    return Math.max(0, Math.min(seconds, timing.lease.ttl));
   }
 
   #timingOf(id: bigint): Timing | undefined {
@@ -167,7 +204,8 @@ export class LeaseClock {
   }
 
   #begin(lease: Lease, leftMs: number): void {
-    const timing = { lease, endMs: this.#nowMs + leftMs, period: 0, loggedMs: null };
+    const endMs = this.#nowMs + leftMs;
+    const timing = { lease, endMs, period: 0, loggedMs: null, isLogging: false, holds: 0 };
     this.#timings.set(lease, timing);
     this.#schedule(timing);
   }
@@ -207,20 +245,30 @@ export class LeaseClock {
     return expired.length > 0 ? this.#expire(expired) : null;
   }
 
-  /** Expires leases, some at a time. The remaining ones are scheduled again. */
+  /** Expires leases, some at a time. On a far network, the commands overlap. */
   async #expire(timings: readonly Timing[]): Promise<void> {
     const { term } = this;
-    const { expiredLeases } = this.#options.thresholds;
-    const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
-    for (let at = 0; at < timings.length; at += expiredLeases) {
-      const some = timings.slice(at, at + expiredLeases);
-      // Meanwhile, they may have been renewed, or revoked and granted again with the same id.
-      const due = some.filter((timing) => isThere(timing) && timing.endMs <= this.#passedMs);
-      const ids = due.map(({ lease }) => lease.id);
-      for (const timing of due) timing.endMs = ending;
-      if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
-      if (term !== this.#leading) return;
-      for (const timing of some) if (isThere(timing)) this.#schedule(timing);
+    const { clock, thresholds } = this.#options;
+    for (
+      let at = 0;
+      at < timings.length && term === this.#leading;
+      at += thresholds.expiredLeases
+    ) {
+      const some = timings.slice(at, at + thresholds.expiredLeases);
+      await Promise.race([this.#expireSome(term, some), wait(clock, expiryPauseMs)]);
     }
+  }
+
+  /** The leases that remain are scheduled again. */
+  async #expireSome(term: number, timings: readonly Timing[]): Promise<void> {
+    const limitMs = this.#passedMs - this.#options.roundTripMs();
+    const isThere = ({ lease }: Timing): boolean => this.#timings.has(lease);
+    // Meanwhile, they may have been renewed, or revoked and granted again with the same id.
+    const due = timings.filter((it) => isThere(it) && it.holds === 0 && it.endMs <= limitMs);
+    const ids = due.map(({ lease }) => lease.id);
+    for (const timing of due) timing.endMs = ending;
+    if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
+    if (term !== this.#leading) return;
+    for (const timing of timings) if (isThere(timing)) this.#schedule(timing);
   }
 }

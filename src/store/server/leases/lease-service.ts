@@ -10,12 +10,15 @@ import {
   leaseTimeToLiveRequest,
   leaseTimeToLiveResponse,
 } from '../../api/lease.ts';
+import type { Lease } from '../../mvcc/leases.ts';
+import type { MemberFlags } from '../config/flags.ts';
 import type { KvLimits } from '../kv/kv-service.ts';
 import { mayHold } from '../kv/reads.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import { roundTripMs } from '../member/waits.ts';
 import { attempt, unary } from '../net/unary.ts';
-import type { LeaseTimes } from './lease-times.ts';
+import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
 const ttls = { least: 2, most: 9_000_000_000 };
@@ -23,10 +26,23 @@ const ttls = { least: 2, most: 9_000_000_000 };
 /** The maximum number of unanswered renewals on a stream. */
 const maxOpenRenewals = 100_000;
 
+/** A lease lasts at least this many round trips. A renewal may take two, and clients wait a third of the time between. */
+const leastRoundTrips = 4.5;
+
+/** In seconds. As in etcd, a lease outlasts one and a half of the election timeouts that the flags give. */
+function leastTtl(member: Member, times: MemberFlags['electionTimes']): number {
+  const { heartbeatMs = 1, electionMs = 0 } = times ?? {};
+  const byFlags = heartbeatMs * Math.floor(1.5 * Math.floor(electionMs / heartbeatMs));
+  const leastMs = Math.max(byFlags, leastRoundTrips * roundTripMs(member));
+  return Math.max(ttls.least, Math.ceil(leastMs / 1000));
+}
+
+type LeaseLimits = Pick<KvLimits, 'quota' | 'checkLeases'> & Pick<MemberFlags, 'electionTimes'>;
+
 export function leaseService(
   member: Member,
   times: LeaseTimes,
-  { quota, checkLeases }: Pick<KvLimits, 'quota' | 'checkLeases'>,
+  { quota, checkLeases, electionTimes }: LeaseLimits,
   newLeaseId: () => bigint,
 ): [path: string, method: Method][] {
   return [
@@ -37,7 +53,8 @@ export function leaseService(
         quota.admit(bytes, call, () => {
           checkLeases();
           if (TTL > ttls.most) throw apiError('ttlTooLarge');
-          const request = { TTL: Math.max(TTL, ttls.least), ID: ID || newLeaseId() };
+          const least = leastTtl(member, electionTimes);
+          const request = { TTL: Math.max(TTL, least), ID: ID || newLeaseId() };
           member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
         });
       }),
@@ -58,19 +75,22 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseTimeToLive',
       unary((bytes, call) => {
         const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
-        const reply = (remaining: number): void => {
-          if (keys) member.rightsOf(call)?.readLease(ID);
-          const lease = member.machine.keyspace.leases.get(ID);
-          const isThere = lease !== undefined && remaining >= 0;
-          const known = {
-            grantedTTL: lease?.ttl ?? 0,
-            ...(keys && { keys: [...(lease?.keys ?? [])] }),
-          };
-          const response = { ID, TTL: isThere ? remaining : -1, ...(isThere && known) };
+        const reply = (seconds: number, lease: Pick<Lease, 'ttl' | 'keys'> | undefined): void => {
+          const isThere = lease !== undefined && seconds >= 0;
+          const known = isThere && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
+          const response = { ID, TTL: isThere ? seconds : -1, ...known };
           replyIfRoom(member, call, leaseTimeToLiveResponse.encode(response));
         };
-        // Read linearizably, so that this member knows the lease that the leader has reported.
-        const read = (remaining: number): void => member.query(() => reply(remaining), call);
+        const read = ({ seconds, ttl }: LeaseTime): void => {
+          // This member may be far behind, so it uses its own copy only if the leader's answer is not enough.
+          if (!keys && ttl !== undefined) {
+            return attempt(call, () => reply(seconds, { ttl, keys: new Set() }));
+          }
+          member.query(() => {
+            if (keys) member.rightsOf(call)?.readLease(ID);
+            reply(seconds, member.machine.keyspace.leases.get(ID));
+          }, call);
+        };
         times.ask(false, ID, read, (error) => call.fail(error));
       }),
     ],
@@ -116,8 +136,8 @@ class KeepAlives implements MessageReceiver {
     if (this.#open.length >= maxOpenRenewals) throw apiError('tooManyRequests');
     const renewal = { id, ttl: null as number | null };
     this.#open.push(renewal);
-    const answer = (ttl: number): void => {
-      renewal.ttl = ttl;
+    const answer = ({ seconds }: LeaseTime): void => {
+      renewal.ttl = seconds;
       this.#reply();
     };
     this.#times.ask(true, id, answer, (error) => this.#call.fail(error));

@@ -1,81 +1,69 @@
 /**
  * Renews leases at any member, short ones without a log entry. Only the leader counts the time, so the others ask it. Requests
  * that arrive together share one message.
- *
- * Before the leader answers, a quorum confirms that it still leads. Otherwise the client could rely on a lease that a
- * newer leader has ended.
  */
 
-import type { Clock } from '../../../replica/index.ts';
-import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
-import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { apiError } from '../../api/errors.ts';
-import type { Member } from '../member/member.ts';
-import { allowanceMs, type LeaseClock } from './lease-clock.ts';
+import { LeaseAnswers, type LeaseAnswersOptions } from './lease-answers.ts';
+import { type LeaseNote, leaseNote } from './lease-note.ts';
 
-/** A question to the leader, or its answer, which repeats the number. */
-interface LeaseNote {
-  readonly number: number;
-  readonly isAnswer: boolean;
-  readonly isRenewal: boolean;
-  readonly ids: readonly bigint[];
-  /** In seconds, one for each id. */
-  readonly times: readonly number[];
-  /** The leader's term. Earlier versions do not send it: see `LeaseAges.learn`. */
-  readonly term: number;
-}
-
-const leaseNote: MessageType<LeaseNote> = new MessageType({
-  number: int(1),
-  isAnswer: bool(2),
-  isRenewal: bool(3),
-  ids: repeated(long(4)),
-  times: repeated(int(5)),
-  term: int(6),
-});
-
-export interface LeaseTimesOptions {
-  readonly member: Member;
-  readonly leaseClock: LeaseClock;
-  readonly clock: Clock;
+export interface LeaseTimesOptions extends LeaseAnswersOptions {
   /** Sends bytes to another member. They may be lost. */
   readonly tell: (member: string, bytes: Uint8Array) => void;
+  /** A random number, so that an answer from before a restart matches no new question. */
+  readonly firstNumber: number;
+}
+
+/** The leader's answer for one lease. */
+export interface LeaseTime {
+  /** See `LeaseClock.renew` and `LeaseClock.remaining`. */
+  readonly seconds: number;
+  readonly term: number;
+  /** The granted time, if the leader has sent it. */
+  readonly ttl: number | undefined;
 }
 
 interface Question {
   readonly id: bigint;
   readonly isRenewal: boolean;
-  readonly untilMs: number;
-  readonly answer: (seconds: number, term: number) => void;
+  readonly answer: (time: LeaseTime) => void;
   readonly fail: (error: { readonly code: number; readonly message: string }) => void;
 }
-
-/** Takes the leader's answer. */
-type Take = (times: readonly number[], term: number) => void;
 
 /** A positive number that no other lease has. */
 export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
   return BigInt.asUintN(63, randomBytes(8).readBigUInt64BE()) || 1n;
 }
 
-/** How long the leader has to answer before it is asked again, in milliseconds. */
-const patienceMs = 500;
+/** How often an open question looks for a new leader, in milliseconds. */
+const lookMs = 100;
 
-const timeoutMs = 7000;
+/** The least time before the same leader is asked again, in milliseconds. */
+const repeatMs = 500;
+
+/** How often to look for leases whose age is not known, in milliseconds. */
+const agesMs = 250;
 
 export class LeaseTimes {
   readonly #options: LeaseTimesOptions;
   #waiting: Question[] = [];
   #isFlushDue = false;
-  #nextNumber = 1;
-  readonly #asked = new Map<number, { readonly from: string; readonly take: Take }>();
+  #nextNumber: number;
+  /** What takes the answer to each open question, by its number. */
+  readonly #asked = new Map<number, (answer: LeaseNote) => void>();
+  readonly #answers: LeaseAnswers;
   /** How many questions for `LeaseAges` have no answer yet. */
   #openAges = 0;
-  renewedCount = 0;
 
   constructor(options: LeaseTimesOptions) {
     this.#options = options;
-    options.clock.every(patienceMs / 2, () => this.#learnAges());
+    this.#nextNumber = options.firstNumber;
+    this.#answers = new LeaseAnswers(options);
+    options.clock.every(agesMs, () => this.#learnAges());
+  }
+
+  get renewedCount(): number {
+    return this.#answers.renewedCount;
   }
 
   /** A member that has restarted asks the leader how old the long leases are. */
@@ -87,7 +75,7 @@ export class LeaseTimes {
     const { ages } = leaseClock;
     const end = (): void => void this.#openAges--;
     for (const lease of ages.unsure) {
-      const learn = (seconds: number, term: number): void => {
+      const learn = ({ seconds, term }: LeaseTime): void => {
         end();
         ages.learn(lease, seconds, term);
       };
@@ -98,12 +86,7 @@ export class LeaseTimes {
 
   /** Renews a lease, or asks for its remaining time: see `LeaseClock`. */
   ask(isRenewal: boolean, id: bigint, answer: Question['answer'], fail: Question['fail']): void {
-    const untilMs = this.#options.clock.now() + timeoutMs;
-    this.#add({ id, isRenewal, untilMs, answer, fail });
-  }
-
-  #add(question: Question): void {
-    this.#waiting.push(question);
+    this.#waiting.push({ id, isRenewal, answer, fail });
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#options.clock.defer(() => this.#flush());
@@ -131,71 +114,55 @@ export class LeaseTimes {
     }
   }
 
+  /** Asks each new leader at once, and the same one again if a message may be lost. Any of the answers counts. */
   #askLeader(isRenewal: boolean, questions: readonly Question[]): void {
-    const { member, clock, tell } = this.#options;
-    const { leader } = member.replica;
+    const { member, clock } = this.#options;
     const ids = questions.map(({ id }) => id);
-    let isOver = false;
     const number = this.#nextNumber++;
-    const cancel = clock.after(leader === null ? patienceMs / 5 : patienceMs, () => {
-      this.#asked.delete(number);
-      isOver = true;
+    const untilMs = clock.now() + member.timeoutMs;
+    let last = { term: 0, againMs: 0 };
+    const look = (): void => {
+      const { leader, currentTerm: term } = member.replica.status();
       const nowMs = clock.now();
-      for (const question of questions) {
-        if (question.untilMs > nowMs) this.#add(question);
-        else question.fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
+      if (nowMs >= untilMs) {
+        end();
+        for (const { fail } of questions) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
+      } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
+        // The leader may need a round trip of its own.
+        const waitMs = 2 * (member.replica.measures(leader)?.patienceMs ?? 0);
+        last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
+        this.#send(leader, leaseNote.create({ number, isRenewal, ids, term }));
+      }
+    };
+    const cancel = clock.every(lookMs, look);
+    const end = (): void => {
+      cancel();
+      this.#asked.delete(number);
+    };
+    this.#asked.set(number, ({ times, ttls, term }) => {
+      // A deposed leader may answer after a long stall.
+      if (term !== 0 && term < member.raftTerm) return;
+      end();
+      for (const [at, { answer }] of questions.entries()) {
+        answer({ seconds: times[at] ?? 0, term, ttl: ttls[at] });
       }
     });
-    const take: Take = (times, term) => {
-      if (isOver) return;
-      isOver = true;
-      cancel();
-      for (const [at, question] of questions.entries()) question.answer(times[at] ?? 0, term);
-    };
-    if (leader === member.node) this.#answer(isRenewal, ids, take);
-    else if (leader !== null) {
-      this.#asked.set(number, { from: leader, take });
-      tell(leader, leaseNote.encode({ number, isRenewal, ids }));
-    }
+    look();
   }
 
-  /** Calls `done` if this member leads, and a quorum has confirmed it. */
-  #answer(isRenewal: boolean, ids: readonly bigint[], done: Take): void {
-    const { member, leaseClock, clock } = this.#options;
-    const { term } = leaseClock;
-    if (term === 0) return;
-    const startMs = clock.now();
-    const logging = isRenewal ? leaseClock.logRenewals(ids) : null;
-    if (logging !== null) {
-      return void logging.then((isLogged) => isLogged && this.#answer(isRenewal, ids, done));
-    }
-    // The read below may wait behind a long deletion. Meanwhile the leases must not end.
-    if (isRenewal) for (const id of ids) leaseClock.renew(id);
-    const isLate = (): boolean => clock.now() - startMs > allowanceMs;
-    const read = (): void => {
-      // A later leader may have begun to time the leases since the confirmation.
-      if (leaseClock.term !== term || isLate()) return;
-      if (isRenewal) this.renewedCount += ids.length;
-      done(
-        ids.map((id) => (isRenewal ? leaseClock.renew(id) : leaseClock.remaining(id))),
-        term,
-      );
-    };
-    member.query(read, { timeoutMs: allowanceMs, fail: () => {} });
+  #send(to: string, note: LeaseNote): void {
+    const { member, tell } = this.#options;
+    if (to === member.node) this.#take(to, note);
+    else tell(to, leaseNote.encode(note));
   }
 
   /** Handles a message that another member has sent by `tell`. */
   receive(from: string, bytes: Uint8Array): void {
-    const { number, isAnswer, isRenewal, ids, times, term } = leaseNote.decode(bytes);
-    if (isAnswer) {
-      const asked = this.#asked.get(number);
-      if (asked?.from !== from) return;
-      this.#asked.delete(number);
-      return asked.take(times, term);
-    }
-    this.#answer(isRenewal, ids, (answer, ownTerm) => {
-      const note = { number, isAnswer: true, times: answer, term: ownTerm };
-      this.#options.tell(from, leaseNote.encode(note));
-    });
+    this.#take(from, leaseNote.decode(bytes));
+  }
+
+  #take(from: string, note: LeaseNote): void {
+    if (note.isAnswer) return this.#asked.get(note.number)?.(note);
+    void this.#answers.answer(from, note).then((answer) => answer && this.#send(from, answer));
   }
 }

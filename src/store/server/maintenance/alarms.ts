@@ -10,6 +10,7 @@ import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Renewal } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
 import { unary } from '../net/unary.ts';
 
 export interface Alarm {
@@ -65,7 +66,8 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
       if (ofType().length === 0 || replica.leader === null) return list();
       const listExact = (): void => quota.whenExact(call, list);
       // Another member may have just disarmed it. Without a quorum, operators still get an answer.
-      return member.query(listExact, { timeoutMs: Math.min(timeoutMs / 2, listMs), fail: list });
+      const waitMs = Math.min(timeoutMs / 2, quorumWaitMs(member));
+      return member.query(listExact, { timeoutMs: waitMs, fail: list });
     }
     member.rightsOf(call)?.demandRoot();
     if (type === 0) return reply([]);
@@ -93,6 +95,3 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
     member.query(disarm, call);
   });
 }
-
-/** How long a list of alarms waits for a quorum, in milliseconds. */
-const listMs = 1000;

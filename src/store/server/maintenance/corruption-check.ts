@@ -13,6 +13,7 @@ import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
 import { type Pace, pauses, wait } from '../pauses.ts';
 import { hashOf } from './hash.ts';
 
@@ -58,6 +59,8 @@ export class CorruptionCheck {
   /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
+  /** The members that have not answered, and until when the next comparison waits for them. */
+  #awaited = { nodes: new Set<string>(), untilMs: 0 };
   #dueMs: number;
   #runningHashes = 0;
 
@@ -67,7 +70,9 @@ export class CorruptionCheck {
     this.#dueMs = clock.now() + Math.min(intervalMs, afterStartMs);
     if (intervalMs > 0) {
       clock.every(Math.min(intervalMs, dueLookMs), () => {
-        if (clock.now() >= this.#dueMs && this.#runningHashes === 0) this.compare();
+        const nowMs = clock.now();
+        const isOver = this.#awaited.nodes.size === 0 || nowMs >= this.#awaited.untilMs;
+        if (nowMs >= this.#dueMs && this.#runningHashes === 0 && isOver) this.compare();
       });
     }
     if (isFirst) this.compareSoon();
@@ -88,14 +93,16 @@ export class CorruptionCheck {
   }
 
   compare(): void {
-    const { member, tell } = this.#options;
+    const { member, clock, tell } = this.#options;
     if (member.replica.leader !== member.node) return;
     const { voters, learners } = member.replica.status().membership;
     if (voters.length + learners.length === 1) return;
     this.#revision = member.machine.keyspace.revision;
     this.#hashes = new Map();
     const question = hashNote.encode({ revision: this.#revision });
-    for (const node of [...voters, ...learners]) if (node !== member.node) tell(node, question);
+    const others = [...voters, ...learners].filter((node) => node !== member.node);
+    this.#awaited = { nodes: new Set(others), untilMs: clock.now() + quorumWaitMs(member) };
+    for (const node of others) tell(node, question);
     this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
@@ -118,7 +125,7 @@ export class CorruptionCheck {
 
   async #hash(revision: number, answer: (hash: number) => void): Promise<void> {
     const { member, clock, intervalMs } = this.#options;
-    const untilMs = clock.now() + (intervalMs || behindMs);
+    const untilMs = clock.now() + Math.max(intervalMs || behindMs, quorumWaitMs(member));
     while (member.machine.keyspace.revision < revision) {
       if (clock.now() > untilMs) return;
       await wait(clock, lookMs);
@@ -140,6 +147,7 @@ export class CorruptionCheck {
   #add(node: string, revision: number, hash: number): void {
     if (revision !== this.#revision) return;
     this.#hashes.set(node, hash);
+    this.#awaited.nodes.delete(node);
     const { member, log } = this.#options;
     const { voters } = member.replica.status().membership;
     const differing = differingFrom(this.#hashes, voters);

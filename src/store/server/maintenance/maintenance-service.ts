@@ -1,5 +1,7 @@
 /** etcd's maintenance service, and the method that drains a member. */
 
+import type { NodeId } from '../../../raft/index.ts';
+import type { Clock } from '../../../replica/index.ts';
 import { cancellation, type Method, type UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import {
@@ -16,13 +18,15 @@ import {
 import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/waits.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
-import { sharedPauses } from '../pauses.ts';
+import { sharedPauses, wait } from '../pauses.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
 export interface MaintenanceOptions extends AlarmOptions {
+  readonly clock: Clock;
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
   /** Called when a client has moved leadership away from this member. */
@@ -31,6 +35,9 @@ export interface MaintenanceOptions extends AlarmOptions {
 
 /** The action of a `DowngradeRequest`. */
 const cancelDowngrade = 2;
+
+/** How often to look for the next leader, in milliseconds. */
+const lookMs = 10;
 
 export function maintenanceServices(
   member: Member,
@@ -97,8 +104,8 @@ export function maintenanceServices(
         if (target === undefined) throw apiError('badTransferee');
         const reply = (): void => call.reply(emptyMessage.encode({}));
         if (target === member.node) return reply();
-        void replica.transferLeadership(target).then(({ kind }) => {
-          if (kind !== 'done') return call.fail(apiError('timedOut'));
+        void moveLeader(member, target, options.clock).then((isMoved) => {
+          if (!isMoved) return call.fail(apiError('timedOut'));
           options.onMoved();
           reply();
         });
@@ -124,6 +131,15 @@ export function maintenanceServices(
       }),
     ],
   ];
+}
+
+/** Resolves to whether the target leads. This member steps down a round trip before it hears of the winner. */
+async function moveLeader(member: Member, target: NodeId, clock: Clock): Promise<boolean> {
+  const { replica } = member;
+  if ((await replica.transferLeadership(target)).kind !== 'done') return false;
+  const untilMs = clock.now() + 2 * quorumWaitMs(member);
+  while (replica.leader === null && clock.now() < untilMs) await wait(clock, lookMs);
+  return replica.leader === target;
 }
 
 function statusOf(member: Member, { quota }: MaintenanceOptions): Uint8Array {

@@ -5,7 +5,10 @@ import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from './member.ts';
 
-/** After this time without a leader, a member is isolated. In milliseconds. */
+/** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
+const timeouts = 2.5;
+
+/** It waits at least this long, in milliseconds. */
 const leaderlessMs = 1000;
 
 export class Isolation {
@@ -16,7 +19,8 @@ export class Isolation {
     clock.every(leaderlessMs / 4, () => {
       const nowMs = clock.now();
       if (replica.leader !== null) hadLeaderMs = nowMs;
-      const isIsolated = nowMs - hadLeaderMs >= leaderlessMs;
+      const isIsolated =
+        nowMs - hadLeaderMs >= Math.max(leaderlessMs, timeouts * replica.patienceMs());
       for (const [call, action] of this.#waiting) {
         if (isIsolated || call.isOver) this.#waiting.delete(call);
         if (isIsolated && !call.isOver) action();

@@ -15,8 +15,8 @@ import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts
 import type { KeyMaterial } from './key-material.ts';
 import type { Front, Offer } from './setup.ts';
 
-/** How long open calls have when the member ends, in milliseconds. */
-const graceMs = 3000;
+/** When the member ends, open calls have this long, or two election timeouts. In milliseconds. */
+const leastGraceMs = 3000;
 
 export interface ListenersOptions extends KeyMaterial {
   readonly flags: MemberFlags;
@@ -27,6 +27,7 @@ export interface ListenersOptions extends KeyMaterial {
 export class Listeners implements Front {
   readonly #options: ListenersOptions;
   readonly #listeners: Listener[] = [];
+  #patienceMs = (): number => 0;
   /** The addresses for clients, with the ports that the system has chosen. */
   readonly clientUrls: string[] = [];
 
@@ -38,6 +39,7 @@ export class Listeners implements Front {
     const { flags, log, registry } = this.#options;
     const { services, peers, clock, problems } = offer;
     const recent = new RecentFigures(registry, clock);
+    this.#patienceMs = () => offer.member.replica.patienceMs();
     let advertised = flags.advertiseClientUrls;
     for (const at of bindingsOf(flags.listenClientUrls)) {
       const port = await this.#listen(at, services.methods, offer, recent);
@@ -134,6 +136,7 @@ export class Listeners implements Front {
   }
 
   async close(): Promise<void> {
+    const graceMs = Math.max(leastGraceMs, 2 * this.#patienceMs());
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(graceMs)));
   }
 }

@@ -289,7 +289,7 @@ export async function openFront(
   const advertiseClientUrls = await front.open({
     ...serving,
     clients: network.clients,
-    ready: caughtUp(member, host.clock, hasEnded),
+    ready: caughtUp(member, host.clock),
     metrics: monitors.metrics,
     peers: network.peers,
     problems: life.problems,

@@ -36,7 +36,7 @@ class Compacting {
         compactRevision: this.#compactRevision,
       }),
       isLeader: () => this.isLeader,
-      compact: (revision) => {
+      compact: async (revision) => {
         this.#compactRevision = revision;
         this.made.push(`${revision} at ${minute()}`);
       },

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
-import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
+import { asNodeId, createRandom, membershipOf, nextInteger } from '../../../../src/raft/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
+import { type LeaseTime, LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import type { LeaseExpiry } from '../../../../src/store/server/machine/lease-expiry.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
@@ -52,9 +52,17 @@ class Cluster {
       clock,
       leases: () => keyspace.leases,
       hasLeader: () => this.#leader !== null,
+      allowanceMs: () => 1000,
+      roundTripMs: () => 0,
       submit: async (expiry) => this.#apply(expiry),
     });
-    const replica = Object.defineProperty({}, 'leader', { get: () => this.#leader });
+    const membership = membershipOf(names.map(asNodeId));
+    const parts = {
+      status: () => ({ leader: this.#leader, currentTerm: this.#term, membership }),
+      measures: () => null,
+      patienceMs: () => 140,
+    };
+    const replica = Object.defineProperty(parts, 'leader', { get: () => this.#leader });
     const query = (read: () => void): void => read();
     const member = {
       node,
@@ -62,6 +70,7 @@ class Cluster {
       machine: { keyspace },
       thresholds: defaultThresholds,
       hasCaughtUp: true,
+      timeoutMs: 7000,
       query,
     } as unknown as Member;
     const tell = (to: string, bytes: Uint8Array): void => {
@@ -73,7 +82,7 @@ class Cluster {
           : bytes;
       this.#members.get(to)?.times.receive(node, sent);
     };
-    const times = new LeaseTimes({ member, leaseClock, clock, tell });
+    const times = new LeaseTimes({ member, leaseClock, clock, tell, firstNumber: 1 });
     this.#members.set(node, { keyspace, timers: clock, leaseClock, times });
   }
 
@@ -105,8 +114,8 @@ class Cluster {
   /** Resolves to the time to live that is promised, in seconds. */
   async renew(id: bigint): Promise<number> {
     let promised = 0;
-    const answer = (ttl: number): void => {
-      promised = ttl;
+    const answer = ({ seconds }: LeaseTime): void => {
+      promised = seconds;
     };
     this.#members.get('a')?.times.ask(true, id, answer, () => {});
     await this.pass(0);

@@ -8,13 +8,12 @@ import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { atOnce } from '../../../../src/store/mvcc/steps.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
-import type { Member } from '../../../../src/store/server/member/member.ts';
+import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { countRetained } from '../../../retained.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
+function start(isAnswering: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
   const clock = new VirtualClock();
   const keyspace = new Keyspace();
   const commands: number[] = [];
@@ -23,6 +22,8 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true) {
     clock,
     leases: () => keyspace.leases,
     hasLeader: () => true,
+    allowanceMs: () => 1000,
+    roundTripMs: () => roundTripMs,
     async submit({ term, ids }) {
       if (!(await isAnswering())) return false;
       atOnce(keyspace.expireInSteps(term, ids));
@@ -58,25 +59,50 @@ test('a lease ends after its time, and later if it is renewed', async () => {
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a lease that is being renewed does not end while reads wait behind a long command', async () => {
+test('a lease does not end while a renewal waits for its answer', async () => {
   const { clock, keyspace, leaseClock, grant } = start();
-  const member = { node: 'a', replica: { leader: 'a' }, machine: { keyspace }, query() {} };
-  const times = new LeaseTimes({
-    member: member as unknown as Member,
-    leaseClock,
-    clock,
-    tell() {},
-  });
   leaseClock.lead(1);
+  await clock.advance(10);
   grant(1n, 2);
-  times.ask(
-    true,
-    1n,
-    () => assert.fail('answered'),
-    () => {},
-  );
+  const release = leaseClock.hold([1n]);
   await clock.advance(6000);
+  release();
+  await clock.advance(1990);
   assert.equal(keyspace.leases.size, 1);
+  await clock.advance(510);
+  assert.equal(keyspace.leases.size, 0);
+});
+
+test('a renewal that is late by less than a round trip still counts', async () => {
+  const { clock, keyspace, leaseClock, grant } = start(() => true, 600);
+  leaseClock.lead(1);
+  await clock.advance(10);
+  grant(1n, 2);
+  await clock.advance(2590);
+  assert.equal(leaseClock.renew(1n), 2);
+  await clock.advance(3000);
+  assert.equal(keyspace.leases.size, 0);
+});
+
+test('a long lease is promised a minute until its renewal is in the log, which is proposed once', async () => {
+  const { clock, commands, leaseClock, grant } = start(() => wait(clock, 10_000).then(() => true));
+  leaseClock.lead(1);
+  await clock.advance(10_010);
+  grant(1n, 600);
+  assert.notEqual(leaseClock.logRenewals([1n]), null);
+  assert.equal(leaseClock.logRenewals([1n]), null);
+  assert.equal(leaseClock.renew(1n), 60);
+  await clock.advance(10_010);
+  assert.deepEqual([leaseClock.renew(1n), commands.length], [600, 2]);
+});
+
+test('ten thousand leases end within ten seconds, also if each command takes long', async () => {
+  const { clock, keyspace, leaseClock, grant } = start(() => wait(clock, 600).then(() => true));
+  leaseClock.lead(1);
+  await clock.advance(1000);
+  for (let id = 1n; id <= 10_000n; id++) grant(id, 2);
+  await clock.advance(13_000);
+  assert.equal(keyspace.leases.size, 0);
 });
 
 test('whatever happens, each lease lasts as long as promised, and ends in the end', async () => {
@@ -234,6 +260,8 @@ test('a member that stops when it has just been elected does not try for ever to
     clock,
     leases: () => new Keyspace().leases,
     hasLeader: () => true,
+    allowanceMs: () => 1000,
+    roundTripMs: () => 0,
     async submit() {
       attempts++;
       return false;

@@ -41,7 +41,7 @@ async function findOne(
     const member = {
       loop: realLoop,
       node,
-      replica: { leader: 'a', status },
+      replica: { leader: 'a', patienceMs: () => 140, status },
       machine: { keyspace, roster: new Roster() },
       command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
     } as unknown as Member;
@@ -67,7 +67,11 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
     const member = {
       loop: realLoop,
       node: 'a',
-      replica: { leader: 'a', status: () => ({ membership: { voters, learners: [] } }) },
+      replica: {
+        leader: 'a',
+        patienceMs: () => 140,
+        status: () => ({ membership: { voters, learners: [] } }),
+      },
       machine: { keyspace: { revision: 1, view } },
     } as unknown as Member;
     new CorruptionCheck({ member, clock, intervalMs: 1000, isFirst: false, tell() {}, log() {} });
@@ -103,6 +107,7 @@ test('members compare soon after their start, and then once in each period, unde
   const names = ['a', 'b'];
   const replica = {
     leader: 'a' as string | null,
+    patienceMs: () => 140,
     status: () => ({ membership: { voters: names, learners: [] } }),
   };
   const asked: string[] = [];

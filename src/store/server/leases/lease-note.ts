@@ -1,0 +1,28 @@
+/** What members tell each other about the times of leases. */
+
+import { bool, int, long, repeated } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+
+/** A question to the leader, or its answer, which repeats the number. */
+export interface LeaseNote {
+  readonly number: number;
+  readonly isAnswer: boolean;
+  readonly isRenewal: boolean;
+  readonly ids: readonly bigint[];
+  /** In seconds, one for each id. */
+  readonly times: readonly number[];
+  /** The sender's term. Earlier versions send none, or only in answers: see `LeaseAges.learn`. */
+  readonly term: number;
+  /** The granted time of each lease, in seconds. Answers to renewals have none, nor have those of earlier versions. */
+  readonly ttls: readonly number[];
+}
+
+export const leaseNote: MessageType<LeaseNote> = new MessageType({
+  number: int(1),
+  isAnswer: bool(2),
+  isRenewal: bool(3),
+  ids: repeated(long(4)),
+  times: repeated(int(5)),
+  term: int(6),
+  ttls: repeated(int(7)),
+});

@@ -31,6 +31,8 @@ the end. Results go to store/store/<time>/.
                               that are possible:
                               partition  links are cut, also in one direction
                               slow       all messages of a member take up to a second longer
+                              thin       a member's links carry 0.5 to 8 Mbit/s, and large writes
+                                         fill them
                               kill       some members are killed, and restarted
                               pause      some members are stopped for a while
                               disk       the disk of some members is full, fails, stalls, or loses

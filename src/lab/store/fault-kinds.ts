@@ -7,6 +7,7 @@ export const identityFaults: readonly IdentityFault[] = ['wipe', 'rollback', 'cl
 export const storeFaults: readonly StoreFault[] = [
   'partition',
   'slow',
+  'thin',
   'kill',
   'pause',
   'disk',
@@ -16,12 +17,20 @@ export const storeFaults: readonly StoreFault[] = [
 ];
 
 export type ProcessFault = 'kill' | 'pause' | 'disk';
-export type StoreFault = 'partition' | 'slow' | 'member' | 'clock' | ProcessFault | IdentityFault;
+export type StoreFault =
+  | 'partition'
+  | 'slow'
+  | 'thin'
+  | 'member'
+  | 'clock'
+  | ProcessFault
+  | IdentityFault;
 
 /** Those that only this package's own store can be given. */
 export const ownStoreFaults: readonly StoreFault[] = [
   'partition',
   'slow',
+  'thin',
   'disk',
   'clock',
   ...identityFaults,

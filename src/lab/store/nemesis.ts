@@ -23,6 +23,7 @@ import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import { Stranger } from './stranger.ts';
+import { thinLinks } from './thin-link.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
@@ -119,6 +120,10 @@ export class Nemesis {
         await this.#stranger.cross(span);
         // It cuts links as a partition does. If both came at the full rate, members could hardly rejoin.
         return span.pause();
+      case 'thin': {
+        const member = (await this.#perhapsLeader()) || this.#context.one(this.#options.names);
+        return thinLinks(this.#context, member, span);
+      }
       case 'member':
         return this.#replace(span);
       default: {

@@ -1,12 +1,14 @@
 /**
  * The links between members of a store, as proxies before their peer ports. A link that is cut loses
  * nothing and says nothing, like a network that is gone: what was sent waits, and connections become
- * silent. A slow link delivers everything later.
+ * silent. A slow link delivers everything later. A thin link has little bandwidth for all its connections together.
  */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Readable } from 'node:stream';
 import type { Clock } from '../../replica/index.ts';
 import type { Grudge } from '../testbed/maelstrom-network.ts';
+import { Bandwidth } from './bandwidth.ts';
 
 /** The length and the kind of a frame; see src/transport/tcp/frames.ts. */
 const headerBytes = 5;
@@ -16,6 +18,8 @@ interface Link {
   readonly to: string;
   readonly caller: Socket;
   readonly called: Socket;
+  /** What the caller sends, as fast as the bandwidth allows. */
+  readonly sent: Readable;
 }
 
 export class PeerLinks {
@@ -28,6 +32,9 @@ export class PeerLinks {
   readonly #diversions = new Map<string, number>();
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
+  #thin: { readonly member: string; readonly bytesPerSecond: number } | null = null;
+  /** Of each direction between two members. */
+  readonly #bandwidths = new Map<string, Bandwidth>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -65,6 +72,20 @@ export class PeerLinks {
     this.#slow = slow;
   }
 
+  /** Limits each direction of each link of a member. Null lifts the limit. */
+  thin(thin: { readonly member: string; readonly bytesPerSecond: number } | null): void {
+    this.#thin = thin;
+  }
+
+  #bandwidth(from: string, to: string): Bandwidth {
+    const limit = (): number | null =>
+      this.#thin?.member === from || this.#thin?.member === to ? this.#thin.bytesPerSecond : null;
+    const key = `${from} ${to}`;
+    const bandwidth = this.#bandwidths.get(key) ?? new Bandwidth(this.#clock, limit);
+    this.#bandwidths.set(key, bandwidth);
+    return bandwidth;
+  }
+
   /** Passes data on after the delay of the link, in order. */
   #delaying({ from, to }: Pick<Link, 'from' | 'to'>, pass: (chunk: Buffer) => void) {
     let lastMs = 0;
@@ -82,8 +103,8 @@ export class PeerLinks {
   }
 
   #follow(link: Link): void {
-    if (this.#isCut(link)) link.caller.pause();
-    else link.caller.resume();
+    if (this.#isCut(link)) link.sent.pause();
+    else link.sent.resume();
   }
 
   /** Waits for the first frame, which tells who calls. */
@@ -106,23 +127,25 @@ export class PeerLinks {
 
   #connect(ends: Pick<Link, 'from' | 'to'>, caller: Socket, port: number, first: Buffer): void {
     const called = connect({ host: '127.0.0.1', port, noDelay: true });
-    const link = { ...ends, caller, called };
+    const sent = caller.pipe(this.#bandwidth(ends.from, ends.to).share());
+    const answered = called.pipe(this.#bandwidth(ends.to, ends.from).share());
+    const link = { ...ends, caller, called, sent };
     this.#links.add(link);
     called.on('error', () => {});
     called.write(first);
     const forward = this.#delaying(ends, (chunk) => {
-      if (!called.write(chunk)) caller.pause();
+      if (!called.write(chunk)) sent.pause();
     });
-    caller.on('data', forward);
+    sent.on('data', forward);
     called.on('drain', () => this.#follow(link));
-    called.on(
+    answered.on(
       'data',
       this.#delaying(ends, (chunk) => void caller.write(chunk)),
     );
     caller.on('close', () => called.destroy());
     called.on('close', () => {
       this.#links.delete(link);
-      caller.destroy();
+      for (const stream of [caller, sent, answered]) stream.destroy();
     });
     this.#follow(link);
   }

@@ -44,7 +44,7 @@ import { Isolation, withRequiredLeader } from './member/isolation.ts';
 import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
-import { withSlowRequests } from './request-log/slow-requests.ts';
+import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
 import { limitReplacedTables } from './state/replaced-tables.ts';
@@ -256,7 +256,13 @@ export class Services {
     const checked = withUsers(methods, { member, tokens, signedTokens });
     const admitted = withRequiredLeader(checked, member, isolation);
     const audited = this.auditLog?.watch(admitted) ?? admitted;
-    this.methods = withSlowRequests(audited, { member, problems, clock, slowMs: flags.slowMs });
+    this.methods = withSlowRequests(audited, {
+      member,
+      problems,
+      clock,
+      slowMs: flags.slowMs,
+      roundTripMs: () => roundTripOfRequests(member.replica),
+    });
   }
 
   /** Handles a message that another member has sent by `tell`. */

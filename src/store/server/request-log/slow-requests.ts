@@ -1,6 +1,7 @@
 /** Logs requests that took long, with their likely cause. */
 
 import { latin1 } from '../../../common/latin1.ts';
+import { type NodeId, quorumValue } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Method } from '../../../rpc/grpc/server.ts';
 import type { Problems } from '../log/problems.ts';
@@ -16,6 +17,8 @@ export interface SlowRequestsOptions {
   readonly clock: Pick<Clock, 'now'>;
   /** A request that takes longer is slow. In milliseconds. */
   readonly slowMs: number;
+  /** The round trip that a request needs at this member, in milliseconds. */
+  readonly roundTripMs: () => number;
 }
 
 /** These wait by design: for other clients, or for other members to do their part. */
@@ -43,6 +46,9 @@ const largeBytes = 512 * 1024;
 /** This many open requests explain a delay. */
 const manyRequests = 500;
 
+/** A delay of up to this many round trips is explained by them. A request at a follower needs two. */
+const explainingRoundTrips = 3;
+
 const causes = {
   leader: {
     cause: 'the cluster had no leader, or its leader changed',
@@ -68,6 +74,10 @@ const causes = {
     cause: 'many requests wait at this member',
     remedy: 'spread the clients over all members, or let them send fewer requests at once',
   },
+  distance: {
+    cause: 'it waited for round trips to other members, which are far away',
+    remedy: 'raise --warning-unary-request-duration to three round trips or more',
+  },
   range: {
     cause: 'its range may have many keys. If not, a disk, the network or the processor was slow',
     remedy:
@@ -80,6 +90,14 @@ const causes = {
   },
 } as const;
 
+/** The round trip to the leader or to a majority of the voters, whichever is longer. In milliseconds. */
+export function roundTripOfRequests(replica: Member['replica']): number {
+  const { leader, membership } = replica.status();
+  const to = (node: NodeId): number => replica.measures(node)?.roundTripMs ?? 0;
+  const toMajority = -quorumValue(membership, (voter) => -to(voter));
+  return Math.max(leader === null ? 0 : to(leader), toMajority);
+}
+
 /** The same methods. A quick call only pays for a copy of the start of its request. */
 export function withSlowRequests(
   methods: ReadonlyMap<string, Method>,
@@ -90,7 +108,7 @@ export function withSlowRequests(
 
 function watcherOf(
   method: string,
-  { member, problems, clock, slowMs }: SlowRequestsOptions,
+  { member, problems, clock, slowMs, roundTripMs }: SlowRequestsOptions,
 ): Watcher {
   const findKeys = firstKeys[method];
   let sampledMs = Number.NEGATIVE_INFINITY;
@@ -109,6 +127,7 @@ function watcherOf(
         if (['Authenticate', 'UserAdd', 'UserChangePassword'].includes(method)) return 'password';
         if (['Hash', 'HashKV', 'Compact'].includes(method)) return 'everything';
         if (member.replica.openRequests >= manyRequests) return 'load';
+        if (durationMs <= explainingRoundTrips * roundTripMs()) return 'distance';
         return 'rangeEnd' in keys || 'rangeEndBase64' in keys ? 'range' : 'machine';
       };
       const cause = causeOf();

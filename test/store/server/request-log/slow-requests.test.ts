@@ -10,7 +10,7 @@ import { firstKeys } from '../../../../src/store/server/request-log/first-keys.t
 import { withSlowRequests } from '../../../../src/store/server/request-log/slow-requests.ts';
 import { Members, post } from '../members.ts';
 
-function world() {
+function world(roundTripMs = 0) {
   const clock = new VirtualClock();
   const lines: { readonly [field: string]: unknown }[] = [];
   const problems = new Problems(clock, (_, msg, fields) =>
@@ -22,7 +22,13 @@ function world() {
   };
   const method: Method = { kind: 'unary', handle: (request) => void request.fill(0) };
   const plain = new Map(['Range', 'Put', 'Lock', 'Campaign'].map((name) => [`/S/${name}`, method]));
-  const methods = withSlowRequests(plain, { member, problems, clock, slowMs: 300 });
+  const methods = withSlowRequests(plain, {
+    member,
+    problems,
+    clock,
+    slowMs: 300,
+    roundTripMs: () => roundTripMs,
+  });
   const ask = (name: string, request: Buffer, durationMs: number, sentBytes = 10): void => {
     const call = { address: '10.0.0.1:5', identity: { user: 'anna', since: 1 } } as UnaryCall;
     const found = methods.get(`/S/${name}`);
@@ -31,6 +37,16 @@ function world() {
   };
   return { clock, lines, member, ask };
 }
+
+test('a delay that the distance between members explains is not blamed on disks', () => {
+  const { lines, ask } = world(600);
+  ask('Put', putRequest.encode({ key: 'a' }), 1250);
+  ask('Range', rangeRequest.encode({ key: 'a' }), 4000);
+  assert.deepEqual(
+    lines.map(({ cause }) => /far away/.test(String(cause))),
+    [true, false],
+  );
+});
 
 test('a slow request is logged once with its range, sizes, user and cause', async () => {
   const { clock, lines, ask } = world();

@@ -417,6 +417,22 @@ tests:
               ALERTS{alertname="RaftwrightFollowerLags",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n2"}
             value: 1
 
+  - name: 'RaftwrightSlowLink: a lasting backlog, but not that of one large write'
+    interval: 15s
+    input_series:
+      - {series: 'raft_link_backlog_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n1"}', values: '0x20 8 0x40'}
+      - {series: 'raft_link_backlog_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n2"}', values: '3x60'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightSlowLink",alertstate="firing"}'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'ALERTS{alertname="RaftwrightSlowLink",alertstate="firing"}'
+        eval_time: 10m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightSlowLink",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0",peer="n2"}
+            value: 1
+
   - name: 'RaftwrightApplyingLags: more than it applies in a while'
     interval: 15s
     input_series:

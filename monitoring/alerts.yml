@@ -174,6 +174,17 @@ groups:
             Its disk and its processor are the next to look at. If it is lost as well, so is what
             only the others have.
 
+      - alert: RaftwrightSlowLink
+        expr: avg_over_time(raft_link_backlog_seconds{job=~"raftwright.*"}[5m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'the link from {{ $labels.node }} to {{ $labels.peer }} of {{ $labels.job }} is too slow'
+          description: >-
+            Entries wait {{ $value | humanizeDuration }} on average before they arrive. Give the link
+            more than raft_link_bandwidth_bytes_per_second, check it for lost packets, or write
+            fewer bytes.
+
       - alert: RaftwrightApplyingLags
         expr: raft_commit_index{job=~"raftwright.*"} - raft_applied_index > 1000
         for: 2m

@@ -1,9 +1,9 @@
 /** Metrics of a node: those of every replica in docs/maelstrom/metrics.md, and those of its log. */
 
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';
+import type { Scraped } from '../observe/instruments/raft-source.ts';
 import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';
 import type { Registry } from '../observe/metrics/index.ts';
-import type { RaftStatus } from '../raft/index.ts';
 import type { Clock, Observer } from '../replica/index.ts';
 
 /** Where to register a node's metrics. */
@@ -23,7 +23,7 @@ export interface Instruments {
   readonly onMalformedMessage: () => void;
   readonly onDiverged: () => void;
   /** Called when the node has started. */
-  readonly attach: (node: { status(): RaftStatus }) => void;
+  readonly attach: (node: Scraped) => void;
   /** Called when the node has stopped. Its metrics stay until another node uses the registry. */
   readonly end: () => void;
 }

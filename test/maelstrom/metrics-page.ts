@@ -36,6 +36,11 @@ const topics: readonly Topic[] = [
   { title: 'Reads', names: /^raft_(reads|read_index)_/ },
   { title: 'The other nodes', names: /^raft_peer_|^raft_append_rejections_total$/ },
   {
+    title: 'Links',
+    note: 'Members of the store and nodes of your own program have these. Maelstrom has no links to measure.',
+    names: /^raft_link_/,
+  },
+  {
     title: 'Messages between nodes',
     note: 'The types are those of [the protocol](../internals/protocol/README.md), in snake_case: `append_request`.',
     names: /^raft_(messages|append_batch)_/,

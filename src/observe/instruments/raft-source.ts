@@ -1,13 +1,19 @@
 /** Gives the metrics access to a replica. */
 
 import { membersOf, type NodeId, type RaftStatus, type RaftView } from '../../raft/index.ts';
-import type { Clock, Observer } from '../../replica/index.ts';
+import type { Clock, LinkMeasures, Observer } from '../../replica/index.ts';
 import { wallSeconds } from '../metrics/wall-clock.ts';
+
+/** What the metrics read from a replica at each scrape. */
+export interface Scraped {
+  status(): RaftStatus;
+  measures?(node: NodeId): LinkMeasures | null;
+}
 
 export class RaftSource {
   readonly #clock: Clock;
   #core: RaftView | null = null;
-  #readStatus: (() => RaftStatus) | null = null;
+  #replica: Scraped | null = null;
 
   /** @param clock the replica's own */
   constructor(clock: Clock) {
@@ -25,13 +31,18 @@ export class RaftSource {
   }
 
   /** The replica has started. */
-  attach(replica: { status(): RaftStatus }): void {
-    this.#readStatus = () => replica.status();
+  attach(replica: Scraped): void {
+    this.#replica = replica;
   }
 
   /** Undefined before the replica has started. */
   status(): RaftStatus | undefined {
-    return this.#readStatus?.();
+    return this.#replica?.status();
+  }
+
+  /** Null if the link to this node is not measured. */
+  measures(node: NodeId): LinkMeasures | null {
+    return this.#replica?.measures?.(node) ?? null;
   }
 
   /** The core's memory; null before it was loaded. */

@@ -1,6 +1,6 @@
 /** All metrics of a replica, whatever state machine it has. */
 
-import type { NodeId, RaftStatus } from '../../raft/index.ts';
+import type { NodeId } from '../../raft/index.ts';
 import { type Clock, type Observer, realClock } from '../../replica/index.ts';
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
@@ -8,11 +8,12 @@ import { registerElections } from './elections.ts';
 import { nodeHealth } from './health.ts';
 import { type Instrument, observerOf } from './instrument.ts';
 import { registerLeadership } from './leadership.ts';
+import { registerLinks } from './links.ts';
 import { registerMarks } from './marks.ts';
 import { registerMessages } from './messages.ts';
 import { registerPeers } from './peers.ts';
 import { registerApplying, registerForwarding, registerProposals } from './proposals.ts';
-import { RaftSource } from './raft-source.ts';
+import { RaftSource, type Scraped } from './raft-source.ts';
 import { registerReads } from './reads.ts';
 import { registerRole } from './role.ts';
 import { registerRoundTrips } from './round-trips.ts';
@@ -32,7 +33,7 @@ export interface RaftMetrics {
   /** A malformed message from a peer was dropped before it reached the replica. */
   readonly onMalformedPeerMessage: () => void;
   /** The replica has started, so its status can be read at each scrape. */
-  readonly attach: (replica: { status(): RaftStatus }) => void;
+  readonly attach: (replica: Scraped) => void;
   /** The other members, once the replica's core was loaded. */
   readonly peers: () => readonly NodeId[];
 }
@@ -61,6 +62,7 @@ export function registerRaftMetrics(
     registerPeers(registry, source),
     registerRoundTrips(registry, source),
   ];
+  registerLinks(registry, source);
   const messages = registerMessages(registry, source);
   instruments.push(messages, ...registerSnapshots(registry, source), registerTiming(registry));
   return {

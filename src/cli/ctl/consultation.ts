@@ -57,6 +57,9 @@ interface Answer {
  */
 const graceShare = 0.4;
 
+/** They also have this many round trips of the farthest link: for TCP, TLS, a login, the call, and their own peers. */
+const graceRoundTrips = 6;
+
 const empty = new Uint8Array(0);
 
 export async function consult(session: Session): Promise<Consultation> {
@@ -83,7 +86,7 @@ export async function consult(session: Session): Promise<Consultation> {
       failures.delete(endpoint);
       if (answers.push({ endpoint, ...answer }) === 1) {
         cancel();
-        cancel = after(graceShare * session.timeoutMs, end);
+        cancel = after(graceShare * session.timeoutMs + graceRoundTrips * farthestMs(answer), end);
       }
       await Promise.all(missingIn(answers).map(visitOnce));
     } catch (error) {
@@ -112,6 +115,10 @@ export async function consult(session: Session): Promise<Consultation> {
     failures: session.endpoints.flatMap((endpoint) => failures.get(endpoint) ?? []),
   };
 }
+
+/** The longest round trip between members that an answer tells of, in milliseconds. */
+export const farthestMs = ({ reports }: Pick<Answer, 'reports'>): number =>
+  Math.max(0, ...reports.flatMap(({ links }) => links.map((link) => link.roundTripMicros / 1000)));
 
 /** An endpoint or a URL as `host:port`. */
 export const hostOf = (url: string): string => url.replace(/^\w+:\/\/|\/$/g, '');

@@ -6,15 +6,15 @@ import { after } from '../../rpc/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
 import { diagnose } from '../../store/server/doctor/diagnose.ts';
 import { pictureOf } from '../../store/server/doctor/picture.ts';
-import { syncText } from '../../store/server/doctor/wording.ts';
+import { timeText } from '../../store/server/doctor/wording.ts';
 import { doctorStatus } from '../exit-status.ts';
 import { table } from '../table.ts';
 import type { CtlCommand } from './commands.ts';
-import { type Consultation, consult, type Failure, hostOf } from './consultation.ts';
+import { type Consultation, consult, type Failure, farthestMs, hostOf } from './consultation.ts';
 import { print, printJson } from './output.ts';
 
 /** A diagnosis, or why there is none. */
-interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'findings' | 'facts'> {
+interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'findings' | 'facts'> {
   readonly verdict: keyof typeof doctorStatus;
   /** Null if it is not known. */
   readonly spareVoters: number | null;
@@ -22,6 +22,9 @@ interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'findings' | 'f
 
 /** An election should end within this time, in milliseconds. */
 const electionMs = 1000;
+
+/** On far links it also needs this many round trips: for the timeout, the pre-vote and the vote. */
+const electionRoundTrips = 6;
 
 export const doctorCommand: CtlCommand = {
   name: 'doctor',
@@ -31,7 +34,8 @@ export const doctorCommand: CtlCommand = {
   async run(session, _, { json }) {
     let consultation = await consult(session);
     if (mayBeElecting(consultation)) {
-      await new Promise<void>((resolve) => void after(electionMs, resolve));
+      const waitMs = electionMs + electionRoundTrips * farthestMs(consultation);
+      await new Promise<void>((resolve) => void after(waitMs, resolve));
       consultation = await consult(session);
     }
     const result = resultOf(consultation);
@@ -75,8 +79,8 @@ export function resultOf({ reports, failures, strangers }: Consultation): Result
       }),
     ),
   ];
-  const { verdict, summary, spareVoters, members, findings, facts } = diagnose(reports, own);
-  return { verdict, summary, spareVoters, members, findings, facts };
+  const { verdict, summary, spareVoters, members, links, findings, facts } = diagnose(reports, own);
+  return { verdict, summary, spareVoters, members, links, findings, facts };
 }
 
 /** The meaning of each kind of failure, if no member has reported. The first that occurs decides. */
@@ -112,7 +116,7 @@ function withoutReports(failures: readonly Failure[]): Result {
   const cause = failures.map(({ reason }) => reason).join('\n');
   const severity = verdict === 'broken' ? verdict : 'attention';
   const findings = [{ severity, what, cause, remedy } as const];
-  return { verdict, summary, spareVoters: null, members: [], findings, facts: [] };
+  return { verdict, summary, spareVoters: null, members: [], links: [], findings, facts: [] };
 }
 
 const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'ADDRESS'];
@@ -120,10 +124,12 @@ const header = ['MEMBER', 'STATE', 'ROLE', 'VERSION', 'LAG', 'SYNC', 'SIZE', 'AD
 const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as const;
 
 /** @param width of the lines, in characters. Only the table and long words exceed it */
-export function screenOf({ summary, members, findings, facts }: Result, width: number): string {
+export function screenOf(result: Result, width: number): string {
+  const { summary, members, links, findings, facts } = result;
   const paragraphs = [
     wrapped('', [summary], width),
     members.length === 0 ? [] : table([header, ...members.map(rowOf)]),
+    links.length === 0 ? [] : table(roundTripRows(result)),
     ...findings.map(({ severity, what, cause, remedy }) => [
       ...wrapped(labels[severity].padEnd(11), [what], width),
       ...wrapped('  cause:   ', cause.split('\n'), width),
@@ -139,11 +145,22 @@ function rowOf(member: MemberHealth): string[] {
   const { name, state, role, version, lag, syncMicros, stateBytes, clientURLs } = member;
   const numbers = [
     lag < 0 ? '' : String(lag),
-    syncMicros === 0 ? '' : syncText(syncMicros),
+    syncMicros === 0 ? '' : timeText(syncMicros),
     stateBytes === 0 ? '' : sizeText(stateBytes),
   ];
   const cells = [name, state, role, version, ...numbers, clientURLs.join()];
   return cells.map((cell) => escapeControls(cell) || '-');
+}
+
+/** The round trip from the member of each row to that of each column. */
+function roundTripRows({ members, links }: Result): string[][] {
+  const names = members.map(({ name }) => name);
+  const cellOf = (from: string, to: string): string => {
+    const link = links.find((one) => one.from === from && one.to === to);
+    return link === undefined ? '-' : timeText(link.roundTripMicros);
+  };
+  const rows = names.map((from) => [from, ...names.map((to) => cellOf(from, to))]);
+  return [['ROUND TRIP', ...names], ...rows].map((row) => row.map((cell) => escapeControls(cell)));
 }
 
 /** Each text begins a line. The first has the label before it, and all others as many spaces. */

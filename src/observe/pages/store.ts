@@ -22,7 +22,7 @@ const style = `
 .stale #tiles, .stale #plots, .stale table:not(#members) { opacity: .45; }
 [aria-busy=true] > h2::after { content: ' are being read …'; color: var(--soft); font-weight: 400; }
 form { display: flex; flex-wrap: wrap; gap: .5rem; align-items: center; }
-[role=alert] { color: var(--down); } p:empty, section:has(#members:empty) { display: none; }
+[role=alert] { color: var(--down); } p:empty, section:has(#members:empty, #round-trips:empty) { display: none; }
 .state { color: var(--tone); font-weight: 600; }
 .state.broken { color: var(--paper); background: var(--down); border-radius: .4em; padding: .1em .5em; }
 .leader { color: var(--leader); font-weight: 600; }
@@ -55,6 +55,7 @@ const body = `
 <button>Log in</button> <span id="fault" role="alert"></span></form>
 <main>
 <section><h2>Members</h2><div class="scroll"><table id="members"></table></div></section>
+<section><h2>Round trips</h2><div class="scroll"><table id="round-trips"></table></div></section>
 <section><h2>At this member</h2><div class="tiles" id="tiles"></div><div class="plots" id="plots"></div></section>
 <section><div class="title"><h2>Space</h2><button id="measure">Measure again</button></div>
 <p class="soft" id="measured"></p><p id="space-refusal" role="alert"></p>

@@ -2,8 +2,8 @@
  * The doctor's answer: whether a cluster is well, and if not, what to do. Of this store alone.
  *
  * The gateway serves it at `POST /v3/maintenance/doctor`, with the body `{}`. As everywhere there, numbers are texts,
- * and a field with 0, false, an empty text or an empty list is left out: see `AsJson`. The member answers within about
- * a second, also without a leader. If the store checks users, each user may ask, but only root sees the causes
+ * and a field with 0, false, an empty text or an empty list is left out: see `AsJson`. The member answers within one to
+ * three seconds, also without a leader. If the store checks users, each user may ask, but only root sees the causes
  * and remedies that come from the members' logs.
  */
 
@@ -114,6 +114,36 @@ export const knownMember: MessageType<KnownMember> = new MessageType(
   'as here',
 );
 
+/** What a member has measured on its link to another one. */
+export interface Link {
+  /** In a report, these are nodes. In a diagnosis, they are the names of members. */
+  readonly from: string;
+  readonly to: string;
+  /** The usual round trip, in microseconds. */
+  readonly roundTripMicros: number;
+  /** The entries, snapshots and requests that are sent, and not known to have arrived. */
+  readonly waitingBytes: number;
+  /** How long the oldest of them have waited beyond a round trip. */
+  readonly backlogMs: number;
+  /** For how long it was full in the last 30 s; 0 if it has been calm for 15 s. */
+  readonly fullMs: number;
+  /** What the link has carried when it was last full; 0 if it never was. */
+  readonly bytesPerSecond: number;
+}
+
+const link: MessageType<Link> = new MessageType(
+  {
+    from: text(1),
+    to: text(2),
+    roundTripMicros: int(3),
+    waitingBytes: int(4),
+    backlogMs: int(5),
+    bytesPerSecond: int(6),
+    fullMs: int(7),
+  },
+  'as here',
+);
+
 /** A state that a member has logged as a warning, and that has not ended. */
 export interface ReportedProblem {
   /** Such as `peer`, `certificate` or `disk`. */
@@ -174,6 +204,8 @@ export interface Report {
   /** All members, also the author. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
+  /** To the members that it is connected to. Version 0.3.0 has none, and drops those of others. */
+  readonly links: readonly Link[];
 }
 
 export const report: MessageType<Report> = new MessageType(
@@ -203,6 +235,7 @@ export const report: MessageType<Report> = new MessageType(
     problems: repeated(message(23, () => reportedProblem)),
     isFull: bool(24),
     syncCount: int(25),
+    links: repeated(message(26, () => link)),
   },
   'as here',
 );
@@ -215,6 +248,8 @@ export interface Diagnosis {
   /** How many more voters may fail before the quorum is lost; -1 if it is lost. */
   readonly spareVoters: number;
   readonly members: readonly MemberHealth[];
+  /** Each direction between two members that run, if it is measured. */
+  readonly links: readonly Link[];
   /** The most severe first. */
   readonly findings: readonly Finding[];
   /** Whole sentences on the quota, the history and the certificates, also if all is well. */
@@ -233,6 +268,7 @@ export const diagnosis: MessageType<Diagnosis> = new MessageType(
     findings: repeated(message(6, () => finding)),
     facts: repeated(text(7)),
     reports: repeated(message(8, () => report)),
+    links: repeated(message(9, () => link)),
   },
   'as here',
 );

@@ -2,9 +2,16 @@
 
 import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
-import type { Take } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
-import { counted, groupsOf, type Reason, reasonsOf, subject, syncText } from './wording.ts';
+import {
+  counted,
+  groupsOf,
+  type Reason,
+  reasonsOf,
+  subject,
+  type Take,
+  timeText,
+} from './wording.ts';
 
 /** At this share of the quota, the operator should make room. */
 const fullShare = 0.8;
@@ -129,7 +136,7 @@ export function diskFindings(picture: Picture, take: Take): Finding[] {
     const { syncCount, usualSyncMicros: usual, slowSyncMicros: slow } = report;
     const isSlow = syncCount >= slowDisk.syncs && usual >= slowDisk.micros;
     if (!isSlow || logged.some((complaint) => complaint.name === name)) return [];
-    const cause = `half of the last ${syncCount} syncs took ${syncText(usual)} or more, and some ${syncText(slow)}`;
+    const cause = `half of the last ${syncCount} syncs took ${timeText(usual)} or more, and some ${timeText(slow)}`;
     const remedy = 'move other work off the disk, or move the data directory to an SSD of its own';
     return [{ name, cause, remedy }];
   });

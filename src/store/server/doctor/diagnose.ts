@@ -14,16 +14,17 @@ import {
   linkFindings,
   progressFindings,
   quorumFindings,
-  type Take,
   versionFindings,
 } from './member-findings.ts';
+import { linksOf, speedFindings } from './network-findings.ts';
 import { type Picture, pictureOf, type Seen } from './picture.ts';
-import { type Complaint, counted, groupsOf, namesOf, reasonsOf } from './wording.ts';
+import { type Complaint, counted, groupsOf, namesOf, reasonsOf, type Take } from './wording.ts';
 
 const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
   quorumFindings,
   absenceFindings,
   linkFindings,
+  speedFindings,
   corruptionFindings,
   quotaFindings,
   diskFindings,
@@ -76,6 +77,7 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
     summary: `${verdictTexts[verdict]} ${quorumText(picture)}`,
     spareVoters: picture.spareVoters,
     members: picture.members.map(healthOf),
+    links: linksOf(picture),
     findings,
     facts: factsOf(picture),
     reports,

@@ -28,17 +28,21 @@ const note: MessageType<Note> = new MessageType({
 
 export interface DoctorOptions {
   readonly member: Pick<Member, 'header' | 'machine'>;
-  readonly reporter: Pick<Reporter, 'report'>;
+  readonly reporter: Pick<Reporter, 'report' | 'patienceMs'>;
   readonly clock: Clock;
   readonly tell: (member: string, bytes: Uint8Array) => void;
 }
 
 /**
- * While a report is missing, all members are asked again after this time, in milliseconds. So a lost message does no
- * harm, and no report is from before an election that has happened meanwhile.
+ * The limits of the wait for a missing report, in milliseconds. Between them, it follows the links and the timers. The
+ * answer must come before a client gives up, which `raftwright ctl` does after 5 s.
  */
-const attemptMs = 250;
+const waitMs = { least: 1000, most: 3000 };
 
+/**
+ * While a report is missing, all members are asked this many times. So a lost message does no harm, and no report is
+ * from before an election that has happened meanwhile.
+ */
 const maxAttempts = 4;
 
 /** The most calls that wait for one round. */
@@ -79,6 +83,7 @@ export class Doctor {
       return void this.#round.calls.push(call);
     }
     const { reporter, clock, tell } = this.#options;
+    const totalMs = Math.min(Math.max(waitMs.least, 2 * reporter.patienceMs), waitMs.most);
     let attempts = 0;
     const askAll = (): void => {
       if (attempts++ === maxAttempts) return this.#end(round);
@@ -91,7 +96,7 @@ export class Doctor {
       number: ++this.#rounds,
       calls: [call],
       reports: new Map(),
-      cancel: clock.every(attemptMs, askAll),
+      cancel: clock.every(totalMs / maxAttempts, askAll),
     };
     this.#round = round;
     askAll();
@@ -123,12 +128,15 @@ export class Doctor {
   }
 }
 
-/** The causes of problems name files, keys and users. */
+const hidden = {
+  cause: 'only root may see it',
+  remedy: 'ask again as root, or read the log of the member',
+};
+
+/** The causes of problems name files, keys and users. Those of slow links have only figures. */
 const withoutDetails = (full: Report): Report => ({
   ...full,
-  problems: full.problems.map((problem) => ({
-    ...problem,
-    cause: 'only root may see it',
-    remedy: 'ask again as root, or read the log of the member',
-  })),
+  problems: full.problems.map((problem) =>
+    problem.kind === 'link' ? problem : { ...problem, ...hidden },
+  ),
 });

@@ -1,11 +1,17 @@
 /** Findings on the quorum, on members, and on the links between them. */
 
 import type { Finding } from '../../api/doctor.ts';
+import { isHeldUpByLinks } from './network-findings.ts';
 import { type Picture, quorumOf, type Seen } from './picture.ts';
-import { type Complaint, counted, groupsOf, namesOf, reasonsOf, subject } from './wording.ts';
-
-/** Takes the problems that explain a finding, so that they are not listed a second time. */
-export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
+import {
+  type Complaint,
+  counted,
+  groupsOf,
+  namesOf,
+  reasonsOf,
+  subject,
+  type Take,
+} from './wording.ts';
 
 export function quorumFindings(picture: Picture, take: Take): Finding[] {
   const { members, main, leader, voters, spareVoters } = picture;
@@ -37,7 +43,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
     const what = 'Enough voters run, but none leads';
     return [{ severity, what, ...(complaints.length > 0 ? reasonsOf(complaints) : usual) }];
   }
-  if (main !== leader.report || !main.isStuck) return [];
+  if (main !== leader.report || !main.isStuck || isHeldUpByLinks(picture)) return [];
   return [
     {
       severity,

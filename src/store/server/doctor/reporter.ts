@@ -3,15 +3,16 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Guard } from '../../../identity/index.ts';
-import type { RaftStatus } from '../../../raft/index.ts';
-import type { Clock } from '../../../replica/index.ts';
-import type { KnownMember, Report, ReportedProblem } from '../../api/doctor.ts';
+import { asNodeId, type RaftStatus } from '../../../raft/index.ts';
+import { type Clock, defaultTickMs, type LinkMeasures } from '../../../replica/index.ts';
+import type { KnownMember, Link, Report, ReportedProblem } from '../../api/doctor.ts';
 import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { ownLevel } from '../config/version.ts';
 import type { OpenProblem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
+import { Backlogs, lookMs } from './backlogs.ts';
 import type { SyncTimes } from './sync-times.ts';
 
 export interface ReporterOptions {
@@ -28,7 +29,7 @@ export interface ReporterOptions {
   >;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
   readonly clock: Clock;
-  readonly problems: Pick<Problems, 'open'>;
+  readonly problems: Pick<Problems, 'open' | 'set'>;
   /** The package version. */
   readonly version: string;
   readonly levels: Pick<Levels, 'toldBy'>;
@@ -36,8 +37,8 @@ export interface ReporterOptions {
   readonly isDrained: () => boolean;
 }
 
-/** A member's progress is compared with that of this many seconds ago, or up to one more. */
-const earlierSeconds = 3;
+/** A member's progress is compared with that of some seconds ago: more, if an answer may take long. */
+const earlierSeconds = { least: 3, most: 30 };
 
 /** The most problems of one kind in a report. Outsiders can cause many. */
 const maxOfKind = 10;
@@ -49,18 +50,28 @@ export class Reporter {
   readonly #options: ReporterOptions;
   /** One for each of the last seconds, oldest first. */
   readonly #earlier: RaftStatus[] = [];
+  readonly #backlogs: Backlogs;
   #compaction: { readonly revision: number; readonly atMs: number };
 
   constructor(options: ReporterOptions) {
     this.#options = options;
-    const { member, clock } = options;
+    const { member, clock, problems } = options;
+    this.#backlogs = new Backlogs(problems);
+    clock.every(lookMs, () => this.#lookAtLinks());
     this.#compaction = { revision: 0, atMs: clock.now() };
     clock.every(1000, () => {
-      if (this.#earlier.push(member.replica.status()) > earlierSeconds + 1) this.#earlier.shift();
+      const kept = this.#earlier.push(member.replica.status());
+      if (kept > earlierSeconds.most + 1) this.#earlier.shift();
       const revision = member.machine.keyspace.compactRevision;
       if (revision !== this.#compaction.revision)
         this.#compaction = { revision, atMs: clock.now() };
     });
+  }
+
+  /** How long an answer of the farthest member may take, in milliseconds. */
+  get patienceMs(): number {
+    const { member } = this.#options;
+    return Math.max(0, ...nodesOf(member).map((node) => member.replica.patienceMs(asNodeId(node))));
   }
 
   report(): Report {
@@ -68,7 +79,9 @@ export class Reporter {
     const { keyspace, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
-    const earlier = this.#earlier.at(-earlierSeconds - 1);
+    const { least, most } = earlierSeconds;
+    const seconds = Math.min(Math.max(least, Math.ceil(this.patienceMs / 1000) + 1), most);
+    const earlier = this.#earlier.at(-seconds - 1);
     return {
       node: member.node,
       cluster: guard.cluster?.id ?? '',
@@ -97,10 +110,54 @@ export class Reporter {
       ),
       members: this.#members(status),
       problems: reported(problems.open),
+      links: this.#links(),
     };
   }
 
-  #members({ membership, peers, electionTicks }: RaftStatus): KnownMember[] {
+  #links(): Link[] {
+    return this.#measured().map(({ node, name, measures }) => ({
+      from: this.#options.member.node,
+      to: node,
+      roundTripMicros: Math.ceil(1000 * measures.roundTripMs),
+      waitingBytes: measures.waitingBytes,
+      backlogMs: Math.round(measures.backlogMs),
+      fullMs: this.#backlogs.fullMs(name),
+      bytesPerSecond: Math.round(measures.bytesPerSecond ?? 0),
+    }));
+  }
+
+  #lookAtLinks(): void {
+    const status = this.#options.member.replica.status();
+    // Bytes also wait for a member that is paused or cut off. That is not the fault of a slow link.
+    const heard = this.#measured().filter(
+      ({ node }) => node === status.leader || this.#answers(node, status),
+    );
+    this.#backlogs.look(new Map(heard.map(({ name, measures }) => [name, measures])));
+  }
+
+  /** The members that this one is connected to, with the measures of their links. */
+  #measured(): { node: string; name: string; measures: LinkMeasures }[] {
+    const { member, guard } = this.#options;
+    const listed = listedMembers(member);
+    return nodesOf(member).flatMap((node, at) => {
+      const measures = member.replica.measures(asNodeId(node));
+      const { name = '', ID = 0n } = listed[at] ?? {};
+      if (measures === null || guard.connectedMs(node) === null) return [];
+      return { node, name: name || ID.toString(16), measures };
+    });
+  }
+
+  /** Whether this member leads, and has heard that one lately. */
+  #answers(node: string, { peers }: RaftStatus): boolean {
+    const { replica } = this.#options.member;
+    return peers.some(
+      ({ peer, ticksSinceContact }) =>
+        peer === node && ticksSinceContact * defaultTickMs < 2 * replica.patienceMs(peer),
+    );
+  }
+
+  #members(status: RaftStatus): KnownMember[] {
+    const { membership, peers } = status;
     const { member, flags, guard, levels, version } = this.#options;
     const listed = listedMembers(member);
     // A new member is not in its own list until it has received the log.
@@ -113,7 +170,7 @@ export class Reporter {
     };
     return [...new Set([...nodesOf(member), member.node])].map((node, at) => {
       const about = node === member.node ? { version, level: ownLevel } : levels.toldBy(node);
-      const { ticksSinceContact = 0, matchIndex = 0 } = peers.find((it) => it.peer === node) ?? {};
+      const { matchIndex = 0 } = peers.find((it) => it.peer === node) ?? {};
       return {
         node,
         listed: listed[at] ?? own,
@@ -124,7 +181,7 @@ export class Reporter {
         version: about?.version ?? '',
         level: about?.level ?? 0,
         // For a new leader, every peer looks recently contacted. Only a match index shows that it has answered.
-        isFollowing: matchIndex > 0 && ticksSinceContact < 2 * electionTicks,
+        isFollowing: matchIndex > 0 && this.#answers(node, status),
         matchIndex,
       };
     });

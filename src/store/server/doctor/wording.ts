@@ -21,7 +21,7 @@ export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
 
 /** A time in microseconds as `0.4 ms` or `120 ms`. */
-export const syncText = (micros: number): string =>
+export const timeText = (micros: number): string =>
   `${(micros / 1000).toFixed(micros < 10_000 ? 1 : 0)} ms`;
 
 /** The items with equal keys, in the order of their first ones. */
@@ -40,6 +40,9 @@ export function groupsOf<Item>(
 
 /** A problem, with the name of the member that has it. */
 export interface Complaint extends ReportedProblem, Named {}
+
+/** Takes the problems that explain a finding, so that they are not listed a second time. */
+export type Take = (isWanted: (complaint: Complaint) => boolean) => Complaint[];
 
 /** What a member says about a fault. */
 export type Reason = Pick<Complaint, 'name' | 'cause' | 'remedy'>;

@@ -9,7 +9,7 @@ import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/
 import { SyncTimes } from '../../../../src/store/server/doctor/sync-times.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
-/** Members that have these reports. Their messages take a millisecond. */
+/** Members that have these reports. Their messages take a millisecond, unless they are far. */
 class World {
   readonly clock = new VirtualClock();
   readonly #doctors = new Map<string, Doctor>();
@@ -18,7 +18,7 @@ class World {
   messages = 0;
   isLosing = false;
 
-  constructor(reports: readonly Report[]) {
+  constructor(reports: readonly Report[], { delayMs = 1, patienceMs = 200 } = {}) {
     const machine = { access: { isRoot: (user: string) => user === 'root' } };
     for (const own of reports) {
       const member = {
@@ -28,9 +28,9 @@ class World {
       const tell = (to: string, bytes: Uint8Array): void => {
         this.messages++;
         if (this.isLosing) return;
-        this.clock.after(1, () => this.#doctors.get(to)?.receive(own.node, bytes));
+        this.clock.after(delayMs, () => this.#doctors.get(to)?.receive(own.node, bytes));
       };
-      const reporter = { report: () => own };
+      const reporter = { report: () => own, patienceMs };
       this.#doctors.set(own.node, new Doctor({ member, reporter, clock: this.clock, tell }));
     }
   }
@@ -68,6 +68,15 @@ test('a paused member delays the answer by a second', async () => {
   assert.deepEqual(await world.after(1), [2]);
   const { messages } = world;
   assert.deepEqual([await world.after(5000), world.messages], [[2], messages]);
+});
+
+test('the answer waits for far members, but not for longer than a client does', async () => {
+  const far = new World(three(), { delayMs: 700, patienceMs: 1200 });
+  far.ask();
+  assert.deepEqual(await far.after(1400), [3]);
+  const paused = new World(three().slice(0, 2), { patienceMs: 5000 });
+  paused.ask();
+  assert.deepEqual(await paused.after(3000), [2]);
 });
 
 test('a lost question is asked again', async () => {

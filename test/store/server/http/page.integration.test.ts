@@ -156,6 +156,7 @@ test(
       '#members',
       /(\sup\s+(leader|follower)\s+0 entries\s+\d+\.\d+\.\d+[\s\S]*){3}/,
     );
+    await shows(page, '#round-trips', /to n2\s+n0\s+–\s+\d[\s\S]*n2\s+\d.*–$/);
 
     await members.kill(2);
     await shows(page, '#members', /n2\s+unreachable\s+voter/);

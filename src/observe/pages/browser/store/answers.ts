@@ -18,7 +18,12 @@ export type Member = Fields<
   { state: 'up' | 'unreachable' | 'not started'; clientURLs: readonly string[] }
 >;
 
-export type Roster = Fields<never, { header: Header; members: readonly Member[] }>;
+export type Link = Fields<'from' | 'to' | 'roundTripMicros'>;
+
+export type Roster = Fields<
+  never,
+  { header: Header; members: readonly Member[]; links: readonly Link[] }
+>;
 
 export type Diagnosis = Roster &
   Fields<'summary', { verdict: Verdict; findings: readonly Finding[]; facts: readonly string[] }>;

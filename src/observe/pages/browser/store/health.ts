@@ -107,7 +107,7 @@ export class Health {
       name,
       clientURLs,
     }));
-    this.#roster = { ...this.#roster, members: members ?? [] };
+    this.#roster = { ...this.#roster, members: members ?? [], links: [] };
     this.#banner = banner;
   }
 
@@ -142,7 +142,21 @@ export class Health {
       ),
     );
     drawTable('#members', head, rows);
+    drawRoundTrips(this.#roster);
   }
+}
+
+/** The round trip from the member of each row to that of each column. */
+function drawRoundTrips({ members = [], links = [] }: Roster): void {
+  const cellOf = (from: Member, to: Member): string => {
+    const link = links.find((one) => one.from === from.name && one.to === to.name);
+    return link === undefined ? '–' : amount(Number(link.roundTripMicros ?? 0) / 1e6, 'seconds');
+  };
+  const rows = members.map((from) =>
+    row('td', [shape('strong', {}, nameOf(from)), ...members.map((to) => cellOf(from, to))]),
+  );
+  const head = ['from', ...members.map((member) => `to ${nameOf(member)}`)];
+  drawTable('#round-trips', head, links.length === 0 ? [] : rows);
 }
 
 function silence(sinceMs: number, others: readonly Member[]): Banner {

@@ -1,0 +1,104 @@
+/** Finds out when a link between members is full, and reports one that is too slow for its load. */
+
+import type { LinkMeasures } from '../../../replica/index.ts';
+import type { Link } from '../../api/doctor.ts';
+import type { Problem, Problems } from '../log/problems.ts';
+
+/** The time between two looks at the links, in milliseconds. */
+export const lookMs = 250;
+
+/**
+ * A link is full if this many bytes wait, the oldest for this time and for this many round trips. A few bytes also
+ * wait for a lost packet. And on a far link, TCP needs six round trips to gain the speed for the largest request.
+ */
+const full = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
+
+/** A link is too slow if it was full for 5 of the last 30 s. */
+const tooSlow = { ms: 5000, ofMs: 30_000 };
+
+/** A link that has not been full for this time is calm again, in milliseconds. */
+const calmMs = 15_000;
+
+/** `3.8 Mbit/s`. */
+function rateText(bytesPerSecond: number): string {
+  const megabits = bytesPerSecond / 125_000;
+  return `${megabits < 100 ? Number(megabits.toPrecision(2)) : Math.round(megabits)} Mbit/s`;
+}
+
+/** The cause and the remedy for a link that was full. */
+export function backlogReasons(
+  link: Pick<Link, 'fullMs' | 'bytesPerSecond'>,
+): Pick<Problem, 'cause' | 'remedy'> {
+  const { fullMs, bytesPerSecond } = link;
+  const rate = bytesPerSecond === 0 ? '' : `, and carried about ${rateText(bytesPerSecond)}`;
+  return {
+    cause: `the link was full for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.ofMs / 1000} s${rate}`,
+    remedy:
+      'give the link more bandwidth, or write fewer bytes. If it should carry more, look for lost packets ("ss -ti") ' +
+      'and busy processors. If a member is catching up, wait. See docs/store/networks.md',
+  };
+}
+
+/** The recent past of one link. */
+class Backlog {
+  /** Whether it was full at each look, oldest first. A calm link forgets them. */
+  #looks: boolean[] = [];
+  /** The last looks in a row at which many bytes were waiting. */
+  #busyLooks = 0;
+  /** The round trip without the queue that a full link has. */
+  #emptyRoundTripMs = Number.POSITIVE_INFINITY;
+
+  get fullMs(): number {
+    return lookMs * this.#looks.filter(Boolean).length;
+  }
+
+  look(link: LinkMeasures | undefined): void {
+    const { waitingBytes = 0, backlogMs = 0, roundTripMs = this.#emptyRoundTripMs } = link ?? {};
+    const isBusy = waitingBytes >= full.bytes;
+    this.#busyLooks = isBusy ? this.#busyLooks + 1 : 0;
+    const isQueued = isBusy || this.fullMs > 0;
+    this.#emptyRoundTripMs = isQueued ? Math.min(this.#emptyRoundTripMs, roundTripMs) : roundTripMs;
+    const looks = [...this.#looks, false].slice(-tooSlow.ofMs / lookMs);
+    if (isBusy && backlogMs >= Math.max(full.ms, full.roundTrips * this.#emptyRoundTripMs)) {
+      // It has been full since the oldest bytes began to wait for a member that answers.
+      looks.fill(true, -Math.min(this.#busyLooks, Math.ceil(backlogMs / lookMs)));
+    }
+    const isCalm = !looks.slice(-calmMs / lookMs).includes(true);
+    this.#looks = isCalm ? looks.fill(false) : looks;
+  }
+}
+
+export class Backlogs {
+  readonly #problems: Pick<Problems, 'set'>;
+  /** By the names of the other members. */
+  readonly #backlogs = new Map<string, Backlog>();
+
+  constructor(problems: Pick<Problems, 'set'>) {
+    this.#problems = problems;
+  }
+
+  /** For how long the link to a member was full lately, in milliseconds. */
+  fullMs(name: string): number {
+    return this.#backlogs.get(name)?.fullMs ?? 0;
+  }
+
+  /** Called every `lookMs`, with the links to the members that answer, by their names. */
+  look(links: ReadonlyMap<string, LinkMeasures>): void {
+    for (const name of links.keys()) {
+      if (!this.#backlogs.has(name)) this.#backlogs.set(name, new Backlog());
+    }
+    for (const [name, backlog] of this.#backlogs) {
+      const link = links.get(name);
+      backlog.look(link);
+      const { fullMs } = backlog;
+      if (fullMs === 0) {
+        this.#problems.set(`link:${name}`, null);
+        if (link === undefined) this.#backlogs.delete(name);
+      } else if (fullMs >= tooSlow.ms) {
+        const reasons = backlogReasons({ fullMs, bytesPerSecond: link?.bytesPerSecond ?? 0 });
+        const what = 'a link is too slow for the load';
+        this.#problems.set(`link:${name}`, { what, peer: name, ...reasons });
+      }
+    }
+  }
+}

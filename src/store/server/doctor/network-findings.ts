@@ -1,0 +1,57 @@
+/** Findings and figures on the speed of the links between members. */
+
+import type { Finding, Link } from '../../api/doctor.ts';
+import { backlogReasons } from './backlogs.ts';
+import { type Picture, quorumOf, type Seen } from './picture.ts';
+import { namesOf, type Take } from './wording.ts';
+
+/** The measured links between the members that run, by their names. */
+export function linksOf({ members }: Picture): Link[] {
+  const running = members.filter(({ state }) => state === 'up');
+  return running.flatMap((from) =>
+    running.flatMap((to) => {
+      const link = from.report?.links.find((one) => one.to === to.known.node);
+      return link === undefined ? [] : { ...link, from: from.name, to: to.name };
+    }),
+  );
+}
+
+/** Bytes that have waited this long explain a late commit, in milliseconds. */
+const explainingMs = 1000;
+
+/** Whether the leader's entries wait on the links to its majority. Its writes are then late, but not stuck. */
+export function isHeldUpByLinks({ main, voters }: Picture): boolean {
+  const isBehindLink = ({ known }: Seen): boolean =>
+    main.links.some(
+      ({ to, fullMs, backlogMs }) => to === known.node && (fullMs > 0 || backlogMs >= explainingMs),
+    );
+  const working = voters.filter(({ works }) => works);
+  return working.filter((voter) => !isBehindLink(voter)).length < quorumOf(voters);
+}
+
+/** One finding for the full links from a member, because they probably have one cause. */
+export function speedFindings({ members }: Picture, take: Take): Finding[] {
+  const logged = take(({ kind }) => kind === 'link');
+  const running = members.filter(({ state }) => state === 'up');
+  return running.flatMap((from): Finding[] => {
+    const slow = running.flatMap(({ name, known }) => {
+      const problem = logged.find((it) => it.name === from.name && it.peer === name);
+      const full = from.report?.links.find(({ to, fullMs }) => to === known.node && fullMs > 0);
+      const reasons = full === undefined ? problem : backlogReasons(full);
+      return reasons === undefined ? [] : { ...reasons, name, isLasting: problem !== undefined };
+    });
+    const [first] = slow;
+    if (first === undefined) return [];
+    const isLasting = slow.some((link) => link.isLasting);
+    const [noun, is, was] = slow.length === 1 ? ['link', 'is', 'was'] : ['links', 'are', 'were'];
+    const state = isLasting ? `${is} too slow for the load` : `${was} full for a moment`;
+    return [
+      {
+        severity: isLasting ? 'attention' : 'note',
+        what: `The ${noun} from ${from.name} to ${namesOf(slow)} ${state}`,
+        cause: slow.map(({ name, cause }) => `to ${name}: ${cause}`).join('\n'),
+        remedy: first.remedy,
+      },
+    ];
+  });
+}

@@ -37,6 +37,8 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly life: number;
   /** How long a leader has to answer a command before a retry, in milliseconds. */
   readonly patienceMs: () => number;
+  /** See `Replica`. */
+  readonly slowUntilMs: () => number;
   /** False when the leader cannot be reached, or cannot reach a quorum. It then gets nothing. */
   readonly canServe: (leader: NodeId) => boolean;
   readonly send: (message: ForwardRequest<SessionCommand<Command>> | ForwardQuestion) => void;
@@ -59,9 +61,6 @@ const maxPatienceFactor = 4;
 /** A leader that has stepped down refuses at once, and for as long as no other one is elected. */
 const refusalStepMs = 20;
 
-/** After a slow message has arrived, other nodes may still need this long for it, in milliseconds. */
-const slowGraceMs = 5000;
-
 export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
   readonly #requests = new Requests<Command, Query, Result>((request) => this.#ended(request));
@@ -72,8 +71,8 @@ export class Dispatcher<Command, Query, Result> {
   #nextAttempt: number;
   /** No request is to be retried before this time. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
-  /** When a long message last moved slowly: on any link, and on the link with the leader. */
-  readonly #slowAtMs = { any: Number.NEGATIVE_INFINITY, leader: Number.NEGATIVE_INFINITY };
+  /** When a long message last moved slowly on the link with the leader. */
+  #slowAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DispatcherOptions<Command, Query, Result>) {
     this.#options = options;
@@ -96,11 +95,6 @@ export class Dispatcher<Command, Query, Result> {
     return this.#leader === null ? dueMs : Math.min(dueMs, this.#earliestRetryMs);
   }
 
-  /** See `Replica`. */
-  get slowUntilMs(): number {
-    return this.#slowAtMs.any + slowGraceMs;
-  }
-
   submit({
     operation,
     bytes,
@@ -118,8 +112,7 @@ export class Dispatcher<Command, Query, Result> {
 
   /** A long message from this node, or to it, moves slowly. */
   noteSlow(node: NodeId): void {
-    this.#slowAtMs.any = this.#options.clock.now();
-    if (node === this.#leader) this.#slowAtMs.leader = this.#slowAtMs.any;
+    if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
   }
 
   /** The leader has changed. All requests go to the new one, also those that another node has. */
@@ -142,7 +135,7 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Retries requests that have waited long enough, and ends those whose deadline has passed. */
   tick(nowMs: number): void {
-    this.#requests.expire(nowMs, this.slowUntilMs);
+    this.#requests.expire(nowMs, this.#options.slowUntilMs);
     if (this.#leader === null || nowMs < this.#earliestRetryMs) return;
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
     for (const request of this.#requests.all) {
@@ -207,7 +200,7 @@ export class Dispatcher<Command, Query, Result> {
     request.retryDelayMs = this.#nextDelay(request);
     request.retryAtMs = nowMs + request.retryDelayMs;
     // The command or its result may wait behind a long message, or be one.
-    if (isOverdue && nowMs - this.#slowAtMs.leader < patienceMs()) return;
+    if (isOverdue && nowMs - this.#slowAtMs < patienceMs()) return;
     // A request without a deadline is asked about again soon.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;

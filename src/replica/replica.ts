@@ -39,6 +39,13 @@ import { load, withFiles } from './restoring.ts';
 import { headStartTicks, Ticks } from './ticks.ts';
 import type { LinkMeasures } from './transport.ts';
 
+/** After a slow message has arrived, other nodes may still need this long for it, in milliseconds. */
+const slowGraceMs = 5000;
+
+/** An uncommitted entry of this size counts as a message that moves slowly, for this many milliseconds. */
+const spreadingBytes = 64 * 1024;
+const spreadingLookMs = 1000;
+
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
  * and carries out the core's effects on the store, the transport and the clock that it was given.
@@ -57,6 +64,8 @@ export class Replica<Command, Query, Result> {
   /** Requests of other nodes' clients. */
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
+  /** When a long message last moved slowly on a link. */
+  #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
   #unappliedBytes = 0;
   #isStopped = false;
@@ -77,6 +86,7 @@ export class Replica<Command, Query, Result> {
       life: drawLife(createRandom(seed)),
       // After this time without an answer, the followers have not heard the leader either.
       patienceMs: () => this.patienceMs(),
+      slowUntilMs: () => this.slowUntilMs,
       canServe: (leader) => this.#canServe(leader),
       send: (message) => this.#send(message),
       propose: (command, bytes, answer) => this.#propose(command, bytes, answer),
@@ -140,7 +150,12 @@ export class Replica<Command, Query, Result> {
 
   /** Until this time, requests may wait beyond their timeout, because long messages have moved slowly. */
   get slowUntilMs(): number {
-    return this.#dispatcher.slowUntilMs;
+    const { log, commitIndex } = this.#core.view;
+    // The leader's links to other nodes may be slow. It would step down if it heard no quorum.
+    const waiting = this.leader === null ? [] : log.entries.slice(commitIndex - log.baseIndex);
+    const isSpreading = waiting.some(({ bytes }) => bytes >= spreadingBytes);
+    const byLeaderMs = isSpreading ? this.#options.clock.now() + spreadingLookMs : 0;
+    return Math.max(this.#slowAtMs + slowGraceMs, byLeaderMs);
   }
 
   /** A summary of this node's state. It does not change later. */
@@ -259,6 +274,7 @@ export class Replica<Command, Query, Result> {
   notePeerAlive(peer: NodeId): void {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });
+    this.#slowAtMs = this.#options.clock.now();
     this.#dispatcher.noteSlow(peer);
   }
 

@@ -123,11 +123,12 @@ export class Requests<Command, Query, Result> {
   }
 
   /** Settles the requests whose deadline has passed. @param slowUntilMs see `Replica` */
-  expire(nowMs: number, slowUntilMs: number): void {
+  expire(nowMs: number, slowUntilMs: () => number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
+    const untilMs = slowUntilMs();
     for (const request of this.all) {
-      const endMs = endOfWait(request, slowUntilMs);
+      const endMs = endOfWait(request, untilMs);
       if (endMs <= nowMs) this.settle(request, outcomeAtDeadline(request));
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, endMs);
     }

@@ -7,15 +7,13 @@ import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
 import {
   type Clock,
   type LinkMeasures,
-  type Packet,
   type PeerMessage,
-  type PeerMessageKind,
   RelayingTransport,
 } from '../replica/index.ts';
-import { longBytes } from '../replica/relaying/conversation.ts';
 import type { TypedFields } from '../replica/relaying/packet-fields.ts';
 import type { Gate } from './gate.ts';
-import { borrowing, type Lane, type Links, type Network } from './network.ts';
+import { Lanes } from './lanes.ts';
+import { borrowing, type Links, type Network } from './network.ts';
 import {
   type BinaryFormat,
   bytesOf,
@@ -69,27 +67,6 @@ export interface Connection<Command, Result> {
 /** The type of what `tell` sends. */
 const toldType = 'told';
 
-/**
- * These may be long or many. They share one lane, because an append must follow the one before, and a question
- * must follow its command.
- */
-const bulkTypes: ReadonlySet<string> = new Set([
-  'appendRequest',
-  'snapshotRequest',
-  'forwardRequest',
-  'forwardQuestion',
-] satisfies PeerMessageKind[]);
-
-function laneOf(packet: Packet<TypedFields>, bytes: number): Lane {
-  if (packet.kind === 'survey') return 'main';
-  const { type } = packet.payload;
-  return bulkTypes.has(type) || (type === 'forwardResponse' && bytes > longBytes) ? 'bulk' : 'main';
-}
-
-/** Whether the packet only checks a direct link, while its message also takes a detour. */
-const isCopy = (packet: Packet<TypedFields>, id: string): boolean =>
-  packet.kind === 'relayed' && packet.origin === id && packet.path.length === 0;
-
 /** @throws Error when the node's name or address is in use */
 export async function connect<Command, Result>(
   options: ConnectOptions<Command, Result>,
@@ -127,13 +104,15 @@ export async function connect<Command, Result>(
     },
   })) ?? { peers: [], send: () => {}, close: async () => {} };
   const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
+  const lanes = new Lanes({ id, clock, measures });
   const entries = new EntryEncoder(format.command);
   const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
-      if (bytes.length > longBytes && isCopy(packet, id)) return;
+      const lane = lanes.choose(to, packet, bytes.length);
+      if (lane === null) return;
       relaying?.noteBytes(to, bytes.length);
-      links.send(to, bytes, laneOf(packet, bytes.length));
+      links.send(to, bytes, lane);
     },
     encode: (message) => messageFields(message, format, entries),
     decode(from, fields) {

@@ -31,6 +31,9 @@ const rateMs = 5000;
 /** A lane in which less waits may stand still for lack of data. */
 const leastBacklogBytes = 1024;
 
+/** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
+const oneLaneSilences = 5;
+
 type Lanes = { readonly [L in Lane]: SendingMeter };
 
 const createLanes = (): Lanes => ({ main: new SendingMeter(), bulk: new SendingMeter() });
@@ -113,6 +116,19 @@ export class LinkMeter {
   /** After this silence on both lanes the peer is gone, in milliseconds. */
   get silenceMs(): number {
     return Math.max(silenceMs, 3 * this.#patienceMs);
+  }
+
+  /** Whether the peer is gone, after these silences of the lanes. */
+  isGone(mainMs: number, bulkMs: number): boolean {
+    const limitMs = this.silenceMs;
+    return (
+      Math.min(mainMs, bulkMs) >= limitMs || Math.max(mainMs, bulkMs) >= oneLaneSilences * limitMs
+    );
+  }
+
+  /** An idle bulk lane has fewer pings than the main lane, because they only show that it is open. */
+  needsBulkPing(silentMs: number): boolean {
+    return this.#lanes.bulk.waitingBytes > 0 || silentMs >= silenceMs;
   }
 
   /** Null before the first round trip. */

@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asNodeId, type SnapshotRequest } from '../../src/raft/index.ts';
 import { TestCluster, type TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
@@ -142,3 +143,75 @@ test('a part of a snapshot that is on a slow link is not sent again', () => {
   }
   assert.deepEqual(parts, ['from 0']);
 });
+
+test('a probe carries no large entry, so heartbeats that overtake it cause no second copy', () => {
+  const { world, leader, follower, sent, run } = begin();
+  world.isolate('n2');
+  leader.propose('small');
+  world.run(2 * timeout);
+  leader.propose('a', large);
+  world.run(timeout);
+  world.heal();
+  follower.instantDisk = false;
+  run(3 * timeout);
+  follower.instantDisk = true;
+  follower.sync();
+  run(3 * timeout);
+  assert.deepEqual(
+    sent.filter((command) => command === 'a'),
+    ['a'],
+  );
+  assert.equal(follower.commitIndex, leader.commitIndex);
+});
+
+test('small entries are not repeated within the patience of a far link', () => {
+  const copies = (ticks: number): number => {
+    const { leader, follower, sent, run } = begin();
+    leader.step({ kind: 'linkMeasured', peer: asNodeId('n2'), ticks });
+    leader.propose('a');
+    run(4 * timeout, () => true);
+    run(2);
+    assert.equal(follower.commitIndex, leader.commitIndex);
+    return sent.length;
+  };
+  assert.deepEqual([copies(0), copies(5 * timeout)], [2, 1]);
+});
+
+for (const fate of ['late', 'lost'] as const) {
+  test(`a large part of a snapshot that is ${fate} crosses the link once`, () => {
+    const settings = {
+      ...testSettings,
+      snapshotEntries: 3,
+      trailingEntries: 0,
+      maxSnapshotChunkBytes: large,
+    };
+    const world = TestCluster.of(three, { settings });
+    const [leader, follower] = [world.elect('n1'), world.node('n3')];
+    world.isolate('n3');
+    for (const letter of 'abcd') leader.propose(letter.repeat(10_000));
+    world.run(3);
+    world.heal();
+    const bulk: SnapshotRequest[] = [];
+    let crossedBytes = 0;
+    for (let tick = 0; tick < 12 * timeout; tick++) {
+      leader.tick();
+      // Heartbeats overtake the parts.
+      for (const message of leader.outgoing.splice(0)) {
+        if (message.kind === 'snapshotRequest') bulk.push(message);
+        else world.node(message.to).receive(message);
+      }
+      if (tick === 8 * timeout && fate === 'lost') bulk.shift();
+      for (const part of tick >= 8 * timeout ? bulk.splice(0) : []) {
+        crossedBytes += part.data.length;
+        follower.receive(part);
+      }
+      for (const node of [world.node('n2'), follower]) {
+        for (const message of node.outgoing.splice(0))
+          if (message.to === 'n1') leader.receive(message);
+      }
+    }
+    const snapshotBytes = follower.durable.snapshot?.data.length ?? 0;
+    assert.ok(snapshotBytes > 10_000 && crossedBytes < snapshotBytes + 20, `${crossedBytes}`);
+    assert.equal(follower.commitIndex, leader.commitIndex);
+  });
+}

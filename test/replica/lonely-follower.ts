@@ -83,8 +83,9 @@ export class LonelyFollower {
   async submit(
     operation: Operation<number, 'sum'>,
     timeoutMs: number,
+    limitMs: number = timeoutMs,
   ): Promise<() => Outcome<number> | undefined> {
-    const outcome = watch(this.#replica?.submit(operation, timeoutMs));
+    const outcome = watch(this.#replica?.submit(operation, timeoutMs, undefined, limitMs));
     await this.clock.advance(1);
     return outcome;
   }
@@ -109,6 +110,13 @@ export class LonelyFollower {
   ): void {
     const envelope = { kind: 'forwardResponse', from: leader, to: self } as const;
     this.#replica?.receive({ ...envelope, id, attempt, outcome });
+  }
+
+  /** Lets time pass, while a long message moves slowly on the link with the leader. */
+  async trickle(ms: number): Promise<void> {
+    const stop = this.clock.every(50, () => this.#replica?.notePeerAlive(leader));
+    await this.clock.advance(ms);
+    stop();
   }
 
   stop(): void {

@@ -25,6 +25,10 @@ export class Town {
   delayMs = 1;
   /** How long a node takes to answer a request. */
   answerMs = 0;
+  /** The patience of each link, as a network would measure it. */
+  patienceMs = 0;
+  /** Links that take this much longer, as `from>to`. */
+  readonly extraMs: Map<string, number> = new Map();
   #lives = 1;
 
   constructor(size: number) {
@@ -50,6 +54,7 @@ export class Town {
       decode: (_from, letter) => letter,
       deliver: (letter) => this.#delivered(letter),
       onLost: (peer) => this.lost.push({ at: id, peer }),
+      patienceMs: () => this.patienceMs,
     });
   }
 
@@ -57,7 +62,7 @@ export class Town {
     this.packets++;
     if (packet.kind === 'survey') this.surveyPackets++;
     for (let copy = 0; copy < this.copies; copy++) {
-      this.clock.after(this.delayMs, () => {
+      this.clock.after(this.delayMs + (this.extraMs.get(`${from}>${to}`) ?? 0), () => {
         if (this.cut.has(`${from}>${to}`) || this.down.has(from) || this.down.has(to)) return;
         this.transports.get(to)?.receive(from, packet);
       });

@@ -51,6 +51,7 @@ export interface StationOptions extends Partial<TcpNetworkOptions> {
   readonly cluster?: string;
   readonly isDurable?: boolean;
   readonly clock?: Clock;
+  readonly gate?: NetworkPlace['gate'];
   readonly receive?: NetworkPlace['receive'];
 }
 
@@ -59,7 +60,14 @@ export async function openStation(
   addresses: { readonly [node: string]: string },
   options: StationOptions = {},
 ): Promise<Station> {
-  const { cluster = 'test', isDurable = true, clock = turningClock, receive, ...rest } = options;
+  const {
+    cluster = 'test',
+    isDurable = true,
+    clock = turningClock,
+    receive,
+    gate,
+    ...rest
+  } = options;
   const received: string[] = [];
   const told: string[] = [];
   const network = new TcpNetwork({
@@ -78,10 +86,12 @@ export async function openStation(
     cluster,
     isDurable,
     clock,
+    ...(gate && { gate }),
     random: createRandom(id.charCodeAt(0)),
     receive:
       receive ?? ((from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`)),
     lost: (peer) => told.push(`perhaps lost to ${peer}`),
+    alive: (peer) => told.push(`alive ${peer}`),
     added: (peer) => told.push(`added ${peer}`),
   });
   const say = (to: string, text: string): void => links.send(to, Buffer.from(text));

@@ -8,6 +8,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
+import { GreetingChanges } from '../greeting-changes.ts';
 import { type Pong, ReceivingMeter } from '../lane-meter.ts';
 import { callerFault, certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
 import { type Frame, FrameFault, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
@@ -63,6 +64,7 @@ interface Caller {
   readonly token: string;
   bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
+  readonly changes: GreetingChanges;
   readonly life: string;
   readonly earlierLives: string[];
   /** The number of checks in a row without any data from the peer. */
@@ -352,6 +354,7 @@ export class Callers {
       token,
       bulk: null,
       checkpoint,
+      changes: new GreetingChanges(),
       life,
       earlierLives,
       silentLooks: 0,
@@ -364,10 +367,11 @@ export class Callers {
   }
 
   /** @throws Error saying why the caller is refused */
-  #take({ name, checkpoint }: Caller, { kind, body }: Frame): void {
+  #take({ name, checkpoint, changes }: Caller, { kind, body }: Frame): void {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
     } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
+    else if (kind === 'change') checkpoint?.hear(changes.decode(body));
     else throw new FrameFault(`a ${kind} from a caller`);
   }
 

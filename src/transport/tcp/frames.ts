@@ -18,7 +18,7 @@
  *
  * If the hello has a greeting (see gate.ts), the called node sends its own `greeting` before its
  * verdict, and both sides send new ones after changes. Nodes of 0.2.0 do not know this frame, so they
- * never get it.
+ * never get it. A caller that has got a token sends each as a `change`: see greeting-changes.ts.
  *
  * A node that does not know the cluster's members yet sends a `question` instead of a `hello`. It gets
  * an `answer`, and the connection ends.
@@ -32,6 +32,7 @@ export type FrameKind =
   | 'welcome'
   | 'refused'
   | 'greeting'
+  | 'change'
   | 'message'
   | 'ping'
   | 'pong'
@@ -44,6 +45,7 @@ const letters: { readonly [K in FrameKind]: string } = {
   welcome: 'W',
   refused: 'R',
   greeting: 'C',
+  change: 'D',
   message: 'M',
   ping: 'P',
   pong: 'O',

@@ -179,8 +179,5 @@ export const closingMs = 1000;
 export const pingIntervalMs = 500;
 export const silenceMs = 2000;
 
-/** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
-export const oneLaneSilences = 5;
-
 /** The most connections whose caller has not said its name yet. */
 export const maxStrangers = 64;

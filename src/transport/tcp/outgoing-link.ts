@@ -11,6 +11,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
+import { GreetingChanges } from '../greeting-changes.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
 import { callFault, timeoutOf } from './faults.ts';
@@ -23,7 +24,6 @@ import {
   maxClosedPortRetryMs,
   maxHelloTimeoutMs,
   maxRetryMs,
-  oneLaneSilences,
   pingIntervalMs,
   type TcpLimits,
   type TcpNetworkOptions,
@@ -151,9 +151,13 @@ export class OutgoingLink {
       this.#helloAtMs = clock.now();
     });
     const { socket } = lane;
+    const changes = new GreetingChanges();
     const checkpoint = gate?.watch(to, {
       isOutgoing: true,
-      tell: (greeting) => lane.tell('greeting', Buffer.from(greeting)),
+      tell: (greeting) => {
+        if (this.#bulk === null) lane.tell('greeting', Buffer.from(greeting));
+        else lane.tell('change', changes.encode(greeting));
+      },
       refuse: (reason) => void socket.destroy(new Error(reason)),
       onOpen: () => this.#caughtUp(),
     });
@@ -270,13 +274,19 @@ export class OutgoingLink {
    * It counts checks instead of time, because a process that was stopped has not listened
    * meanwhile.
    */
-  #keepAlive({ socket }: OutgoingLane): void {
+  #keepAlive(main: OutgoingLane): void {
     const { clock, meter, onMeasured } = this.#options;
-    const silences = this.#lanes.map((lane) => lane.silentLooks++ * pingIntervalMs);
-    const [bothMs, oneMs] = [Math.min(...silences), Math.max(...silences)];
-    if (bothMs >= meter.silenceMs || oneMs >= oneLaneSilences * meter.silenceMs) {
-      socket.destroy(new Error(`no answer for ${oneMs} ms`));
-    } else for (const lane of this.#lanes) lane.ping(clock.now());
+    const bulk = this.#bulk;
+    const mainMs = main.silentLooks++ * pingIntervalMs;
+    const bulkMs = bulk === null ? mainMs : bulk.silentLooks++ * pingIntervalMs;
+    if (meter.isGone(mainMs, bulkMs))
+      main.socket.destroy(
+        new Error(`no answer for ${mainMs >= meter.silenceMs ? mainMs : bulkMs} ms`),
+      );
+    else {
+      main.ping(clock.now());
+      if (meter.needsBulkPing(bulkMs)) bulk?.ping(clock.now());
+    }
     onMeasured();
   }
 

@@ -101,7 +101,7 @@ export class WriteBatches {
     let bytes = 0;
     let [deadlineMs, latestMs] = [nowMs, nowMs];
     for (const write of waiting) {
-      const endMs = endOfWait(write, slowUntilMs());
+      const endMs = write.deadlineMs > nowMs ? write.deadlineMs : endOfWait(write, slowUntilMs());
       if (endMs <= nowMs) {
         write.done({ kind: 'refused', reason: 'timedOut' });
         continue;

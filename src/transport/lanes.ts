@@ -1,0 +1,74 @@
+/** Chooses the lane of each packet, and holds long ones back where they would only be sent twice. */
+
+import type { Clock, LinkMeasures, Packet, PeerMessageKind } from '../replica/index.ts';
+import { longBytes } from '../replica/relaying/conversation.ts';
+import type { TypedFields } from '../replica/relaying/packet-fields.ts';
+import type { Lane } from './network.ts';
+
+/**
+ * These may be long or many. They share one lane, because an append must follow the one before, and a question
+ * must follow its command.
+ */
+const bulkTypes: ReadonlySet<string> = new Set([
+  'appendRequest',
+  'snapshotRequest',
+  'forwardRequest',
+  'forwardQuestion',
+] satisfies PeerMessageKind[]);
+
+/**
+ * A node that has just started is often reached over a detour first. Its direct link opens within this many
+ * times the patience of that link, or of the detour's first one.
+ */
+const patiencesToConnect = 4;
+
+/** The same on a fast network, in milliseconds. */
+const leastToConnectMs = 250;
+
+export interface LanesOptions {
+  /** This node. */
+  readonly id: string;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly measures: (peer: string) => LinkMeasures | null;
+}
+
+export class Lanes {
+  readonly #options: LanesOptions;
+  /** Since when this node's messages to a peer take a detour. */
+  readonly #detouredAtMs = new Map<string, number>();
+
+  constructor(options: LanesOptions) {
+    this.#options = options;
+  }
+
+  /** The lane of a packet on the link to a peer. Null: drop it, because it is sent again later. */
+  choose(to: string, packet: Packet<TypedFields>, bytes: number): Lane | null {
+    if (packet.kind === 'survey') return 'main';
+    if (packet.kind === 'direct') this.#detouredAtMs.delete(to);
+    else if (packet.origin === this.#options.id) {
+      const isPremature = this.#isPremature(to, packet.path.at(-1));
+      if (isPremature && bytes > longBytes) return null;
+    }
+    const { type, outcome } = packet.payload;
+    if (type !== 'forwardResponse') return bulkTypes.has(type) ? 'bulk' : 'main';
+    // "Unknown" must not overtake a long result of the same command, or the command would be sent again.
+    const isUnknown = (outcome as { readonly kind?: string } | undefined)?.kind === 'unknown';
+    const behindBytes = isUnknown ? (this.#options.measures(to)?.waitingBytes ?? 0) : 0;
+    return bytes + behindBytes > longBytes ? 'bulk' : 'main';
+  }
+
+  /**
+   * Whether a relayed packet takes a path that may soon be left.
+   *
+   * @param receiver undefined for a copy that only checks the direct link
+   */
+  #isPremature(next: string, receiver: string | undefined): boolean {
+    if (receiver === undefined) return true;
+    const { clock, measures } = this.#options;
+    const sinceMs = this.#detouredAtMs.get(receiver) ?? clock.now();
+    this.#detouredAtMs.set(receiver, sinceMs);
+    const patiences = [next, receiver].map((peer) => measures(peer)?.patienceMs ?? 0);
+    const waitMs = Math.max(leastToConnectMs, patiencesToConnect * Math.max(...patiences));
+    return clock.now() - sinceMs < waitMs;
+  }
+}

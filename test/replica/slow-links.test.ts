@@ -1,0 +1,111 @@
+/** Requests and paths on links that are slow, but work. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LonelyFollower } from './lonely-follower.ts';
+import { Town } from './town.ts';
+import { add, leaderAndFollower, resultOf, watch, withLeader } from './world.ts';
+
+async function follower(): Promise<LonelyFollower> {
+  const node = await LonelyFollower.start(1);
+  await node.open(7);
+  node.forwarded.length = 0;
+  return node;
+}
+
+test('a command is not repeated while long messages move, and again once they have stopped', async () => {
+  const node = await follower();
+  await node.submit(add(1), 60_000);
+  await node.trickle(10_000);
+  assert.equal(node.forwarded.length, 1);
+  await node.clock.advance(2000);
+  assert.ok(node.forwarded.length > 1);
+});
+
+test('a request waits beyond its timeout while long messages move, and takes the late answer', async () => {
+  const node = await follower();
+  const outcome = await node.submit(add(1), 1000, 60_000);
+  await node.trickle(20_000);
+  await node.answer(node.forwarded[0], { kind: 'applied', result: 1 });
+  assert.equal(resultOf(outcome()), 1);
+  assert.equal(node.forwarded[0]?.timeoutMs, 60_000, 'the leader keeps it as long');
+});
+
+test('a request ends at its limit, and at its timeout if it has none or nothing moves', async () => {
+  const node = await follower();
+  const onQuietLink = await node.submit(add(1), 1000, 60_000);
+  await node.clock.advance(1100);
+  assert.deepEqual(onQuietLink(), { kind: 'unknown', reason: 'timedOut' });
+  const plain = await node.submit(add(2), 1000);
+  const limited = await node.submit(add(3), 1000, 3000);
+  await node.trickle(1100);
+  assert.deepEqual([plain()?.kind, limited()?.kind], ['unknown', undefined]);
+  await node.trickle(2000);
+  assert.equal(limited()?.kind, 'unknown');
+});
+
+test('a request waits beyond its timeout while a large entry has not reached a quorum', async () => {
+  const world = await withLeader(5);
+  const { leader, follower } = leaderAndFollower(world);
+  world.lose = ({ kind, to }) => kind === 'appendRequest' && to !== follower.id;
+  const small = watch(follower.replica.submit(add(1), 1000, 8, 60_000));
+  await world.clock.advance(1100);
+  assert.equal(small()?.kind, 'unknown');
+  const large = watch(follower.replica.submit(add(2), 1000, 900_000, 60_000));
+  await world.clock.advance(10_000);
+  world.lose = () => false;
+  await world.clock.advance(2000);
+  assert.deepEqual([resultOf(large()), follower.replica.leader], [3, leader.id]);
+});
+
+test('without measures, the patience for any node is the election timeout', async () => {
+  const { leader, follower } = leaderAndFollower(await withLeader(3));
+  for (const { replica } of [leader, follower]) {
+    assert.equal(replica.patienceMs(), 10 * replica.status().electionTicks);
+  }
+});
+
+/** One answer of n1 is late, and the direct link to it is slower than the way over n2. */
+async function surveyFarLink(patienceMs: number): Promise<Town> {
+  const town = new Town(3);
+  town.patienceMs = patienceMs;
+  await town.ask(0, 200);
+  town.extraMs.set('n0>n1', 300).set('n1>n0', 300);
+  town.down.add(town.node(2));
+  await town.ask(0, patienceMs + 20);
+  town.down.clear();
+  town.lost.length = 0;
+  await town.ask(0, 3000);
+  return town;
+}
+
+test('a far link is not left because a survey learns of a detour first', async () => {
+  const changes = async (patienceMs: number): Promise<number> =>
+    (await surveyFarLink(patienceMs)).lost.filter(({ at, peer }) => at === 'n0' && peer === 'n1')
+      .length;
+  assert.ok((await changes(0)) > 0, 'without measures, the path changes');
+  assert.equal(await changes(1200), 0);
+});
+
+test('a broken link with a long patience is still gone round', async () => {
+  const town = new Town(3);
+  town.patienceMs = 1200;
+  await town.ask(0, 200);
+  town.separate(0, 1);
+  await town.ask(0, 3000);
+  town.forget();
+  await town.ask(0, 200);
+  await town.clock.advance(5);
+  assert.equal(town.answersOf(1), 20);
+});
+
+test('a peer whose long message still moves is not doubted', async () => {
+  const town = new Town(3);
+  town.patienceMs = 100;
+  town.answerMs = 5000;
+  const [n0, n1] = [town.node(0), town.node(1)];
+  town.send({ kind: 'appendRequest', from: n0, to: n1, text: 'long' });
+  town.clock.every(50, () => town.transports.get(n0)?.noteAlive(n1));
+  await town.clock.advance(6000);
+  assert.deepEqual([town.surveyPackets, town.answersOf(1)], [0, 1]);
+});

@@ -1,0 +1,61 @@
+/** Which lane a packet takes. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asNodeId } from '../../src/raft/index.ts';
+import { peerMessageKinds } from '../../src/replica/index.ts';
+import { Lanes } from '../../src/transport/lanes.ts';
+
+function setUp() {
+  const time = { ms: 0 };
+  const link = {
+    roundTripMs: 600,
+    patienceMs: 1200,
+    waitingBytes: 0,
+    backlogMs: 0,
+    bytesPerSecond: null,
+  };
+  const lanes = new Lanes({ id: 'a', clock: { now: () => time.ms }, measures: () => link });
+  const direct = (type: string, bytes = 100, fields = {}) =>
+    lanes.choose('b', { kind: 'direct', payload: { type, ...fields } }, bytes);
+  const relayed = (origin: string, path: readonly string[], bytes: number) => {
+    const route = { origin: asNodeId(origin), number: 1, path: path.map(asNodeId) };
+    return lanes.choose(
+      'c',
+      { kind: 'relayed', ...route, payload: { type: 'appendRequest' } },
+      bytes,
+    );
+  };
+  return { time, link, direct, relayed };
+}
+
+test('entries, snapshots and commands take the bulk lane, and all that is urgent the main lane', () => {
+  const { direct } = setUp();
+  const bulk = [...peerMessageKinds, 'told'].filter((kind) => direct(kind) === 'bulk');
+  assert.deepEqual(bulk.sort(), [
+    'appendRequest',
+    'forwardQuestion',
+    'forwardRequest',
+    'snapshotRequest',
+  ]);
+  assert.equal(direct('told', 100_000), 'main');
+});
+
+test('a long result takes the bulk lane, and an unknown outcome does not overtake it', () => {
+  const { direct, link } = setUp();
+  const response = (kind: string, bytes: number) =>
+    direct('forwardResponse', bytes, { outcome: { kind } });
+  assert.deepEqual([response('unknown', 100), response('done', 100_000)], ['main', 'bulk']);
+  link.waitingBytes = 100_000;
+  assert.deepEqual([response('unknown', 100), response('done', 100)], ['bulk', 'main']);
+});
+
+test('a long message takes a detour only when that has lasted, and is never copied', () => {
+  const { time, direct, relayed } = setUp();
+  assert.deepEqual([relayed('a', ['b'], 100), relayed('a', ['b'], 100_000)], ['bulk', null]);
+  assert.equal(relayed('d', ['b'], 100_000), 'bulk', 'its sender has decided');
+  time.ms = 4800;
+  assert.deepEqual([relayed('a', ['b'], 100_000), relayed('a', [], 100_000)], ['bulk', null]);
+  direct('heartbeatRequest');
+  assert.equal(relayed('a', ['b'], 100_000), null);
+});

@@ -1,0 +1,108 @@
+/** What the two ends of a link learn from pings and pongs. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GreetingChanges } from '../../src/transport/greeting-changes.ts';
+import { ReceivingMeter } from '../../src/transport/lane-meter.ts';
+import { LinkMeter } from '../../src/transport/link-meter.ts';
+import { maxHelloBytes } from '../../src/transport/tcp/hello.ts';
+
+function meterAfter(...roundTrips: number[]): { meter: LinkMeter; time: { ms: number } } {
+  const time = { ms: 0 };
+  const meter = new LinkMeter({ now: () => time.ms });
+  for (const ms of roundTrips) meter.noteRoundTrip(ms);
+  return { meter, time };
+}
+
+const times = (count: number, ms: number): number[] => Array.from({ length: count }, () => ms);
+
+test('the patience of a far link is two round trips, and its silence limit grows with it', () => {
+  assert.equal(meterAfter().meter.measures, null);
+  const { meter } = meterAfter(600, 600);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [600, 1200]);
+  assert.deepEqual([meter.isGone(3500, 3500), meter.isGone(4000, 4000)], [false, true]);
+});
+
+test('one long round trip changes nothing, two are allowed for, and a minute later both are forgotten', () => {
+  const { meter } = meterAfter(...times(20, 1), 1900);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 2]);
+  meter.noteRoundTrip(210);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 420]);
+  for (const ms of times(120, 1)) meter.noteRoundTrip(ms);
+  assert.equal(meter.measures?.patienceMs, 2);
+});
+
+test('a new connection keeps the patience until it has its own round trips', () => {
+  const { meter } = meterAfter(600, 600);
+  meter.restart();
+  meter.noteRoundTrip(1);
+  assert.equal(meter.measures?.patienceMs, 1200);
+  meter.noteRoundTrip(1);
+  assert.equal(meter.measures?.patienceMs, 2);
+});
+
+test('one silent lane ends a link, but later than two', () => {
+  const { meter } = meterAfter(1, 1);
+  const verdicts = [
+    meter.isGone(2000, 2000),
+    meter.isGone(0, 9500),
+    meter.isGone(0, 10_000),
+    meter.isGone(10_000, 0),
+  ];
+  assert.deepEqual(verdicts, [true, false, true, true]);
+});
+
+test('a backlog of short messages makes a link slow, and shows its rate', () => {
+  const { meter, time } = meterAfter(20, 20);
+  const { bulk } = meter.lanes;
+  bulk.noteWritten(1_000_000);
+  bulk.notePing(time.ms);
+  const verdicts: boolean[] = [];
+  for (time.ms = 250; time.ms <= 2000; time.ms += 250) {
+    verdicts.push(meter.notePong('bulk', { receivedBytes: 125 * time.ms, isSlow: false }));
+  }
+  time.ms = 2000;
+  assert.deepEqual(verdicts, [false, false, true, true, true, true, true, true]);
+  const { bytesPerSecond, ...others } = meter.measures ?? {};
+  assert.equal(Math.round(bytesPerSecond ?? 0), 125_000);
+  assert.deepEqual(others, {
+    roundTripMs: 20,
+    patienceMs: 1000,
+    waitingBytes: 750_000,
+    backlogMs: 1980,
+  });
+  assert.equal(meter.notePong('bulk', { receivedBytes: 1_000_000, isSlow: false }), false);
+  time.ms += 10_000;
+  assert.deepEqual([meter.measures?.patienceMs, meter.measures?.backlogMs], [40, 0]);
+});
+
+/** Whether any pong calls a message slow whose pieces arrive at these times. */
+function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
+  const meter = new ReceivingMeter(0);
+  const piece = { bytes: 1000, hasPing: false, hasEnd, isUnfinished: true };
+  return arrivalsMs.some((ms) => meter.noteArrival(piece, ms)?.isSlow);
+}
+
+test('a message is slow if it trickles, and not if a process has paused or many messages pass', () => {
+  assert.equal(isSlow([0, 20, 40, 60]), true);
+  assert.equal(isSlow([0, 1, 2, 3, 4, 900, 901, 902, 903]), false);
+  assert.equal(isSlow([0, 100, 200, 300, 400, 500], true), false);
+});
+
+test('a greeting with other numbers takes a few bytes', () => {
+  const [sender, receiver] = [new GreetingChanges(), new GreetingChanges()];
+  const ids = Array.from({ length: 100 }, (_, at) => Math.sin(at).toString(36));
+  const sizes = [1000, 1007, 1020].map((mark) => {
+    const greeting = JSON.stringify({ ids, mark });
+    const change = sender.encode(greeting);
+    assert.equal(receiver.decode(change), greeting);
+    return change.length;
+  });
+  assert.ok(Math.max(...sizes.slice(1)) < 50, `${sizes}`);
+});
+
+test('a change that is malformed, or grows without end, is refused', () => {
+  assert.throws(() => new GreetingChanges().decode(Buffer.from('no deflate')));
+  const long = new GreetingChanges().encode(' '.repeat(maxHelloBytes + 1));
+  assert.throws(() => new GreetingChanges().decode(long), RangeError);
+});

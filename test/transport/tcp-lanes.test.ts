@@ -1,0 +1,184 @@
+/** The two connections to a peer: short messages pass long ones, and slow bytes are a sign of life. */
+
+import assert from 'node:assert/strict';
+import { connect, createServer, type Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { type Frame, FrameReader, frame } from '../../src/transport/tcp/frames.ts';
+import { joinBody, parseAddress } from '../../src/transport/tcp/hello.ts';
+import { own } from './certificates.ts';
+import {
+  addressOf,
+  freeAddresses,
+  listening,
+  openStation,
+  passed,
+  type Station,
+  type StationOptions,
+  Stranger,
+  until,
+} from './tcp-world.ts';
+
+async function open(
+  t: TestContext,
+  id: string,
+  addresses: { readonly [node: string]: string },
+  options: StationOptions = {},
+): Promise<Station> {
+  const station = await openStation(id, addresses, options);
+  t.after(() => station.links.close());
+  return station;
+}
+
+/** A connection through the proxy. */
+interface Pipe {
+  readonly caller: Socket;
+  readonly called: Socket;
+}
+
+/** a reaches b through a proxy. Its first connection is the main lane, and its second the bulk lane. */
+async function throughProxy(t: TestContext, options: StationOptions = {}) {
+  const addresses = await freeAddresses('a', 'b');
+  const pipes: Pipe[] = [];
+  const proxy = createServer((caller) => {
+    const called = connect(parseAddress(addresses['b'] ?? ''));
+    pipes.push({ caller, called });
+    for (const [from, to] of [
+      [caller, called],
+      [called, caller],
+    ] as const) {
+      from.pipe(to);
+      from.on('error', () => {}).on('close', () => to.destroy());
+    }
+  });
+  t.after(() => {
+    proxy.close();
+    for (const { caller } of pipes) caller.destroy();
+  });
+  const b = await open(t, 'b', addresses, options);
+  const a = await open(t, 'a', { ...addresses, b: addressOf(await listening(proxy)) }, options);
+  const sendBulk = (text: string): void => a.links.send('b', Buffer.from(text), 'bulk');
+  await until('a is connected', () => a.told.includes('connected b'));
+  sendBulk('first');
+  await until('both work', () => b.received.length === 1 && b.told.includes('connected a'));
+  b.received.length = 0;
+  return { a, b, pipes, bulk: pipes.at(-1) as Pipe, sendBulk };
+}
+
+for (const [name, options] of [
+  ['plain', {}],
+  ['with TLS', { tls: { ...own, ca: own.cert } }],
+] as const) {
+  test(`a short message passes a long one that is stuck, ${name}`, async (t) => {
+    const { a, b, bulk, sendBulk } = await throughProxy(t, options);
+    bulk.caller.unpipe();
+    const long = 'x'.repeat(8_000_000);
+    sendBulk(long);
+    sendBulk('behind');
+    a.say('b', 'urgent');
+    await until('it has come', () => b.received.length > 0);
+    assert.deepEqual(b.received, ['a: urgent']);
+    assert.ok((a.links.measures?.('b')?.waitingBytes ?? 0) > long.length);
+    bulk.caller.pipe(bulk.called);
+    await until('all have come', () => b.received.length === 3);
+    assert.deepEqual(b.received.slice(1), [`a: ${long}`, 'a: behind']);
+    await until('a knows it', () => (a.links.measures?.('b')?.waitingBytes ?? 0) < 100);
+  });
+}
+
+test('a message that trickles is a sign of life at both ends, and keeps a link whose pings are lost', async (t) => {
+  const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
+  for (const { caller } of pipes) caller.unpipe();
+  sendBulk('x'.repeat(100_000));
+  for (let piece = 0; piece < 50; piece++) {
+    await until('there is data', () => bulk.caller.readableLength >= 1000);
+    bulk.called.write(bulk.caller.read(1000));
+    await passed(100);
+  }
+  assert.ok(a.told.includes('alive b') && b.told.includes('alive a'));
+  assert.deepEqual(
+    a.told.filter((line) => line.startsWith('disconnected')),
+    [],
+  );
+  for (const { links } of [a, b]) {
+    const [peer = ''] = links.peers;
+    assert.ok((links.measures?.(peer)?.patienceMs ?? 0) >= 1000);
+  }
+});
+
+for (const fault of ['ends', 'is silent'] as const) {
+  test(`if the bulk lane ${fault}, both lanes are opened again, and a loss is reported`, async (t) => {
+    const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
+    a.told.length = 0;
+    const before = pipes.length;
+    if (fault === 'ends') bulk.caller.destroy();
+    else bulk.caller.unpipe();
+    await until('the loss is reported', () => a.told.includes('perhaps lost to b'));
+    sendBulk('again');
+    await until('it has come', () => b.received.includes('a: again'));
+    assert.equal(pipes.length, before + 2);
+  });
+}
+
+test('a bulk lane joins only with the token of an open main lane, once, and ends with it', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', addresses);
+  const main = new Stranger(addresses['a'] ?? '');
+  const join = (body: Uint8Array, text: string): Stranger => {
+    const lane = new Stranger(addresses['a'] ?? '');
+    lane.socket.write(Buffer.concat([frame('join', body), frame('message', Buffer.from(text))]));
+    t.after(() => lane.socket.destroy());
+    return lane;
+  };
+  const refusalOf = async (lane: Stranger): Promise<string | null> => {
+    await until('it is refused', () => lane.refusal !== null);
+    return lane.refusal;
+  };
+  main.hello();
+  await until('it is welcome', () => main.frames.length > 0);
+  const token = Buffer.from(main.frames[0]?.body ?? []).toString();
+  const bulk = join(joinBody({ from: 'b', token }), 'right');
+  await until('it has come', () => a.received.length > 0);
+  const lonely = 'a second connection of b without its first one';
+  assert.equal(await refusalOf(join(joinBody({ from: 'b', token }), 'twice')), lonely);
+  assert.equal(await refusalOf(join(joinBody({ from: 'b', token: 'guess' }), 'wrong')), lonely);
+  assert.equal(
+    await refusalOf(join(Buffer.from('null'), 'empty')),
+    'a join that lacks its name or its token',
+  );
+  main.socket.destroy();
+  await until('the bulk lane has ended', () => bulk.isClosed);
+  assert.deepEqual(a.received, ['b: right']);
+});
+
+test('a node of an earlier version gets one connection, with only the frames that it knows', async (t) => {
+  const connections: Frame[][] = [];
+  const old = createServer((socket) => {
+    const [frames, reader] = [[] as Frame[], new FrameReader(2 ** 20)];
+    connections.push(frames);
+    socket.on('error', () => {});
+    socket.on('data', (chunk: Buffer) => {
+      socket.write(frame(frames.length === 0 ? 'welcome' : 'pong'));
+      reader.push(chunk, (got) => frames.push(got));
+    });
+  });
+  t.after(() => old.close());
+  let tell = (_greeting: string): void => {};
+  const gate: StationOptions['gate'] = {
+    begin() {},
+    watch(_peer, connection) {
+      tell = connection.tell;
+      return { isOpen: true, greeting: () => 'hello', hear() {}, close() {} };
+    },
+  };
+  const addresses = { ...(await freeAddresses('a')), b: addressOf(await listening(old)) };
+  const a = await open(t, 'a', addresses, { gate });
+  await until('a is connected', () => a.told.includes('connected b'));
+  tell('news');
+  a.links.send('b', Buffer.from('long'), 'bulk');
+  a.say('b', 'short');
+  await passed(6000);
+  const kinds = connections.map((frames) =>
+    frames.map(({ kind }) => kind).filter((kind) => kind !== 'ping'),
+  );
+  assert.deepEqual(kinds, [['hello', 'greeting', 'message', 'message']]);
+});

@@ -86,6 +86,8 @@ export interface Account {
   readonly requests: Share;
   /** Answers that are being built, or that the client has not read. */
   readonly answers: Share;
+  /** After this time without progress, the client has stalled. */
+  readonly stalledMs: number;
   /** Counts an answer until the client has read it. */
   sent(bytes: number): void;
   /** Returns the error for a call that has found no room. */
@@ -103,6 +105,7 @@ export const unlimited: Account = {
   arriving: endless,
   requests: endless,
   answers: endless,
+  stalledMs: Number.POSITIVE_INFINITY,
   sent() {},
   refuse: () => new GrpcError(codes.resourceExhausted, 'too many requests'),
 };

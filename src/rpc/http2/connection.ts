@@ -118,6 +118,10 @@ export class Connection implements StreamConnection {
     return !this.#isEnded && !this.#isClosing && !this.#socket.destroyed;
   }
 
+  get roundTripMs(): number {
+    return this.#receiveWindow.roundTripMs;
+  }
+
   /** How many bytes wait to be written to the socket. */
   get queuedBytes(): number {
     return this.sendWindow.waitingBytes + this.output.waitingBytes - this.#socket.writableLength;

@@ -35,6 +35,11 @@ export class ReceiveWindow {
     this.#roundTripMs ??= nowMs - this.#openedMs;
   }
 
+  /** 0 until it is known. */
+  get roundTripMs(): number {
+    return this.#roundTripMs ?? 0;
+  }
+
   /** @throws ConnectionFault when the data exceeds the window */
   take(bytes: number): void {
     this.#leftBytes -= bytes;
@@ -50,7 +55,7 @@ export class ReceiveWindow {
 
   /** Opens the window again. Returns the credit to send. */
   renew(nowMs: number): number {
-    const windowMs = Math.max(this.#roundTripMs ?? 0, shortestRoundTripMs) + queueMs;
+    const windowMs = Math.max(this.roundTripMs, shortestRoundTripMs) + queueMs;
     const sampleMs = windowMs / 2;
     if (nowMs >= this.#sample.untilMs) {
       // It includes the pause before it: after a lost packet, TCP hands over the data of seconds at once.

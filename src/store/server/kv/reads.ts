@@ -17,7 +17,6 @@ import type { Held } from '../../mvcc/ordered-map.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { progressBytes } from '../net/client.ts';
-import { stalledMs } from '../net/clients.ts';
 import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 import { ReadSlots } from './read-slots.ts';
 
@@ -148,7 +147,7 @@ export class Reads {
         waitingBytes = call.waitingBytes;
       }
       const waitedMs = this.#clock.now() - sinceMs;
-      if (waitedMs >= (this.#streaming.isWaitedFor ? stalledMs : abandonedMs))
+      if (waitedMs >= (this.#streaming.isWaitedFor ? call.account.stalledMs : abandonedMs))
         throw call.account.refuse();
       await wait(this.#clock, nextCheckMs(waitedMs));
     }

@@ -12,6 +12,21 @@ export type ClientSocket = Pick<
 /** What a listener serves. Each kind has a reserve of its own, so clients never reach that for metrics. */
 export type ListenerKind = 'clients' | 'metrics';
 
+interface Handled {
+  readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
+  readonly _parent?: Handled | null;
+}
+
+/**
+ * How many bytes the kernel has taken. `writableLength` only falls when a whole write has ended, which takes seconds on a
+ * thin link. The handle of the TCP socket knows more. Node.js uses it for its own timeouts, but has no public name for it.
+ */
+function takenBytesOf(socket: ClientSocket & Handled): number {
+  const handle = (socket._parent ?? socket)._handle;
+  const takenBytes = handle ? handle.bytesWritten - handle.writeQueueSize : Number.NaN;
+  return Number.isNaN(takenBytes) ? socket.bytesWritten - socket.writableLength : takenBytes;
+}
+
 export interface Pools {
   readonly calls: Pool;
   readonly requests: Pool;
@@ -28,7 +43,17 @@ export interface ClientEvents {
  * Fewer bytes than this are not progress, because pings and renewals of leases continue beside a stream that has
  * stalled.
  */
-export const progressBytes: number = 64 * 1024;
+export const progressBytes: number = 16 * 1024;
+
+/**
+ * A client has stalled after `first` without progress, plus some round trips. Once it has shown that it is only slow,
+ * it has `slow`, because a thin link or lost packets cause pauses of seconds. In milliseconds.
+ */
+const stallMs = { first: 2000, slow: 20_000 };
+const stallRoundTrips = 4;
+
+/** Progress in this many looks may only be the kernel's buffers filling up. */
+const fillingLooks = 2;
 
 /** The requests of others wait behind those of a connection, so their number is limited too. */
 const maxRequests = 10_000;
@@ -74,6 +99,8 @@ export class Client implements Account {
   socket: ClientSocket;
   /** The bytes that wait for the client outside the socket. */
   queuedBytes: () => number = () => 0;
+  /** 0 if it is not known. */
+  roundTripMs: () => number = () => 0;
   /** Null unless the client speaks HTTP/2. */
   ping: (() => void) | null = null;
   /** Tells the client that the member begins no more of its calls, so it may repeat those that are on their way. */
@@ -88,6 +115,9 @@ export class Client implements Account {
   #readBytes = 0;
   #takenBytes = 0;
   #unreadBytes = 0;
+  /** In how many looks in a row something has waited for it. */
+  #waitingLooks = 0;
+  #isSlow = false;
   #signOfLife = 0;
   #silentLooks = 0;
   #isClosed = false;
@@ -111,6 +141,11 @@ export class Client implements Account {
     return this.answers.heldBytes + this.arriving.heldBytes;
   }
 
+  get stalledMs(): number {
+    const { first, slow } = stallMs;
+    return this.#isSlow ? slow : Math.min(slow, first + stallRoundTrips * this.roundTripMs());
+  }
+
   sent(bytes: number): void {
     if (this.#isClosed) return;
     this.#unreadBytes += bytes;
@@ -125,10 +160,13 @@ export class Client implements Account {
   look(nowMs: number): void {
     if (this.calls.heldBytes > 0 || this.#unreadBytes > 0) this.activeMs = nowMs;
     this.countUnread();
-    const { bytesRead, bytesWritten, writableLength } = this.socket;
-    const takenBytes = bytesWritten - writableLength;
+    const { bytesRead } = this.socket;
+    const takenBytes = takenBytesOf(this.socket);
+    const isWaitedFor = this.#unreadBytes > 0 || this.arriving.heldBytes > 0;
+    this.#waitingLooks = isWaitedFor ? this.#waitingLooks + 1 : 0;
     if (this.#unreadBytes > 0 && takenBytes - this.#takenBytes < progressBytes) return;
     if (this.arriving.heldBytes > 0 && bytesRead - this.#readBytes < progressBytes) return;
+    this.#isSlow ||= this.#waitingLooks > fillingLooks;
     this.#takenBytes = takenBytes;
     this.#readBytes = bytesRead;
     this.progressMs = nowMs;
@@ -139,8 +177,7 @@ export class Client implements Account {
    * because the member reads nothing from a client that is far behind.
    */
   countSilence(): number {
-    const { bytesRead, bytesWritten, writableLength } = this.socket;
-    const sign = bytesRead + Math.floor((bytesWritten - writableLength) / progressBytes);
+    const sign = this.socket.bytesRead + Math.floor(takenBytesOf(this.socket) / progressBytes);
     this.#silentLooks = sign === this.#signOfLife ? this.#silentLooks + 1 : 0;
     this.#signOfLife = sign;
     return this.#silentLooks;

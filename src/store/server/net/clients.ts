@@ -19,9 +19,6 @@ const connectionBytes = 2 * guaranteedBytes;
 
 const lookMs = 500;
 
-/** A client that has made no progress for this long has stalled, in milliseconds. */
-export const stalledMs = 2000;
-
 /**
  * After these times without a call, a connection may be closed to make room for a new one: if it has sent nothing, if it
  * has never had a call, and otherwise. With TLS, a first call takes three round trips.
@@ -225,7 +222,7 @@ export class Clients {
    */
   #closeStalled(nowMs: number): void {
     const { thresholds, problems } = this.#options;
-    const stalled = [...this.#open].filter(({ progressMs }) => nowMs - progressMs >= stalledMs);
+    const stalled = [...this.#open].filter((one) => nowMs - one.progressMs >= one.stalledMs);
     const allowedBytes = Math.min(thresholds.requestsBytes, thresholds.answersBytes) / 4;
     let bytes = stalled.reduce((sum, { blockedBytes }) => sum + blockedBytes, 0);
     for (const client of stalled.sort((a, b) => b.blockedBytes - a.blockedBytes)) {

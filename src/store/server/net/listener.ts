@@ -260,6 +260,7 @@ function serveHttp2(
       client.reserve === null ? serve(stream, headers) : serveInReserve(stream, headers),
   });
   client.queuedBytes = () => connection.queuedBytes;
+  client.roundTripMs = () => connection.roundTripMs;
   client.ping = () => connection.ping();
   client.goAway = () => {
     connection.output.goAway(connection.ids.lastRemote, errors.noError, '');

@@ -84,6 +84,37 @@ test('when memory is short, stalled clients that hold much are disconnected, and
   assert.match(noted[0]?.what ?? '', /stalled/);
 });
 
+test('a client that is slow or far may pause for longer before it has stalled', async () => {
+  const { clock, connect } = setUp();
+  const all = [connect(), connect(), connect()] as const;
+  const [, far, slow] = all;
+  far.client.roundTripMs = () => 600;
+  for (const { socket } of all) [socket.bytesWritten, socket.writableLength] = [7e6, 7e6];
+  const closedAfter = async (seconds: number): Promise<boolean[]> => {
+    for (let look = 0; look < 2 * seconds; look++) {
+      slow.client.answers.pool.wasShort = true;
+      await clock.advance(500);
+    }
+    return all.map(({ socket }) => socket.isClosed);
+  };
+  await closedAfter(1);
+  slow.socket.writableLength -= 20_000;
+  assert.deepEqual(await closedAfter(2), [true, false, false]);
+  assert.deepEqual(await closedAfter(15), [true, true, false]);
+  assert.deepEqual(await closedAfter(5), [true, true, true]);
+});
+
+test('a part of a write that the kernel has taken is progress', async () => {
+  const { clock, connect } = setUp();
+  const { socket, client } = connect();
+  const _handle = { bytesWritten: 7e6, writeQueueSize: 7e6 };
+  Object.assign(socket, { bytesWritten: 7e6, writableLength: 7e6, _handle });
+  await clock.advance(5000);
+  _handle.writeQueueSize -= 20_000;
+  await clock.advance(500);
+  assert.equal(client.progressMs, clock.now());
+});
+
 test('at the limit, a new connection replaces an idle one, or is refused', async () => {
   const { clock, connect, noted } = setUp({ descriptors: () => 3 });
   const [watching, between, unused] = [connect(), connect(), connect()];

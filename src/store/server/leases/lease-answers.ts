@@ -51,9 +51,10 @@ export class LeaseAnswers {
     const { member, leaseClock, clock } = this.#options;
     const { term } = leaseClock;
     const logging = question.isRenewal ? leaseClock.logRenewals(question.ids) : null;
-    if (logging !== null) await this.#awaitLog(logging);
+    // An entry that was proposed after the question, and is committed, also confirms this leader.
+    const isLogged = logging !== null && (await this.#awaitLog(logging));
     const read = (): LeaseNote | null => (leaseClock.term === term ? this.#read(question) : null);
-    if (this.#isConfirmedBy(from, question.term)) return read();
+    if (isLogged || this.#isConfirmedBy(from, question.term)) return read();
     for (let limitMs = quorumWaitMs(member); leaseClock.term === term; limitMs *= 2) {
       const startMs = clock.now();
       const answer = await new Promise<LeaseNote | null>((resolve) => {
@@ -68,14 +69,19 @@ export class LeaseAnswers {
     return null;
   }
 
-  /** The command may wait behind large entries. The client then gets a shorter time: see `LeaseClock.renew`. */
-  #awaitLog(logging: Promise<unknown>): Promise<void> {
+  /**
+   * Resolves to whether the command was applied in time. It may wait behind large entries, and the client then gets a
+   * shorter time: see `LeaseClock.renew`.
+   */
+  #awaitLog(logging: Promise<boolean>): Promise<boolean> {
     const { member, clock } = this.#options;
+    const waitMs = Math.max(loggingMs, 2 * roundTripMs(member));
+    const untilMs = clock.now() + waitMs;
     return new Promise((resolve) => {
-      const cancel = clock.after(Math.max(loggingMs, 2 * roundTripMs(member)), resolve);
-      void logging.then(() => {
+      const cancel = clock.after(waitMs, () => resolve(false));
+      void logging.then((isLogged) => {
         cancel();
-        resolve();
+        resolve(isLogged && clock.now() <= untilMs);
       });
     });
   }

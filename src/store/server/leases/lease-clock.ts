@@ -139,8 +139,11 @@ export class LeaseClock {
     };
   }
 
-  /** Writes the renewals of long leases to the log, where that is due and not under way. Null if there are none. */
-  logRenewals(ids: readonly bigint[]): Promise<void> | null {
+  /**
+   * Writes the renewals of long leases to the log, where that is due and not under way. Resolves to whether it has
+   * succeeded. Null if there are none.
+   */
+  logRenewals(ids: readonly bigint[]): Promise<boolean> | null {
     const nowMs = this.#options.clock.now();
     const { longLeaseMs, onMode } = this.#options.thresholds;
     const due: Timing[] = [];
@@ -159,6 +162,7 @@ export class LeaseClock {
         timing.isLogging = false;
         if (isLogged) timing.loggedMs = nowMs;
       }
+      return isLogged;
     });
   }
 

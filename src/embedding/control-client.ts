@@ -128,8 +128,9 @@ export class ControlClient {
   }
 
   #ended(open: OpenRequest, failure: Failure | null): void {
-    // It did not lead any more, so nothing has happened. Look for the next leader.
-    if (failure?.reason === 'notLeader' && !failure.mayHaveHappened) open.at = null;
+    // It did not lead any more, or was elected less than a round trip ago. Nothing has happened, so ask again.
+    const isPassing = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
+    if (isPassing && !failure.mayHaveHappened) open.at = null;
     else this.#end(open, failure);
   }
 

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeControl, parseControl } from '../../src/embedding/control-request.ts';
+import { LocalNetwork } from '../../src/embedding/index.ts';
 import { leaderOf, passing, type SumCluster, type SumNode, startSums } from './cluster.ts';
 
 interface Elected extends SumCluster {
@@ -167,4 +168,24 @@ test('a malformed request from another node is refused before anything is done',
     });
   }
   assert.throws(() => parseControl(Buffer.from('{')));
+});
+
+test('on a far network, the members can be changed right after a transfer', async () => {
+  const { clock, nodes } = await startSums({ network: new LocalNetwork({ delayMs: 300 }) });
+  await clock.advance(30_000);
+  const [next, other] = nodes.filter(({ id, leader }) => id !== leader) as [SumNode, SumNode];
+  await passing(clock, other.transferLeadership(next.id));
+  await passing(clock, next.changeMembership([next.id, other.id]));
+});
+
+test('the default time limit follows the election timeout, and a given one is exact', async () => {
+  const settings = { electionTimeoutTicks: { min: 500, max: 1000 } };
+  const { clock, network, nodes } = await startSums({ settings });
+  await clock.advance(30_000);
+  const leader = nodes.find(({ id, leader }) => id === leader) as SumNode;
+  const follower = nodes.find((node) => node !== leader) as SumNode;
+  network.isolate(leader.id);
+  const exact = assert.rejects(follower.command(1, { timeoutMs: 3000 }));
+  await passing(clock, follower.command(2));
+  await exact;
 });

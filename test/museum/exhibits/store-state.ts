@@ -304,8 +304,8 @@ export const storeState: readonly Exhibit[] = [
     title: 'a follower renews a lease by asking for its time',
     note: 'The leader does not hear of the renewal.',
     file: 'store/server/leases/lease-times.ts',
-    find: 'leaseNote.encode({ number, isRenewal, ids })',
-    replace: 'leaseNote.encode({ number, ids })',
+    find: 'leaseNote.create({ number, isRenewal, ids, term })',
+    replace: 'leaseNote.create({ number, ids, term })',
     caughtBy: { 'simulated store': '100' },
   },
   {

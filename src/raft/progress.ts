@@ -14,6 +14,12 @@ import { asLogIndex, type LogIndex, later, type NodeId, type SnapshotMeta } from
 /** Appends and parts of snapshots up to this size, in bytes, are cheap to send twice. */
 export const lightBytes = 4096;
 
+/**
+ * A window begins with this many bytes, and grows by each large append that is accepted, as in TCP's slow start.
+ * So little waits on a thin link, where it would be wasted after a change of leader.
+ */
+const firstWindowBytes = 256 * 1024;
+
 /** An append that was sent and is not answered yet. */
 export interface InflightAppend {
   /** The entry before those in the append. */
@@ -42,6 +48,8 @@ export interface ReplicateMode {
   /** In the order of the log. */
   readonly inflight: InflightAppend[];
   inflightBytes: number;
+  /** How much the window has grown; see `firstWindowBytes`. */
+  grownBytes: number;
 }
 
 /** Sends one part at a time: reads it through the driver, sends it, waits for the answer. */
@@ -147,7 +155,7 @@ export function hasRoom(progress: Progress, settings: Settings): boolean {
   if (mode.kind === 'snapshot') return false;
   return (
     mode.inflight.length < settings.maxInflightAppends &&
-    mode.inflightBytes < settings.maxInflightBytes
+    mode.inflightBytes < Math.min(firstWindowBytes + mode.grownBytes, settings.maxInflightBytes)
   );
 }
 
@@ -193,7 +201,7 @@ export function noteMatch(progress: Progress, matchIndex: LogIndex, round: numbe
 /** The logs agree up to `matchIndex`, so the leader changes from probing to replicating. */
 export function becomeReplicate(progress: Progress, matchIndex: LogIndex): void {
   if (progress.mode.kind === 'replicate') return;
-  progress.mode = { kind: 'replicate', inflight: [], inflightBytes: 0 };
+  progress.mode = { kind: 'replicate', inflight: [], inflightBytes: 0, grownBytes: 0 };
   progress.nextIndex = asLogIndex(later(progress.matchIndex, matchIndex) + 1);
 }
 
@@ -264,6 +272,7 @@ function dropInflight(mode: ReplicateMode, matchIndex: LogIndex): void {
   for (let first = inflight[0]; first !== undefined; first = inflight[0]) {
     if (first.lastIndex > matchIndex) break;
     mode.inflightBytes -= first.bytes;
+    if (first.bytes > lightBytes) mode.grownBytes += first.bytes;
     inflight.shift();
   }
 }

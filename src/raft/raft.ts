@@ -126,7 +126,11 @@ export class Raft<Command> {
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
     // Earlier versions lack these fields.
     const { campaigns = 0, links = [] } = saved;
-    return new Raft(structuredClone({ ...saved, campaigns, links }));
+    const state = structuredClone({ ...saved, campaigns, links });
+    for (const { mode } of state.role.kind === 'leader' ? state.role.progress : []) {
+      if (mode.kind === 'replicate') mode.grownBytes ??= 0;
+    }
+    return new Raft(state);
   }
 
   /** Copies the complete state of this core: plain data, which can be stored as JSON. */

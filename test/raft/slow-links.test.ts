@@ -215,3 +215,17 @@ for (const fate of ['late', 'lost'] as const) {
     assert.equal(follower.commitIndex, leader.commitIndex);
   });
 }
+
+test('little is sent into a link that accepts nothing, and more as it accepts', () => {
+  const { leader, sent, run } = begin();
+  const sentOf = (count: number): number => {
+    sent.length = 0;
+    for (let made = 0; made < count; made++) leader.propose('a', large);
+    run(2, () => true);
+    const atOnce = sent.length;
+    run(timeout - 3);
+    assert.equal(sent.length, count);
+    return atOnce;
+  };
+  assert.deepEqual([sentOf(10), sentOf(10)], [3, 10]);
+});

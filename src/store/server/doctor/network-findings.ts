@@ -42,6 +42,7 @@ export function speedFindings({ members }: Picture, take: Take): Finding[] {
     });
     const [first] = slow;
     if (first === undefined) return [];
+    const causes = slow.map(({ name, cause }) => `to ${name}: ${cause}`);
     const isLasting = slow.some((link) => link.isLasting);
     const [noun, is, was] = slow.length === 1 ? ['link', 'is', 'was'] : ['links', 'are', 'were'];
     const state = isLasting ? `${is} too slow for the load` : `${was} full for a moment`;
@@ -49,7 +50,7 @@ export function speedFindings({ members }: Picture, take: Take): Finding[] {
       {
         severity: isLasting ? 'attention' : 'note',
         what: `The ${noun} from ${from.name} to ${namesOf(slow)} ${state}`,
-        cause: slow.map(({ name, cause }) => `to ${name}: ${cause}`).join('\n'),
+        cause: slow.length === 1 ? first.cause : causes.join('\n'),
         remedy: first.remedy,
       },
     ];

@@ -89,7 +89,7 @@ test('a link that was full for a moment gets a note with its figures', () => {
     [
       'well',
       'The link from n1 to n3 was full for a moment',
-      'to n3: the link was full for 2 of the last 30 s, and carried about 3.8 Mbit/s',
+      'the link was full for 2 of the last 30 s, and carried about 3.8 Mbit/s',
     ],
   );
 });

@@ -183,19 +183,15 @@ function drawBanner({ tone, title, text, more = [] }: Banner): void {
 }
 
 function findingShape({ severity = 'note', what = '', cause, remedy }: Finding): Shape {
-  const line = (label: string, text?: string): Shape[] =>
-    text === undefined
-      ? []
-      : [
-          shape('p', {}, [
-            shape('span', { class: 'soft' }, label),
-            shape('span', {}, visible(text)),
-          ]),
-        ];
+  // Several causes or remedies are one line each.
+  const lines = (label: string, text?: string): Shape[] =>
+    (text?.split('\n') ?? []).map((line) =>
+      shape('p', {}, [shape('span', { class: 'soft' }, label), shape('span', {}, visible(line))]),
+    );
   return shape('li', { class: severity }, [
     shape('strong', {}, visible(what)),
-    ...line('Cause: ', cause),
-    ...line('Remedy: ', remedy),
+    ...lines('Cause: ', cause),
+    ...lines('Remedy: ', remedy),
   ]);
 }
 

@@ -6,11 +6,12 @@
 set -eu
 
 missing=
-for program in chromium prometheus promtool etcdctl openssl curl gcc python3 perl; do
+for program in chromium prometheus promtool etcdctl openssl curl gcc python3 perl ip; do
   command -v "$program" >/dev/null && continue
   case $program in
     promtool) missing="$missing prometheus" ;;
     etcdctl) missing="$missing etcd-client" ;;
+    ip) missing="$missing iproute2" ;;
     gcc) missing="$missing gcc libc6-dev" ;;
     *) missing="$missing $program" ;;
   esac

@@ -1,0 +1,42 @@
+/** Demands that a slow network alone causes no election and no failure. */
+
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import type { Cluster } from './cluster.ts';
+import type { Link } from './emulator.ts';
+
+/** The number of a member's ticks that were later than this, which must be a bound of the histogram. */
+async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<number> {
+  const metrics = await cluster.metrics(at);
+  const upTo = (bound: string): number =>
+    Number(metrics.split(`raft_tick_delay_seconds_bucket{le="${bound}"} `)[1]?.split('\n', 1));
+  return upTo('+Inf') - upTo(`${ms / 1000}`);
+}
+
+/**
+ * Runs steps, during which member 0 must keep its lead. One cause of an election is accepted: the machine was so busy
+ * that the leader or the emulator stood still for about half an election timeout. The steps then prove nothing, and
+ * the test says so.
+ *
+ * @param link between the leader and its majority
+ */
+export async function calmly(
+  t: TestContext,
+  cluster: Cluster,
+  { roundTripMs = 0 }: Link,
+  steps: () => Promise<void>,
+): Promise<void> {
+  const stallMs = roundTripMs < 512 ? 64 : 512;
+  const termOfLeader = async (): Promise<number> => (await cluster.status(0)).raftTerm;
+  const [term, late] = [await termOfLeader(), await lateTicks(cluster, 0, stallMs)];
+  await cluster.network.takeLateMs();
+  const failure = await steps().catch((error: Error) => error);
+  if ((await termOfLeader()) !== term) {
+    const hasStalled =
+      (await lateTicks(cluster, 0, stallMs)) > late ||
+      (await cluster.network.takeLateMs()) > stallMs;
+    assert.ok(hasStalled, `an election has no cause:\n${cluster.logOf(0)}`);
+    return t.diagnostic('not judged: the machine has stalled, and caused an election');
+  }
+  if (failure !== undefined) throw failure;
+}

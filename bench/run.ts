@@ -16,6 +16,7 @@ import { growth } from './growth.ts';
 import { http } from './http.ts';
 import { latency } from './latency.ts';
 import { loop } from './loop.ts';
+import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
 import { withRun, withSection } from './page.ts';
 import { rpc } from './rpc.ts';
@@ -29,6 +30,7 @@ import { workloads } from './workloads.ts';
 const benchmarks: readonly Benchmark[] = [
   store,
   growth,
+  networks,
   engine,
   rpc,
   failover,

@@ -35,7 +35,7 @@ interface Settings {
   readonly print: (line: string) => void;
 }
 
-interface Program {
+export interface Program {
   readonly name: string;
   readonly command: readonly string[];
   /** Whether a path within a member's directory belongs to the Raft log. */
@@ -61,7 +61,7 @@ function setting(name: string, usual: number): number {
 }
 
 /** @throws Error when `ETCD` names something else than etcd */
-function findEtcd(): readonly Program[] {
+export function findEtcd(): readonly Program[] {
   const given = process.env['ETCD'];
   const file = given || 'etcd';
   const { stdout } = spawnSync(file, ['--version'], { encoding: 'utf8' });

@@ -100,7 +100,8 @@ export class LeaseTest {
         await this.#renew(endpointAt(at), key, lease);
         if (at > 0) continue;
         const found = await lookAtLease(endpointAt(at + 1), lease.id).catch(() => null);
-        if (found !== null) this.times.told(key, ttlSeconds, found, this.#clock.now());
+        // On a slow link, the store grants more time than was asked for.
+        if (found !== null) this.times.told(key, lease.ttlSeconds, found, this.#clock.now());
         // Otherwise it ends by itself, without a key.
         if (first % 2 === 0) await earlier.release();
         // Even if there is no answer, the key has the same lease as before.
@@ -111,7 +112,7 @@ export class LeaseTest {
       return this.times.forget(key);
     } finally {
       client.close();
-      if (lease !== null) this.#ages.renewed(lease.id, ttlSeconds);
+      if (lease !== null) this.#ages.renewed(lease.id, lease.ttlSeconds);
     }
     if (ttlSeconds > briefSeconds) return;
     for (let at = 0; await this.#renew(endpointAt(at), key, lease); at++) {

@@ -122,3 +122,18 @@ test('samples of another cluster, and damaged ones, are not used', async (contex
     assert.deepEqual(file.load(), [], text);
   }
 });
+
+test('a compaction is not proposed again while it is under way', async () => {
+  const clock = new VirtualClock();
+  let proposals = 0;
+  compactRegularly({
+    retention: { mode: 'periodic', ms: 1000 },
+    clock,
+    keyspace: () => ({ revision: 5, compactRevision: 0 }),
+    isLeader: () => true,
+    compact: () => new Promise(() => void proposals++),
+    file: { load: () => [], save: async () => {} },
+  });
+  await clock.advance(10_000);
+  assert.equal(proposals, 1);
+});

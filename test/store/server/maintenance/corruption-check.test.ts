@@ -80,6 +80,22 @@ test('a leader begins no comparison alone, or while its last hash is not finishe
   }
 });
 
+test('the next comparison waits for a far member, because it would discard its answer', async () => {
+  const clock = new VirtualClock();
+  const status = () => ({ membership: { voters: ['a', 'b'], learners: [] } });
+  const member = {
+    loop: realLoop,
+    node: 'a',
+    replica: { leader: 'a', patienceMs: () => 2000, status },
+    machine: { keyspace: new Keyspace() },
+  } as unknown as Member;
+  const askedMs: number[] = [];
+  const tell = (): void => void askedMs.push(clock.now());
+  new CorruptionCheck({ member, clock, intervalMs: 100, isFirst: false, tell, log() {} });
+  await clock.advance(3000);
+  assert.deepEqual(askedMs, [100, 2100]);
+});
+
 test('without a majority nobody is said to be wrong', () => {
   const hashes = new Map([
     ['a', 1],

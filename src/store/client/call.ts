@@ -122,7 +122,7 @@ export class Call {
   async #attempt(): Promise<void> {
     const { lane, login, sameStore } = this.#route;
     const { isRepeatable, store } = this.#options;
-    const { open } = lane;
+    const open = lane.take();
     const doubted = [...this.#open].some(({ client }) => client === open) ? open : null;
     const sending: Sending = {
       client: doubted ? null : open,

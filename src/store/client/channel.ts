@@ -39,7 +39,7 @@ export class Channel {
     // Clients spread over the servers.
     const options = { endpoints, first: randomInt(endpoints.length), closed: this.closed };
     this.#main = new Lane(options);
-    this.#urgent = new Lane({ ...options, onReplaced: () => this.#closeIdle() });
+    this.#urgent = new Lane({ ...options, spare: this.#main });
     const logIn = (request: Buffer): Promise<Buffer> => this.#logIn(request);
     this.#login = credentials === undefined ? null : new Login(credentials, logIn);
   }
@@ -51,12 +51,6 @@ export class Channel {
 
   close(): void {
     this.#closing.abort(closedError());
-  }
-
-  /** Renewals have left a server. If it is silent, an idle connection to it would only notice that by losing a write. */
-  #closeIdle(): void {
-    const { open } = this.#main;
-    if (open?.openCalls === 0) open.retire();
   }
 
   /**

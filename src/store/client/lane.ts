@@ -10,8 +10,8 @@ export interface LaneOptions {
   readonly first: number;
   /** Closes the connections. */
   readonly closed: AbortSignal;
-  /** A new connection has taken the place of an earlier one. */
-  readonly onReplaced?: () => void;
+  /** Takes this lane's calls while it connects again. A server at its limit may allow only one connection. */
+  readonly spare?: Lane;
 }
 
 export class Lane {
@@ -19,15 +19,24 @@ export class Lane {
   #next: number;
   #current: GrpcClient | null = null;
   #opening: Promise<GrpcClient> | null = null;
+  #hasTried = false;
 
   constructor(options: LaneOptions) {
     this.#options = options;
     this.#next = options.first;
   }
 
-  /** The connection for new calls, if there is one. */
   get open(): GrpcClient | null {
     return this.#current?.isOpen ? this.#current : null;
+  }
+
+  /** The connection for a new call, if there is one. */
+  take(): GrpcClient | null {
+    const { open } = this;
+    const spare = this.#options.spare?.open;
+    if (open !== null || !spare || !this.#hasTried) return open;
+    this.connected().catch(() => {});
+    return spare;
   }
 
   /**
@@ -40,19 +49,20 @@ export class Lane {
     if (open !== null && open !== doubted) return open;
     this.#opening ??= this.#connect().finally(() => {
       this.#opening = null;
+      this.#hasTried = true;
     });
     return this.#opening;
   }
 
   async #connect(): Promise<GrpcClient> {
-    const { endpoints, closed, onReplaced } = this.#options;
+    const { endpoints, closed, spare } = this.#options;
     const first = this.#next++ % endpoints.length;
     const inOrder = [...endpoints.slice(first), ...endpoints.slice(0, first)];
     const client = await connectToAny(inOrder, closed);
-    const earlier = this.#current;
+    // The server in doubt may be silent. An idle connection to it would only notice that by losing a write.
+    if (this.open !== null && spare?.open?.openCalls === 0) spare.open.retire();
+    this.#current?.retire();
     this.#current = client;
-    earlier?.retire();
-    if (earlier !== null) onReplaced?.();
     return client;
   }
 }

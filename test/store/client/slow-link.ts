@@ -52,6 +52,8 @@ export class SlowLink {
   endpoint = '';
   /** How many connections were opened. */
   opened = 0;
+  /** Later connections are closed at once. */
+  mostOpened: number = Number.POSITIVE_INFINITY;
   nowMs = 0;
 
   private constructor(t: TestContext, shape: Shape) {
@@ -86,7 +88,7 @@ export class SlowLink {
       });
     });
     const port = await listen(t, (socket) => {
-      link.opened++;
+      if (++link.opened > link.mostOpened) return void socket.destroy();
       const other = connect({ port: serverPort, host: '127.0.0.1' });
       link.up.link(socket, other);
       link.down.link(other, socket);

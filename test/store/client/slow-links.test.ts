@@ -138,6 +138,16 @@ test('a lease without answers is lost in time, and is not renewed after that', a
   assert.equal(renewals, before);
 });
 
+test('a lease needs no second connection if the server allows none', async (t) => {
+  const link = await SlowLink.start(t, thin, quick);
+  link.mostOpened = 1;
+  using store = connect({ endpoints: [link.endpoint] });
+  await link.run(store.put('a', 'x'));
+  const lease = await link.run(store.lease(5));
+  await link.pass(20_000);
+  assert.equal(lease.signal.aborted, false);
+});
+
 test('when renewals leave a server, the next write does not use the idle connection to it', async (t) => {
   const handlers: Handle[] = [() => {}];
   const link = await SlowLink.start(t, near, {

@@ -182,7 +182,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     async run(session, [id], { json }) {
       const member = (await session.members()).find(({ ID }) => ID === idOf(id));
       if (member === undefined) throw new UsageError(`there is no member ${id}`);
-      const options = { isRepeatable: false, timeoutMs: session.timeoutMs };
+      const options = { isRepeatable: false };
       await session.channel(member.clientURLs).call(drainMethod, emptyMessage.encode({}), options);
       if (json) printJson({ drained: id });
       else print(`${oneLine(member.name)} serves no clients any more, and may be stopped\n`);

@@ -71,7 +71,10 @@ export async function consult(session: Session): Promise<Consultation> {
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
-  let cancel = after(session.timeoutMs, end);
+  // The distance is known only when the connections are open.
+  let cancel = after(session.timeoutMs, () => {
+    cancel = after(session.distanceMs, end);
+  });
   const visit = async (urls: readonly string[]): Promise<void> => {
     const endpoint = urls.join();
     // What holds if the time runs out.

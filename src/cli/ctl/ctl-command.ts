@@ -39,7 +39,7 @@ ${commandLines.join('\n')}
   --json                      print JSON, one value a line
   --user NAME:PASSWORD        or --user NAME --password PASSWORD
   --cacert FILE, --cert FILE, --key FILE   for https:// endpoints
-  --command-timeout SECONDS   how long to try (5)
+  --command-timeout SECONDS   how long to try (5, and longer on a far or thin link)
 
 ETCDCTL_ENDPOINTS, ETCDCTL_USER and so on stand for the flags about servers and users.
 doctor exits with 0 (well), 1 (needs attention), 2 (does not work) or 3 (cannot tell).
@@ -101,6 +101,7 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
     cert: text('cert'),
     key: text('key'),
     timeoutMs: 1000 * numberFlag('command-timeout', seconds, 0.001, 1e6),
+    isStrict: text('command-timeout') !== '',
   });
   const flags: CtlFlags = {
     json: given['json'] === true,

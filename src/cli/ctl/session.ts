@@ -6,7 +6,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { type Member, memberListRequest, memberListResponse } from '../../store/api/maintenance.ts';
 import { Channel } from '../../store/client/channel.ts';
 import { parseEndpoints } from '../../store/client/endpoints.ts';
-import { bytes, type Credentials, connect, type StoreClient } from '../../store/client/index.ts';
+import { bytes, type Credentials, StoreClient } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 
 export interface SessionFlags {
@@ -17,12 +17,15 @@ export interface SessionFlags {
   readonly cert: string;
   readonly key: string;
   readonly timeoutMs: number;
+  /** Whether the user has set that limit. If not, it is longer on a far or thin link. */
+  readonly isStrict: boolean;
 }
 
 export class Session {
   readonly endpoints: readonly string[];
   readonly store: StoreClient<Uint8Array>;
   readonly timeoutMs: number;
+  readonly #isStrict: boolean;
   readonly #tls: ConnectionOptions | undefined;
   readonly #auth: Credentials | undefined;
   readonly #channels = new Map<string, Channel>();
@@ -33,20 +36,22 @@ export class Session {
     this.timeoutMs = flags.timeoutMs;
     this.#tls = tlsOf(flags);
     this.#auth = credentialsOf(flags);
-    const { endpoints, timeoutMs } = this;
-    const tls = this.#tls;
-    const auth = this.#auth;
+    this.#isStrict = flags.isStrict;
     try {
-      this.store = connect<Uint8Array>({
-        endpoints,
-        timeoutMs,
-        codec: bytes,
-        ...(tls && { tls }),
-        ...(auth && { auth }),
-      });
+      this.store = new StoreClient(this.#open(this.endpoints), bytes);
     } catch (error) {
       throw new UsageError((error as Error).message);
     }
+  }
+
+  #open(endpoints: readonly string[]): Channel {
+    const parsed = parseEndpoints(endpoints, this.#tls);
+    return new Channel(parsed, this.timeoutMs, this.#auth, this.#isStrict);
+  }
+
+  /** What the distance to the farthest server adds to a time limit. */
+  get distanceMs(): number {
+    return Math.max(0, ...[...this.#channels.values()].map(({ distanceMs }) => distanceMs));
   }
 
   /** A channel to any of these servers. */
@@ -55,9 +60,7 @@ export class Session {
     const secure = endpoints.filter((endpoint) => /^(https|unixs):/.test(endpoint));
     // A member may also have addresses without encryption.
     const usable = this.#tls !== undefined && secure.length > 0 ? secure : endpoints;
-    const channel =
-      this.#channels.get(name) ??
-      new Channel(parseEndpoints(usable, this.#tls), undefined, this.#auth);
+    const channel = this.#channels.get(name) ?? this.#open(usable);
     this.#channels.set(name, channel);
     return channel;
   }
@@ -73,8 +76,7 @@ export class Session {
     request: Uint8Array,
     { isRepeatable, endpoints }: { isRepeatable: boolean; endpoints?: readonly string[] },
   ): Promise<Buffer> {
-    const options = { isRepeatable, timeoutMs: this.timeoutMs };
-    return this.channel(endpoints).call(`/etcdserverpb.${method}`, request, options);
+    return this.channel(endpoints).call(`/etcdserverpb.${method}`, request, { isRepeatable });
   }
 
   /** The members, as any server knows them, also without a leader. */

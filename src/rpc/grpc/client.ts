@@ -75,6 +75,10 @@ export class GrpcClient {
     return isOpen && !this.#isRetired && ids.areLeft(this.#openCalls);
   }
 
+  get roundTripMs(): number {
+    return this.#connection.roundTripMs;
+  }
+
   get openCalls(): number {
     return this.#openCalls;
   }

@@ -14,6 +14,9 @@ const queueMs = 600;
 /** The window allows for at least this round trip, in milliseconds, because the route may change. */
 const shortestRoundTripMs = 400;
 
+/** A later acknowledgement says that the other side was not ready, and not that it is far. */
+const longestRoundTripMs = 2000;
+
 export class ReceiveWindow {
   readonly #openedMs: number;
   #roundTripMs: number | null = null;
@@ -32,7 +35,7 @@ export class ReceiveWindow {
 
   /** The other side has acknowledged the settings. A later round trip would include the queue that the window allows. */
   acknowledged(nowMs: number): void {
-    this.#roundTripMs ??= nowMs - this.#openedMs;
+    this.#roundTripMs ??= Math.min(nowMs - this.#openedMs, longestRoundTripMs);
   }
 
   /** 0 until it is known. */

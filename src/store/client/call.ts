@@ -44,10 +44,13 @@ export interface CallOptions {
 export interface Route {
   readonly lane: Lane;
   readonly login: Login | null;
-  readonly sameStore: SameStore;
-  readonly closed: AbortSignal;
+  readonly channel: {
+    readonly sameStore: SameStore;
+    readonly closed: AbortSignal;
+    readonly distanceMs: number;
+  };
   readonly timeoutMs: number;
-  /** Whether the time runs out even while a long message makes progress. */
+  /** Whether the time runs out whatever the link, and even while a long message makes progress. */
   readonly isStrict: boolean;
 }
 
@@ -120,7 +123,8 @@ export class Call {
   }
 
   async #attempt(): Promise<void> {
-    const { lane, login, sameStore } = this.#route;
+    const { lane, login, channel } = this.#route;
+    const { sameStore } = channel;
     const { isRepeatable, store } = this.#options;
     const open = lane.take();
     const doubted = [...this.#open].some(({ client }) => client === open) ? open : null;
@@ -196,7 +200,7 @@ export class Call {
   #answered(sending: Sending, client: GrpcClient, bytes: Buffer): void {
     const { isRepeatable, store } = this.#options;
     try {
-      this.#route.sameStore.note(bytes, client);
+      this.#route.channel.sameStore.note(bytes, client);
       if (isRepeatable) store?.throwIfAborted();
     } catch (error) {
       return this.#fail(error);
@@ -231,12 +235,13 @@ export class Call {
     this.#untilMs += this.#freeMsOf(failed);
     this.#cancelRepetition();
     if (this.#leftMs <= waitMs) this.#newest = null;
-    else await pause(waitMs, this.#route.closed);
+    else await pause(waitMs, this.#route.channel.closed);
     if (this.#newest === failed) await this.#attempt();
   }
 
   get #leftMs(): number {
-    return this.#untilMs - performance.now();
+    const { isStrict, channel } = this.#route;
+    return this.#untilMs + (isStrict ? 0 : channel.distanceMs) - performance.now();
   }
 
   /** The time of an attempt that does not count. */

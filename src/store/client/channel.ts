@@ -16,6 +16,9 @@ import { SameStore } from './same-store.ts';
 
 const defaultTimeoutMs = 10_000;
 
+/** A first call may take this many: three to connect with TLS, and up to three each for the login and the request. */
+const firstCallRoundTrips = 9;
+
 /**
  * How long it may take to log in, in milliseconds. Servers compute long for this, so it is repeated only
  * when the connection is lost.
@@ -26,16 +29,21 @@ export class Channel {
   readonly sameStore: SameStore = new SameStore();
   /** How long a call may take, with all its repetitions. */
   readonly timeoutMs: number;
-  /** Whether the program has set that limit. If not, the time in which long messages move does not count. */
+  /** Whether that limit holds on any link. If not, `distanceMs` and the time in which long messages move are added. */
   readonly isStrict: boolean;
   readonly #main: Lane;
   readonly #urgent: Lane;
   readonly #login: Login | null;
   readonly #closing = new AbortController();
 
-  constructor(endpoints: readonly Endpoint[], timeoutMs?: number, credentials?: Credentials) {
+  constructor(
+    endpoints: readonly Endpoint[],
+    timeoutMs?: number,
+    credentials?: Credentials,
+    isStrict: boolean = timeoutMs !== undefined,
+  ) {
     this.timeoutMs = timeoutMs ?? defaultTimeoutMs;
-    this.isStrict = timeoutMs !== undefined;
+    this.isStrict = isStrict;
     // Clients spread over the servers.
     const options = { endpoints, first: randomInt(endpoints.length), closed: this.closed };
     this.#main = new Lane(options);
@@ -47,6 +55,12 @@ export class Channel {
   /** Aborted when the client is closed. */
   get closed(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** What the distance to the server adds to a time limit. */
+  get distanceMs(): number {
+    const roundTripMs = Math.max(this.#main.roundTripMs, this.#urgent.roundTripMs);
+    return this.isStrict ? 0 : firstCallRoundTrips * roundTripMs;
   }
 
   close(): void {
@@ -103,8 +117,7 @@ export class Channel {
     return new Call(path, request, options, {
       lane: options.isUrgent ? this.#urgent : this.#main,
       login,
-      sameStore: this.sameStore,
-      closed: this.closed,
+      channel: this,
       timeoutMs: options.timeoutMs ?? this.timeoutMs,
       isStrict: this.isStrict || options.timeoutMs !== undefined,
     }).run();

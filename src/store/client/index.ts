@@ -64,8 +64,8 @@ export interface ConnectOptions<Value> {
   /** How values become bytes. Default: `text`. See also `json` and `bytes`. */
   readonly codec?: Codec<Value>;
   /**
-   * How long a request may take, with all its repetitions. Default: 10,000, plus the time in which a long request or
-   * answer is moving.
+   * How long a request may take, with all its repetitions. Default: 10,000, plus nine round trips to the server, and
+   * the time in which a long request or answer is moving.
    */
   readonly timeoutMs?: number;
 }

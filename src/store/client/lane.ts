@@ -30,6 +30,11 @@ export class Lane {
     return this.#current?.isOpen ? this.#current : null;
   }
 
+  /** That of the last connection; 0 before the first. */
+  get roundTripMs(): number {
+    return this.#current?.roundTripMs ?? 0;
+  }
+
   /** The connection for a new call, if there is one. */
   take(): GrpcClient | null {
     const { open } = this;

@@ -80,7 +80,18 @@ test('the default time limit goes on when a long request has arrived', async (t)
   const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
   using store = connect({ endpoints: [link.endpoint] });
   await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
-  assert.ok(link.nowMs > 25_000 && link.nowMs < 30_000, `${link.nowMs} ms`);
+  assert.ok(link.nowMs > 25_000 && link.nowMs < 35_000, `${link.nowMs} ms`);
+});
+
+test('the default time limit follows the round trip', async (t) => {
+  const handlers = { 'KV/Put': delayed(12_000, quick['KV/Put']) };
+  const shape = { ...thin };
+  const link = await SlowLink.start(t, shape, handlers);
+  using far = connect({ endpoints: [link.endpoint] });
+  await link.run(far.put('a', 'x'));
+  shape.roundTripMs = 0;
+  using close = connect({ endpoints: [link.endpoint] });
+  await assert.rejects(link.run(close.put('a', 'x')), { code: 4 });
 });
 
 test('a short call does not wait for the whole of a long request or answer', async (t) => {

@@ -20,17 +20,19 @@ function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs
   const credits = [{ atMs: roundTripMs, total: firstWindowBytes }];
   let [linkMs, nowMs, total] = [0, 0, firstWindowBytes];
   let sent = 0;
+  let windowBytes = firstWindowBytes;
   while (sent < bytes) {
     sent += maxFrameBytes;
     while ((credits[0]?.total ?? sent) < sent) credits.shift();
     linkMs = Math.max(linkMs, credits[0]?.atMs ?? 0) + (1000 * maxFrameBytes) / bytesPerSecond;
     nowMs = handOver(linkMs + roundTripMs / 2);
     window.take(maxFrameBytes);
-    assert.ok(window.isCreditDue);
+    if (!window.isCreditDue(nowMs)) continue;
     total += window.renew(nowMs);
+    windowBytes = total - sent;
     credits.push({ atMs: nowMs + roundTripMs / 2, total });
   }
-  return { ms: nowMs - roundTripMs, windowBytes: total - sent };
+  return { ms: nowMs - roundTripMs, windowBytes };
 }
 
 for (const roundTripMs of [1, 600]) {
@@ -54,6 +56,22 @@ for (const roundTripMs of [1, 100, 600, 1500]) {
     assert.ok(ms < 3000 + 30 * roundTripMs, `${ms} ms`);
   });
 }
+
+test('credit is given for each frame on a thin link, and seldom on a fast one', () => {
+  const creditsFor = (frameMs: number): number => {
+    const window = new ReceiveWindow(0);
+    let credits = 0;
+    for (let frame = 1; frame <= 10_000; frame++) {
+      window.take(maxFrameBytes);
+      if (!window.isCreditDue(frame * frameMs)) continue;
+      window.renew(frame * frameMs);
+      credits++;
+    }
+    return credits;
+  };
+  assert.equal(creditsFor(130), 10_000);
+  assert.ok(creditsFor(0.1) < 200);
+});
 
 test('data beyond the window is a fault', () => {
   const window = new ReceiveWindow(0);

@@ -153,8 +153,9 @@ export class Connection implements StreamConnection {
     if (this.#isEnded) return;
     try {
       this.#reader.push(chunk, (frame) => this.#frame(frame));
-      if (this.#receiveWindow.isCreditDue) {
-        this.output.windowUpdate(0, this.#receiveWindow.renew(performance.now()));
+      const nowMs = performance.now();
+      if (this.#receiveWindow.isCreditDue(nowMs)) {
+        this.output.windowUpdate(0, this.#receiveWindow.renew(nowMs));
       }
     } catch (error) {
       const isFault = error instanceof ConnectionFault;

@@ -17,6 +17,9 @@ const shortestRoundTripMs = 400;
 /** A later acknowledgement says that the other side was not ready, and not that it is far. */
 const longestRoundTripMs = 2000;
 
+/** More frequent credit is for an eighth of the window, because each wakes the other side. In milliseconds. */
+const creditMs = 100;
+
 export class ReceiveWindow {
   readonly #openedMs: number;
   #roundTripMs: number | null = null;
@@ -51,9 +54,10 @@ export class ReceiveWindow {
     }
   }
 
-  /** Credit is due after each full frame. It tells a sender on a thin link that this side is alive. */
-  get isCreditDue(): boolean {
-    return this.#sizeBytes - this.#leftBytes >= maxFrameBytes;
+  /** On a thin link, credit is due after each full frame. It tells the sender that this side is alive. */
+  isCreditDue(nowMs: number): boolean {
+    const isRecent = nowMs - this.#renewedMs < creditMs;
+    return this.#sizeBytes - this.#leftBytes >= (isRecent ? this.#sizeBytes / 8 : maxFrameBytes);
   }
 
   /** Opens the window again. Returns the credit to send. */

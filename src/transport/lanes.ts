@@ -25,6 +25,9 @@ const patiencesToConnect = 4;
 /** The same on a fast network, in milliseconds. */
 const leastToConnectMs = 250;
 
+/** A link that has never been open may be far. */
+const unknownPatienceMs = 1200;
+
 export interface LanesOptions {
   /** This node. */
   readonly id: string;
@@ -67,8 +70,11 @@ export class Lanes {
     const { clock, measures } = this.#options;
     const sinceMs = this.#detouredAtMs.get(receiver) ?? clock.now();
     this.#detouredAtMs.set(receiver, sinceMs);
-    const patiences = [next, receiver].map((peer) => measures(peer)?.patienceMs ?? 0);
-    const waitMs = Math.max(leastToConnectMs, patiencesToConnect * Math.max(...patiences));
-    return clock.now() - sinceMs < waitMs;
+    const first = measures(next);
+    // A network without measures has no connections to open.
+    if (first === null) return false;
+    const directMs = measures(receiver)?.patienceMs ?? unknownPatienceMs;
+    const waitMs = patiencesToConnect * Math.max(first.patienceMs, directMs);
+    return clock.now() - sinceMs < Math.max(leastToConnectMs, waitMs);
   }
 }

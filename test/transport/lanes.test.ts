@@ -15,7 +15,11 @@ function setUp() {
     backlogMs: 0,
     bytesPerSecond: null,
   };
-  const lanes = new Lanes({ id: 'a', clock: { now: () => time.ms }, measures: () => link });
+  const lanes = new Lanes({
+    id: 'a',
+    clock: { now: () => time.ms },
+    measures: (peer) => (peer === 'new' ? null : link),
+  });
   const direct = (type: string, bytes = 100, fields = {}) =>
     lanes.choose('b', { kind: 'direct', payload: { type, ...fields } }, bytes);
   const relayed = (origin: string, path: readonly string[], bytes: number) => {
@@ -58,4 +62,15 @@ test('a long message takes a detour only when that has lasted, and is never copi
   assert.deepEqual([relayed('a', ['b'], 100_000), relayed('a', [], 100_000)], ['bulk', null]);
   direct('heartbeatRequest');
   assert.equal(relayed('a', ['b'], 100_000), null);
+});
+
+test('a node whose direct link has never been open may be far', () => {
+  const { time, link, relayed } = setUp();
+  link.patienceMs = 2;
+  const lanes = () => [relayed('a', ['b'], 100_000), relayed('a', ['new'], 100_000)];
+  assert.deepEqual(lanes(), [null, null]);
+  time.ms = 250;
+  assert.deepEqual(lanes(), ['bulk', null]);
+  time.ms = 4800;
+  assert.deepEqual(lanes(), ['bulk', 'bulk']);
 });

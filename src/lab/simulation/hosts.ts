@@ -1,47 +1,56 @@
 /**
- * A network of connections on virtual time, with the handshake of `TcpNetwork`. A connection delivers in
- * order, until it breaks. An address can be made to lead to another host.
+ * Hosts on virtual time, whose networks behave as `TcpNetwork` does. Each pair has a link: see wire.ts. An address can be
+ * made to lead to another host.
  */
 
-import { messageOf } from '../../common/message-of.ts';
 import { nextFraction, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
-import type { Checkpoint } from '../../transport/gate.ts';
-import type {
-  Network,
-  NetworkPlace,
-  TcpNetwork,
-  TcpNetworkOptions,
-} from '../../transport/index.ts';
+import type { Network, TcpNetwork } from '../../transport/index.ts';
+import { LinkMeter } from '../../transport/link-meter.ts';
 import type { Reply } from '../../transport/tcp/ask.ts';
-import { maxClosedPortRetryMs, maxRetryMs, silenceMs } from '../../transport/tcp/options.ts';
-
-interface Host {
-  readonly address: string;
-  readonly place: NetworkPlace;
-  readonly options: HostOptions;
-  /** Where its peers are. */
-  readonly addresses: ReadonlyMap<string, string>;
-  readonly connections: Set<Connection>;
-}
-
-/** These do what they do in `TcpNetwork`. */
-export type HostOptions = Pick<TcpNetworkOptions, 'about' | 'admit' | 'introduction' | 'observer'>;
+import { maxClosedPortRetryMs, maxRetryMs } from '../../transport/tcp/options.ts';
+import {
+  Connection,
+  type ConnectionOptions,
+  type Host,
+  type HostOptions,
+} from './host-connection.ts';
+import { type Link, perfectLink, Wire } from './wire.ts';
 
 export type HostNetwork = Network & Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode'>;
+
+/** A message that a host writes to a connection. */
+export interface Sent {
+  readonly connection: Connection;
+  readonly from: string;
+  readonly to: string;
+  readonly message: Uint8Array;
+}
+
+export interface LinkOptions {
+  /** The link between two addresses. Default: a perfect one. */
+  readonly linkOf?: (from: string, to: string) => Link;
+  readonly onSent?: (sent: Sent) => void;
+  readonly onPacketLost?: () => void;
+}
 
 export class Hosts {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #latencyMs: number;
+  readonly #links: LinkOptions;
   readonly #hosts = new Map<string, Host>();
   readonly #redirects = new Map<string, string>();
+  /** By the addresses of the sender and the receiver. */
+  readonly #wires = new Map<string, Wire>();
   #isolated: ReadonlySet<string> = new Set();
 
-  constructor(clock: Clock, random: Random, latencyMs: number) {
+  /** @param latencyMs the mean time that each packet takes beside that of its link */
+  constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
     this.#clock = clock;
     this.#random = random;
     this.#latencyMs = latencyMs;
+    this.#links = links;
   }
 
   /** The network of one process, which knows its peers by these addresses. */
@@ -52,18 +61,21 @@ export class Hosts {
   ): HostNetwork {
     const addresses = new Map(first);
     const outgoing = new Map<string, Connection>();
+    const meters = new Map<string, LinkMeter>();
     let host: Host | null = null;
     const call = (peer: string): void => {
-      const [caller, to] = [host, addresses.get(peer)];
-      if (caller === null || to === undefined) return;
-      const again = (retryMs: number): void => {
-        caller.place.clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
-      };
-      outgoing.set(peer, this.#connect(caller, peer, to, again));
+      const [caller, at] = [host, addresses.get(peer)];
+      if (caller === null || at === undefined) return;
+      const { clock } = caller.place;
+      const again = (retryMs: number): void =>
+        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
+      const meter = meters.get(peer) ?? new LinkMeter(clock);
+      meters.set(peer, meter);
+      outgoing.set(peer, this.#connect({ caller, to: peer, address: at, meter, again }));
     };
     const open: Network['open'] = async (place) => {
       const peers = (): string[] => [...addresses.keys()].filter((peer) => peer !== place.id);
-      host = { address, place, options, addresses, connections: new Set() };
+      host = { address, place, options, addresses, meters, connections: new Set() };
       this.#hosts.set(address, host);
       place.gate?.begin();
       peers().forEach(call);
@@ -71,7 +83,12 @@ export class Hosts {
         get peers() {
           return peers();
         },
-        send: (to, message) => outgoing.get(to)?.send(message),
+        send: (to, message, lane = 'main') => {
+          const connection = outgoing.get(to);
+          if (connection?.send(message, lane))
+            this.#links.onSent?.({ connection, from: place.id, to, message });
+        },
+        measures: (peer) => meters.get(peer)?.measures ?? null,
         close: async () => {
           if (this.#hosts.get(address) === host) this.leave(address, false);
           host = null;
@@ -90,6 +107,7 @@ export class Hosts {
       moveNode: (node, at) => void (addresses.has(node) && addresses.set(node, at)),
       removeNode(node) {
         outgoing.get(node)?.break(0);
+        meters.delete(node);
         if (addresses.delete(node)) host?.place.removed?.(node);
       },
     };
@@ -99,28 +117,44 @@ export class Hosts {
   ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
     return new Promise((resolve) => {
       const callee = this.#hosts.get(address);
+      // One round trip connects, and the next one asks.
+      const wayMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
       const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
-      clock.after(callee === undefined ? this.#latencyMs : timeoutMs, unreachable);
+      clock.after(callee === undefined ? wayMs : timeoutMs, unreachable);
       if (callee === undefined || this.#isCut({ address: from }, callee)) return;
-      callee.place.clock.after(this.#latencyMs, async () => {
+      callee.place.clock.after(wayMs, async () => {
         const text = await callee.options.introduction?.();
-        if (text) clock.after(this.#latencyMs, () => resolve({ kind: 'answer', text }));
+        if (text) clock.after(wayMs, () => resolve({ kind: 'answer', text }));
       });
     });
   }
 
-  #connect(
-    caller: Host,
-    to: string,
-    address: string,
-    again: (retryMs: number) => void,
-  ): Connection {
-    const callee = this.#hosts.get(this.#redirects.get(address) ?? address);
-    const latency = (): number => 2 * this.#latencyMs * nextFraction(this.#random);
-    const connection = new Connection({ clock: this.#clock, latency, caller, to, address, again });
-    if (callee === undefined) connection.break(latency(), maxClosedPortRetryMs);
-    else if (this.#isCut(caller, callee)) connection.break(silenceMs, maxRetryMs);
-    else connection.reach(callee);
+  #wire(from: string, to: string): Wire {
+    const { linkOf, onPacketLost } = this.#links;
+    const name = `${from} ${to}`;
+    const wire =
+      this.#wires.get(name) ??
+      new Wire({
+        clock: this.#clock,
+        random: this.#random,
+        link: linkOf?.(from, to) ?? perfectLink,
+        jitterMs: 2 * this.#latencyMs,
+        onLost: onPacketLost,
+      });
+    this.#wires.set(name, wire);
+    return wire;
+  }
+
+  #connect(options: ConnectionOptions): Connection {
+    const from = options.caller.address;
+    const to = this.#redirects.get(options.address) ?? options.address;
+    const [callee, out] = [this.#hosts.get(to), this.#wire(from, to)];
+    const connection = new Connection(options);
+    if (callee === undefined) {
+      const jitterMs = 2 * this.#latencyMs * nextFraction(this.#random);
+      connection.break(out.link.roundTripMs + jitterMs, maxClosedPortRetryMs);
+    } else if (this.#isCut(options.caller, callee)) connection.silence(maxRetryMs);
+    else connection.reach(callee, out, this.#wire(to, from));
     return connection;
   }
 
@@ -130,170 +164,29 @@ export class Hosts {
 
   /** A process has ended. After a power failure, the others notice that only by its silence. */
   leave(address: string, isSilent: boolean): void {
-    const connections = this.#hosts.get(address)?.connections ?? [];
-    for (const connection of connections) connection.break(isSilent ? silenceMs : 0);
+    for (const connection of this.#hosts.get(address)?.connections ?? []) {
+      const { link } = this.#wire(connection.caller.address, connection.address);
+      if (isSilent) connection.silence();
+      else connection.break(link.roundTripMs / 2);
+    }
     this.#hosts.delete(address);
   }
 
   /** Cuts these hosts off from all others, and ends the earlier partition. */
   partition(addresses: readonly string[]): void {
     this.#isolated = new Set(addresses);
-    this.#breakAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));
+    this.#silenceAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));
   }
 
   /** Lets an address lead to another host, or with null to its own again. */
   redirect(address: string, target: string | null): void {
     this.#redirects.set(address, target ?? address);
-    this.#breakAll((connection) => connection.address === address);
+    this.#silenceAll((connection) => connection.address === address);
   }
 
-  #breakAll(isHit: (connection: Connection) => boolean): void {
+  #silenceAll(isHit: (connection: Connection) => boolean): void {
     for (const { connections } of this.#hosts.values()) {
-      for (const connection of connections) if (isHit(connection)) connection.break(silenceMs);
+      for (const connection of connections) if (isHit(connection)) connection.silence();
     }
-  }
-}
-
-interface ConnectionOptions {
-  readonly clock: Clock;
-  readonly latency: () => number;
-  readonly caller: Host;
-  readonly to: string;
-  /** The address that was called. */
-  readonly address: string;
-  readonly again: (retryMs: number) => void;
-}
-
-/** One end of a connection. */
-interface End {
-  readonly host: Host;
-  checkpoint: Checkpoint | undefined;
-  isClosed: boolean;
-  /** When the last data for this end arrives. */
-  arrivalMs: number;
-}
-
-const endAt = (host: Host): End => ({ host, checkpoint: undefined, isClosed: false, arrivalMs: 0 });
-
-class Connection {
-  readonly caller: Host;
-  readonly address: string;
-  callee: Host | null = null;
-  readonly #options: ConnectionOptions;
-  readonly #near: End;
-  #far: End | null = null;
-  #isWelcome = false;
-  #isBroken = false;
-
-  constructor(options: ConnectionOptions) {
-    const { caller, to, address } = options;
-    this.#options = options;
-    this.caller = caller;
-    this.address = address;
-    this.#near = endAt(caller);
-    caller.connections.add(this);
-    this.#near.checkpoint = caller.place.gate?.watch(to, {
-      isOutgoing: true,
-      tell: (greeting) => this.#tell(this.#far, greeting),
-      refuse: () => this.#refuse(this.#near),
-      onOpen: () => caller.place.lost(to),
-    });
-  }
-
-  reach(callee: Host): void {
-    const far = endAt(callee);
-    const near = this.#near;
-    this.callee = callee;
-    this.#far = far;
-    callee.connections.add(this);
-    const greeting = near.checkpoint?.greeting() ?? null;
-    this.#carry(far, () => {
-      this.#welcome(far, greeting);
-      this.#carry(near, () => {
-        this.#isWelcome = true;
-        near.host.options.observer?.onConnected?.(this.#options.to);
-        if (far.checkpoint === undefined) near.checkpoint?.hear(null);
-        near.host.place.lost(this.#options.to);
-      });
-    });
-  }
-
-  /** @throws Error saying why the caller is refused */
-  #welcome(far: End, greeting: string | null): void {
-    const { place, options, addresses } = far.host;
-    const { id, cluster } = this.caller.place;
-    const { about } = this.caller.options;
-    try {
-      if (place.cluster !== cluster) throw new Error('this is another cluster');
-      if (place.id !== this.#options.to) throw new Error('this is another node');
-      options.admit?.(id, about ?? null);
-      far.checkpoint = place.gate?.watch(id, {
-        isOutgoing: false,
-        tell: (greeting) => this.#tell(this.#near, greeting),
-        refuse: () => this.#refuse(far),
-        onOpen: () => {},
-      });
-      far.checkpoint?.hear(greeting);
-      if (!addresses.has(id)) throw new Error(`${id} is no peer`);
-    } catch (error) {
-      options.observer?.onTurnedAway?.(null, messageOf(error), about);
-      throw error;
-    }
-    options.observer?.onWelcomed?.(id, about);
-  }
-
-  send(message: Uint8Array): void {
-    const [near, far] = [this.#near, this.#far];
-    if (far === null || !this.#isWelcome || near.isClosed || near.checkpoint?.isOpen === false)
-      return;
-    this.#carry(far, () => {
-      if (far.checkpoint?.isOpen !== false) far.host.place.receive(this.caller.place.id, message);
-    });
-  }
-
-  /** Nothing arrives any more. Both ends notice that after a while. */
-  break(afterMs: number, retryMs: number = maxClosedPortRetryMs): void {
-    if (this.#isBroken) return;
-    this.#isBroken = true;
-    for (const end of [this.#near, this.#far]) {
-      end?.host.place.clock.after(afterMs, () => this.#close(end, retryMs));
-    }
-  }
-
-  #tell(end: End | null, greeting: string): void {
-    if (end !== null) this.#carry(end, () => end.checkpoint?.hear(greeting));
-  }
-
-  /** Lets data arrive at an end. If taking it throws, that end refuses the other. */
-  #carry(end: End, take: () => void): void {
-    const { clock, latency } = this.#options;
-    end.arrivalMs = Math.max(end.arrivalMs, clock.now() + latency()) + 0.001;
-    end.host.place.clock.after(end.arrivalMs - clock.now(), () => {
-      if (this.#isBroken || end.isClosed) return;
-      try {
-        take();
-      } catch (error) {
-        // A refusal is a plain error. Any other one is a defect.
-        if ((error as Error).constructor !== Error)
-          throw new Error(messageOf(error), { cause: error });
-        this.#refuse(end);
-      }
-    });
-  }
-
-  #refuse(end: End): void {
-    const other = end === this.#near ? this.#far : this.#near;
-    this.#close(end, maxRetryMs);
-    if (other !== null) this.#carry(other, () => this.#close(other, maxRetryMs));
-  }
-
-  #close(end: End, retryMs: number): void {
-    if (end.isClosed) return;
-    end.isClosed = true;
-    end.checkpoint?.close();
-    end.host.connections.delete(this);
-    if (end !== this.#near) return;
-    if (this.#isWelcome) end.host.options.observer?.onDisconnected?.(this.#options.to, 'closed');
-    this.#options.again(retryMs);
   }
 }

@@ -17,16 +17,18 @@ const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [
 
 Runs a cluster of the store and its clients on virtual time, in one process. The members run the code of
 \`raftwright serve\` without sockets, each with its own small thresholds. They crash, pause, lose their
-disks and are cut off. Every answer, event and size must match a simple model. The same seed gives the
-same run. A single run prints all that happens.
+disks and are cut off. Every answer, event and size must match a simple model. Every fifth seed draws far,
+thin or lossy links, on which the cluster must make progress without needless elections or copies. The
+same seed gives the same run. A single run prints all that happens.
 
       --seed N           one run; default: a new seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N
       --jobs N           runs at a time; default: the number of cores
       --max-failures N   stop after N failing seeds; default 10
-      --no-shrink        do not reduce the first failing seed to few steps and thresholds
+      --no-shrink        do not reduce the first failing seed to few steps, thresholds and links
       --steps LIST       for one run: take only these steps, such as 3,17,40
       --thresholds LIST  for one run: draw only these thresholds, such as keysBytes,countedKeys
+      --links LIST       for one run: draw only these links, such as n1-n2,n2-n3
       --json             print only the results, as one line of JSON
 
 Exit status: 0 all valid, 1 a run was invalid, 2 a signal ended the command before all seeds had run,
@@ -51,6 +53,7 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
       'no-shrink': { type: 'boolean', default: false },
       steps: { type: 'string' },
       thresholds: { type: 'string' },
+      links: { type: 'string' },
       json: { type: 'boolean', default: false },
     },
   });
@@ -63,7 +66,8 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   const maxFailures = integerFlag('max-failures', values['max-failures'], 1, 1_000_000);
   const selection = selectionOf(values, from);
   const isWhole = Object.keys(selection).length === 0;
-  if (!isWhole && from !== to) throw new UsageError('--steps and --thresholds are for one --seed');
+  if (!isWhole && from !== to)
+    throw new UsageError('--steps, --thresholds and --links are for one --seed');
   const tally = new Tally(values.json ? () => {} : print);
   if (from === to) tally.add(await simulateStore(from, selection));
   else {
@@ -84,17 +88,23 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
 }
 
 function selectionOf(
-  values: { readonly steps?: string; readonly thresholds?: string },
+  values: { readonly steps?: string; readonly thresholds?: string; readonly links?: string },
   seed: number,
 ): Selection {
   const items = (list: string): string[] => list.split(',').filter(Boolean);
-  const { steps, thresholds } = values;
+  const { steps, thresholds, links } = values;
+  const drawnLinks = [...drawPlan(seed).network.links.keys()];
+  if (links && drawnLinks.length === 0)
+    throw new UsageError(`--links: seed ${seed} draws no links`);
   return {
     ...(steps !== undefined && {
       steps: items(steps).map((step) => integerFlag('steps', step, 1, drawPlan(seed).steps.length)),
     }),
     ...(thresholds !== undefined && {
       thresholds: items(thresholds).map((name) => choiceFlag('thresholds', name, drawnNames)),
+    }),
+    ...(links !== undefined && {
+      links: items(links).map((name) => choiceFlag('links', name, drawnLinks)),
     }),
   };
 }
@@ -148,6 +158,6 @@ async function printReduced(seed: number): Promise<void> {
   const { selection, result } = await reduce(await simulateStore(seed));
   print(result.story.join('\n'));
   print(`broken: ${result.violation?.rule}: ${result.violation?.detail}`);
-  const flags = `--steps=${selection.steps} --thresholds=${selection.thresholds}`;
+  const flags = `--steps=${selection.steps} --thresholds=${selection.thresholds} --links=${selection.links}`;
   print(`\nTo repeat it: raftwright simulate --store --seed ${seed} ${flags}`);
 }

@@ -21,6 +21,7 @@ import type { Cluster } from './cluster.ts';
 import { Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
+import { aftermathMs, transferMs } from './network.ts';
 import {
   type Answer,
   compaction,
@@ -32,12 +33,11 @@ import {
   transaction,
 } from './operations.ts';
 import { askStatus, plainCall } from './other-calls.ts';
+import { hasNetwork } from './plan.ts';
+import { Trial } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys as all, asRoot, type Workload } from './workload.ts';
 import { show } from './world.ts';
-
-/** How long the cluster has for each thing, in milliseconds. */
-const patienceMs = 60_000;
 
 /** The response of an operation, in which these fields are not compared. */
 const ignoring = <Response extends Answer>(
@@ -86,12 +86,16 @@ export class Audit {
     await this.#spoilCounts();
     await this.#makeRoom();
     await this.#checkRemains();
+    if (hasNetwork(this.#scene.plan)) await this.#tryNetwork();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
     if (this.#scene.plan.comparesHashes) await this.#damage();
   }
 
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
-    const { world } = this.#scene;
+    const { world, ledger, plan } = this.#scene;
+    // A member may need the whole log, and the audit makes many calls one after the other.
+    const patienceMs =
+      40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
     if (await world.until(isOver, patienceMs)) return;
     for (const { name, life } of this.#cluster.machines) {
       const { role, leader, lastIndex, commitIndex, appliedIndex } =
@@ -264,6 +268,19 @@ export class Audit {
     }
   }
 
+  /** The trial has its own limits. */
+  async #tryNetwork(): Promise<void> {
+    const { world } = this.#scene;
+    let isOver = false;
+    void new Trial(this.#scene, this.#cluster, this.#workload.leases).run().then(
+      () => {
+        isOver = true;
+      },
+      (error: unknown) => world.noteThrown(error),
+    );
+    await world.until(() => isOver, Number.POSITIVE_INFINITY);
+  }
+
   /** Changes a key at one member only. The comparison of hashes must blame it, if the other voters are a majority. */
   async #damage(): Promise<void> {
     const { world, ledger } = this.#scene;
@@ -275,6 +292,8 @@ export class Audit {
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
     world.tell(`a key of ${machine.name} is damaged`);
+    // A damaged leader hands over.
+    this.#cluster.troubleAll();
     const pair = {
       key: 'n1',
       value: 'damaged',

@@ -12,6 +12,7 @@ import { sizeWaitMs } from '../../store/server/kv/quota.ts';
 import type { CallError, Caller, Connection } from './connection.ts';
 import { type Ledger, type Moment, type Outcome, outcomeOf } from './ledger.ts';
 import { type State, sizeOf } from './model.ts';
+import { answerMs, transferMs } from './network.ts';
 import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';
 import { show, type World } from './world.ts';
@@ -41,7 +42,8 @@ export interface Scene {
 }
 
 /** Longer than a member takes to give a request up. */
-const timeoutMs = 10_000;
+const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
+  10_000 + 3 * answerMs(network) + 2 * transferMs(network, largeValueBytes);
 
 const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
@@ -111,6 +113,7 @@ export class Client {
         }
       };
       const { caller } = this;
+      const timeoutMs = timeoutOf(this.scene.plan);
       const onMessage = (message: Buffer): void => void messages.push(message);
       const path = `/etcdserverpb.${operation.method}`;
       this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);

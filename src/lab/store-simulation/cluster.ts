@@ -1,14 +1,21 @@
 /** The machines of a run, and what goes wrong with them. */
 
 import { Hosts } from '../simulation/hosts.ts';
+import { perfectLink } from '../simulation/wire.ts';
+import { Copies } from './copies.ts';
 import { Dice } from './dice.ts';
+import { Elections } from './elections.ts';
 import type { Ledger } from './ledger.ts';
 import { Machine, peerUrlOf } from './machine.ts';
-import type { Plan } from './plan.ts';
+import { aftermathMs, linkName } from './network.ts';
+import { hasNetwork, nameOf, type Plan } from './plan.ts';
+import { Troubles } from './troubles.ts';
 import type { World } from './world.ts';
 
 const clusterOf = (machines: readonly { readonly name: string }[]): string =>
   `--initial-cluster=${machines.map(({ name }) => `${name}=${peerUrlOf(name)}`)}`;
+
+const nameAt = (address: string): string => address.replace(/^tcp:\/\/|:\d+$/g, '');
 
 export class Cluster {
   /** Those that are meant to run. */
@@ -17,27 +24,49 @@ export class Cluster {
   readonly spare: Machine;
   readonly #world: World;
   readonly #hosts: Hosts;
+  readonly #troubles: Troubles;
+  readonly #elections: Elections;
   /** What ends each fault that lasts. */
   readonly #endings = new Set<() => void>();
+  readonly #sentBytes = new Map<string, number>();
   #hasWiped = false;
 
   constructor(world: World, plan: Plan, ledger: Ledger) {
     const dice = new Dice(plan.seed);
     this.#world = world;
-    this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs);
-    this.machines = plan.thresholds.map(
-      (thresholds, at) =>
-        new Machine({
-          name: `n${at + 1}`,
-          world,
-          thresholds,
-          hosts: this.#hosts,
-          seed: dice.seed(),
-          diskMs: plan.diskMs,
-          flags: plan.flags,
-          onEffects: (effects) => ledger.follow(effects),
-        }),
-    );
+    this.#troubles = new Troubles(world.clock, aftermathMs(plan.network));
+    this.#elections = new Elections(world, this.#troubles);
+    // With the tiny thresholds of other seeds, members drop large things on purpose.
+    const copies = hasNetwork(plan) ? new Copies(world) : null;
+    this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
+      linkOf: (from, to) =>
+        plan.network.links.get(linkName(nameAt(from), nameAt(to))) ?? perfectLink,
+      onSent: (sent) => {
+        const { address } = sent.connection;
+        this.#sentBytes.set(address, this.bytesTo({ address }) + sent.message.length);
+        copies?.follow(sent);
+      },
+      onPacketLost: () => world.reach('a packet is lost'),
+    });
+    this.machines = plan.thresholds.map((thresholds, at) => {
+      const machine: Machine = new Machine({
+        name: nameOf(at),
+        troubles: this.#troubles,
+        world,
+        thresholds,
+        hosts: this.#hosts,
+        seed: dice.seed(),
+        diskMs: plan.diskMs,
+        flags: plan.flags,
+        onEffects: (effects) => {
+          ledger.follow(effects);
+          for (const effect of effects)
+            if (effect.kind === 'roleChange')
+              this.#elections.follow(machine, effect, this.machines);
+        },
+      });
+      return machine;
+    });
     const all = clusterOf(this.machines);
     this.spare = this.machines.pop() as Machine;
     this.spare.ownFlags = [all, '--initial-cluster-state=existing'];
@@ -45,6 +74,24 @@ export class Cluster {
       machine.ownFlags = [clusterOf(this.machines)];
       this.#later(dice.below(plan.spreadMs), () => machine.start());
     }
+  }
+
+  /** Null during an election. */
+  get leader(): Machine | null {
+    return this.#elections.leader;
+  }
+
+  /** The size of all messages that were sent to a machine. */
+  bytesTo({ address }: Pick<Machine, 'address'>): number {
+    return this.#sentBytes.get(address) ?? 0;
+  }
+
+  /** Allows elections, and returns a function that ends this. */
+  troubleAll(): () => void {
+    const ends = this.machines.map(({ name }) => this.#troubles.begin(name));
+    return () => {
+      for (const end of ends) end();
+    };
   }
 
   #later(ms: number, action: () => void): void {
@@ -75,6 +122,7 @@ export class Cluster {
     if (!life?.isReady) return;
     this.#world.tell(`${name} is told to stop`);
     life.isStopping = true;
+    life.closers.add(this.#troubles.begin(name));
     life.clock.perform(() => void life.running?.stop());
   }
 
@@ -82,17 +130,27 @@ export class Cluster {
     const { name, life } = dice.one(this.machines);
     this.#world.tell(`${name} pauses`);
     life?.clock.pause();
-    this.#afterAWhile(dice, () => life?.clock.resume());
+    const endTrouble = this.#troubles.begin(name);
+    this.#afterAWhile(dice, () => {
+      life?.clock.resume();
+      endTrouble();
+    });
   }
 
   partition(dice: Dice): void {
-    const { name, address } = dice.one(this.machines);
+    this.#afterAWhile(dice, this.cutOff(dice.one(this.machines)));
+  }
+
+  /** Returns a function that ends the partition. */
+  cutOff({ name, address }: Machine): () => void {
+    const endTrouble = this.#troubles.begin(name);
     this.#world.tell(`${name} is cut off`);
     this.#hosts.partition([address]);
-    this.#afterAWhile(dice, () => {
+    return () => {
       this.#world.tell('the partition ends');
       this.#hosts.partition([]);
-    });
+      endTrouble();
+    };
   }
 
   breakDisk(dice: Dice): void {
@@ -104,7 +162,11 @@ export class Cluster {
     if (fault === 'full') disk.makeRoom(20_000);
     else if (fault === 'readFailure') machine.directory.reads.chance = dice.one([0.02, 0.2]);
     else disk.faults = { ...disk.faults, [fault]: 0.2 };
-    this.#afterAWhile(dice, () => machine.repairDisks());
+    const endTrouble = this.#troubles.begin(machine.name);
+    this.#afterAWhile(dice, () => {
+      machine.repairDisks();
+      endTrouble();
+    });
   }
 
   /** One founder of three loses its directory, once. */

@@ -1,7 +1,7 @@
 /** Grants, renews and reads leases, and checks that none ends before the time that its client was promised. */
 
 import * as api from '../../store/api/lease.ts';
-import type { Client, Scene } from './client.ts';
+import type { Client, Reply, Scene } from './client.ts';
 import type { State } from './model.ts';
 import { byLease, grant, type Operation } from './operations.ts';
 import { show } from './world.ts';
@@ -31,11 +31,16 @@ export class LeaseCalls {
     };
   }
 
-  async grant(client: Client, id: bigint, ttl: number): Promise<void> {
+  async grant(client: Client, id: bigint, ttl: number): Promise<Reply<unknown>> {
     const startMs = this.#scene.world.clock.now();
-    const { answer } = await client.write(grant(id, ttl));
-    if (answer === undefined) return;
-    if (answer.TTL < Math.max(2, ttl)) this.#wrong(client, grant(id, ttl), answer);
+    const reply = await client.write(grant(id, ttl));
+    const { answer } = reply;
+    if (answer && answer.TTL < Math.max(2, ttl)) this.#wrong(client, grant(id, ttl), answer);
+    if (answer) this.#noteGrant(answer, startMs);
+    return reply;
+  }
+
+  #noteGrant(answer: { readonly ID: bigint; readonly TTL: number }, startMs: number): void {
     // The moment of the last grant of this id.
     const has = this.#scene.ledger.moments.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
@@ -44,7 +49,7 @@ export class LeaseCalls {
     this.#assure({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
   }
 
-  renew(client: Client, id: bigint): Promise<unknown> {
+  renew(client: Client, id: bigint): Promise<Reply<api.LeaseKeepAliveResponse>> {
     const { world, ledger } = this.#scene;
     const [moment, startMs] = [ledger.now, world.clock.now()];
     const operation: Operation<api.LeaseKeepAliveResponse> = {

@@ -50,6 +50,8 @@ export class Ledger {
   readonly moments: Moment[] = [{ state: this.model.state }];
   /** The members that the comparison of hashes has blamed. */
   readonly blamed: Set<string> = new Set();
+  /** The size of all committed entries. */
+  loggedBytes = 0;
   onExpired: (lease: bigint) => void = () => {};
   readonly #world: World;
   readonly #sent: Sent[] = [];
@@ -83,6 +85,7 @@ export class Ledger {
       if (entry.index <= this.#appliedIndex) continue;
       this.#appliedIndex = entry.index;
       if (entry.kind !== 'command') continue;
+      this.loggedBytes += entry.bytes;
       const logged = entry.command as SessionCommand<Uint8Array>;
       if (logged.kind !== 'command') continue;
       const { session, sequence, firstOpen, command } = logged;

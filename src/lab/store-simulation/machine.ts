@@ -16,12 +16,14 @@ import { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import { Dice } from './dice.ts';
 import { type Directory, simulatedHost } from './host.ts';
 import type { DrawnThresholds } from './thresholds.ts';
+import type { Troubles } from './troubles.ts';
 import { show, type World } from './world.ts';
 
 export interface MachineOptions {
   readonly name: string;
   readonly world: World;
   readonly hosts: Hosts;
+  readonly troubles: Troubles;
   readonly seed: number;
   readonly diskMs: number;
   readonly flags: readonly string[];
@@ -64,11 +66,14 @@ export class Machine {
   ownFlags: readonly string[] = [];
   life: Life | null = null;
   isBusy = true;
+  /** A member has a trouble until it has joined its cluster. */
+  #endTrouble: () => void;
 
   constructor(options: MachineOptions) {
     this.#options = options;
     this.#dice = new Dice(options.seed);
     this.name = options.name;
+    this.#endTrouble = options.troubles.begin(options.name);
     this.address = dialled(peerUrlOf(options.name));
     this.directory = this.#newDirectory();
   }
@@ -158,6 +163,7 @@ export class Machine {
       auditFile: null,
       onReady: () => {
         life.isReady = true;
+        if (this.life === life) this.#endTrouble();
       },
       observer: {
         onDrain(effects) {
@@ -209,9 +215,11 @@ export class Machine {
   kill(isPowerCut: boolean): void {
     const { life } = this;
     if (life === null) return;
-    const { name, world, hosts } = this.#options;
+    const { name, world, hosts, troubles } = this.#options;
     world.tell(`${name} ${isPowerCut ? 'loses power' : 'ends'}`);
     this.life = null;
+    this.#endTrouble();
+    this.#endTrouble = troubles.begin(name);
     life.clock.end();
     life.offer = null;
     for (const close of life.closers) close();

@@ -5,6 +5,7 @@
 
 import type { ThresholdName } from '../../store/tuning/thresholds.ts';
 import { Dice } from './dice.ts';
+import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
 
 /** The kinds of steps, and how frequent each is in a run that has it. */
@@ -70,7 +71,11 @@ export interface Plan {
   readonly keyCount: number;
   /** The chance that a key or a value is very long. */
   readonly longChance: number;
+  /** The mean time that each packet takes beside that of its link. */
   readonly latencyMs: number;
+  readonly network: Network;
+  /** The size of the values in the trial of the network, or 0 without one. */
+  readonly largeValueBytes: number;
   readonly diskMs: number;
   /** The time between the starts of the founders is at most this. */
   readonly spreadMs: number;
@@ -83,6 +88,8 @@ export interface Selection {
   readonly steps?: readonly number[];
   /** The others have their defaults. Default: all. */
   readonly thresholds?: readonly ThresholdName[];
+  /** By their names. The others are perfect. Default: all. */
+  readonly links?: readonly string[];
 }
 
 /** In some runs, keys move between memory and the disk all the time. By chance alone, they would seldom return. */
@@ -94,28 +101,48 @@ const tidal: {
   factors: { fill: 1, clear: 4, lurk: 2, kill: 1 },
 };
 
+/** Whether its seed has drawn a network, even if a selection has left out all links. */
+export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
+
+/** The name of the member at a position. */
+export const nameOf = (at: number): string => `n${at + 1}`;
+
+/** One seed in this many draws a network. Such a run takes longer, and its thresholds reach fewer modes. */
+const networkEvery = 5;
+
 export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
-  const founders = dice.one([1, 1, 2, 3, 3, 3]);
-  const quotaBytes = dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
-  const maxRequestBytes = dice.chance(0.2) ? 3000 : 1_500_000;
+  const isSlow = seed % networkEvery === 0;
+  const founders = dice.one(isSlow ? [3, 3, 5] : [1, 1, 2, 3, 3, 3]);
+  const names = Array.from({ length: founders + 1 }, (_, at) => nameOf(at));
+  const network = isSlow ? drawNetwork(dice, names) : perfectNetwork;
+  // On far links, the steps come more slowly.
+  const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
+  const quotaBytes = !isSlow && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
+  const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
   const isTidal = dice.chance(0.15);
+  const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
+  // With such a short log, a follower that misses large values needs a snapshot.
+  const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
   return {
     seed: dice.seed(),
     founders,
-    thresholds: drawThresholds(dice, founders + 1).map((own) =>
-      isTidal ? { ...own, ...tidal.thresholds } : own,
-    ),
+    thresholds: drawThresholds(dice, founders + 1, isSlow).map((own) => ({
+      ...own,
+      ...(isTidal && tidal.thresholds),
+      ...shortLog,
+    })),
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
       `--snapshot-count=${dice.one([3, 10, 30, 1000])}`,
-      `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) : 0}ms`,
+      `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) * (isSlow ? 10 : 1) : 0}ms`,
       `--auto-compaction-retention=${dice.chance(0.1) ? '1s' : 0}`,
       '--watch-progress-notify-interval=500ms',
       '--strict-reconfig-check=false',
+      ...timerFlags(network),
     ],
     quotaBytes,
     maxRequestBytes,
@@ -124,9 +151,15 @@ export function drawPlan(seed: number): Plan {
     keyCount: isTidal ? 100 : dice.one([6, 30, 100, 300, 1000]),
     longChance: dice.one([0, 0.005, 0.03]),
     latencyMs: dice.one([0.2, 1, 5]),
+    network,
+    largeValueBytes,
     diskMs: dice.one([0, 0.5, 3]),
     spreadMs: dice.one([10, 10, 10, 3000]),
-    steps: drawSteps(dice, { hasUsers, isTidal, needsMember: comparesHashes && founders === 1 }),
+    steps: drawSteps(dice, {
+      hasUsers,
+      isTidal,
+      needsMember: comparesHashes && founders === 1,
+    }).map((step) => ({ ...step, atMs: pace * step.atMs })),
   };
 }
 
@@ -157,11 +190,15 @@ function drawSteps(
   });
 }
 
-export function select(plan: Plan, { steps, thresholds }: Selection): Plan {
+export function select(plan: Plan, { steps, thresholds, links }: Selection): Plan {
   const isKept = ([name]: readonly [string, unknown]): boolean =>
     thresholds === undefined || [...thresholds, ...alwaysDrawn].includes(name as ThresholdName);
   return {
     ...plan,
+    network: {
+      ...plan.network,
+      links: new Map([...plan.network.links].filter(([name]) => links?.includes(name) ?? true)),
+    },
     steps: plan.steps.filter(({ number }) => steps?.includes(number) ?? true),
     thresholds: plan.thresholds.map((own) =>
       Object.fromEntries(Object.entries(own).filter(isKept)),

@@ -1,4 +1,4 @@
-/** Reduces a failing run to few steps and few drawn thresholds. */
+/** Reduces a failing run to few steps, few drawn thresholds and few slow links. */
 
 import { leaveOutParts } from '../../common/leave-out-parts.ts';
 import { drawPlan, type Selection } from './plan.ts';
@@ -20,9 +20,11 @@ const maxRuns = 600;
  */
 export async function reduce(failed: StoreResult): Promise<Reduced> {
   const { seed, violation } = failed;
-  const steps = drawPlan(seed).steps.map(({ number }) => number);
+  const plan = drawPlan(seed);
+  const steps = plan.steps.map(({ number }) => number);
+  const links = [...plan.network.links.keys()];
   const thresholds = drawnNames.filter((name) => !alwaysDrawn.includes(name));
-  let best: Reduced = { selection: { steps, thresholds }, result: failed };
+  let best: Reduced = { selection: { steps, thresholds, links }, result: failed };
   let runs = 0;
   const stillFails = async (change: Selection): Promise<boolean> => {
     if (++runs > maxRuns) return false;
@@ -41,6 +43,10 @@ export async function reduce(failed: StoreResult): Promise<Reduced> {
     await leaveOutParts(
       () => best.selection.thresholds,
       (kept) => stillFails({ thresholds: kept }),
+    );
+    await leaveOutParts(
+      () => best.selection.links,
+      (kept) => stillFails({ links: kept }),
     );
   }
   return best;

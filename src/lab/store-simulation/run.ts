@@ -1,11 +1,13 @@
 /**
  * One run of `raftwright simulate --store`: a cluster of the store on virtual time, from one seed.
  *
- *     plan.ts, thresholds.ts                  what the seed decides
+ *     plan.ts, thresholds.ts, network.ts      what the seed decides
  *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
  *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
  *     model.ts, users-model.ts, ledger.ts     the right answers, in the order of the log
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
+ *     trial.ts, steady-clients.ts             demand progress on the drawn links
+ *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice
  */
 
 import { settled } from '../testbed/virtual-clock.ts';
@@ -13,7 +15,8 @@ import { Audit } from './audit.ts';
 import type { Scene } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { Ledger } from './ledger.ts';
-import { drawPlan, type Selection, select } from './plan.ts';
+import { aftermathMs, describe } from './network.ts';
+import { drawPlan, type Plan, type Selection, select } from './plan.ts';
 import { Workload } from './workload.ts';
 import { type Reached, type Violation, World } from './world.ts';
 
@@ -30,7 +33,10 @@ export interface StoreResult {
 
 /** Only one may run at a time in a thread. */
 export async function simulateStore(seed: number, selection: Selection = {}): Promise<StoreResult> {
-  const plan = select(drawPlan(seed), selection);
+  return { seed, ...(await simulatePlan(select(drawPlan(seed), selection))) };
+}
+
+export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'>> {
   const world = new World();
   const ledger = new Ledger(world);
   // A member's process would end. Node.js reports it only when the run returns to the event loop.
@@ -43,15 +49,19 @@ export async function simulateStore(seed: number, selection: Selection = {}): Pr
     process.off('unhandledRejection', onRejection);
   }
   const { violation, story, reached } = world;
-  return { seed, violation, story, reached, revisions: ledger.model.state.revision };
+  return { violation, story, reached, revisions: ledger.model.state.revision };
 }
 
 async function run(scene: Scene): Promise<void> {
   const { world, ledger, plan } = scene;
+  for (const line of describe(plan.network)) world.tell(line);
   const cluster = new Cluster(world, plan, ledger);
   const workload = new Workload(scene, cluster);
   // The steps begin when a member serves clients.
-  await world.until(() => cluster.machines.some(({ life }) => life?.isReady), 10_000);
+  await world.until(
+    () => cluster.machines.some(({ life }) => life?.isReady),
+    10_000 + aftermathMs(plan.network),
+  );
   for (const step of plan.steps) world.clock.after(step.atMs, () => workload.take(step));
   await world.until(() => false, plan.steps.at(-1)?.atMs ?? 0);
   await new Audit(scene, cluster, workload).run();

@@ -78,11 +78,34 @@ const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'lon
 /** With their defaults, a run would spend its time on filling megabytes with zeros. */
 export const alwaysDrawn: readonly ThresholdName[] = ['segmentBytes', 'memtableBytes'];
 
+/** These keep their defaults in a seed that draws a network, because its rules would not hold otherwise. */
+const keptForNetworks: readonly ThresholdName[] = [
+  // Small pools refuse large values, and leases.
+  'callsBytes',
+  'requestsBytes',
+  'answersBytes',
+  'revisionBytes',
+  'leasesBytes',
+  // A follower drops the entries that it has no room for, and forwards a command again whose result is not sent.
+  'logBytes',
+  'sentResultBytes',
+  // Each part takes a round trip.
+  'snapshotChunkBytes',
+  // The drawn times are too short for far links.
+  'longLeaseMs',
+];
+
 /** The thresholds of each member of a cluster. Those that are left out keep their defaults. */
-export function drawThresholds(dice: Dice, memberCount: number): readonly DrawnThresholds[] {
+export function drawThresholds(
+  dice: Dice,
+  memberCount: number,
+  hasNetwork = false,
+): readonly DrawnThresholds[] {
   const draw = (names: readonly ThresholdName[]): DrawnThresholds => {
     const share = dice.one([0.3, 0.7, 1]);
-    const chosen = names.filter((name) => alwaysDrawn.includes(name) || dice.chance(share));
+    const chosen = names
+      .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
+      .filter((name) => alwaysDrawn.includes(name) || dice.chance(share));
     return Object.fromEntries(
       chosen.map((name) => [name, dice.between(...(ranges[name] as Range))]),
     );

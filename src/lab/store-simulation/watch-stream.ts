@@ -67,6 +67,12 @@ export class WatchStream {
     return this.#asked.length === 0 && watches.every(({ until }) => until >= revision);
   }
 
+  /** Whether each watch has got the events of a revision, or later ones. */
+  hasSeen(revision: number): boolean {
+    const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
+    return this.#asked.length === 0 && [...this.#watches.values()].every(isThere);
+  }
+
   askProgress(): void {
     this.#call.send(watchRequest.encode({ progressRequest: {} }));
   }

@@ -203,7 +203,8 @@ export class Workload {
   #moveLeader({ dice, root }: Means): Promise<unknown> {
     const targetID = dice.one(this.#cluster.machines).life?.offer?.member.id ?? 0n;
     const request = api.moveLeaderRequest.encode({ targetID });
-    return root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
+    const call = root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
+    return call.finally(this.#cluster.troubleAll());
   }
 
   async #addMember({ dice, root }: Means): Promise<void> {

@@ -19,6 +19,13 @@ const sights = [
   'a watch ends as compacted',
   'events come in fragments',
   'a damaged member is found',
+  'a packet is lost',
+  'a member catches up in time by entries',
+  'a member catches up in time by a snapshot',
+  'a member is added, promoted and removed in time',
+  'a leader is replaced in time',
+  'five members pass the trial',
+  'members with timer flags pass the trial',
 ] as const;
 
 export type Reached = Mode | (typeof sights)[number];
@@ -84,6 +91,23 @@ export class World {
         this.noteThrown(error);
       }
     }
+  }
+
+  /** Resolves when `until` has let this much time pass. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.after(ms, resolve));
+  }
+
+  /** Resolves soon after a condition holds. */
+  async when(isMet: () => boolean): Promise<void> {
+    while (!isMet()) await this.sleep(10);
+  }
+
+  /** Breaks the rule of progress unless a task ends within `ms`. */
+  within<Result>(what: string, ms: number, task: Promise<Result>): Promise<Result> {
+    const detail = `${what} takes more than ${Math.round(ms)} ms`;
+    const cancel = this.clock.after(ms, () => this.break('the cluster makes progress', detail));
+    return task.finally(cancel);
   }
 
   noteThrown(error: unknown): void {

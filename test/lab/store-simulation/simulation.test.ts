@@ -19,7 +19,7 @@ test('the store answers as the model does, through the faults of a seed', async 
 });
 
 /** These shorten the search, and nothing else depends on them. */
-const seedsOfRareModes = [23, 30, 36, 83, 122];
+const seedsOfRareModes = [28, 30, 49, 236];
 
 integrationTest('every answer is that of the model, and every mode is reached', async () => {
   const missed = new Set(allModes);
@@ -80,6 +80,8 @@ integrationTest('wrong flags are named', async () => {
     [['--seed', '1', '--steps', 'x'], /--steps/],
     [['--seed', '1', '--steps', '999'], /--steps must be a number from 1 to/],
     [['--seed', '1', '--thresholds', 'keybytes'], /keysBytes/],
+    [['--seed', '5', '--links', 'n1-n9'], /--links/],
+    [['--seed', '1', '--links', 'n1-n2'], /seed 1 draws no links/],
   ] as const) {
     const { status, stderr } = await simulate(...flags);
     assert.equal(status, 254);

@@ -1,0 +1,42 @@
+/**
+ * The rule "no needless election". A new term needs a reason: the last leader has a trouble, or half of the voters
+ * have one. A slow link is no trouble.
+ */
+
+import type { RoleChange } from '../../raft/index.ts';
+import type { Machine } from './machine.ts';
+import type { Troubles } from './troubles.ts';
+import type { World } from './world.ts';
+
+export class Elections {
+  /** The leader of the newest term; null while it has none. */
+  leader: Machine | null = null;
+  readonly #world: World;
+  readonly #troubles: Troubles;
+  #term = 0;
+
+  constructor(world: World, troubles: Troubles) {
+    this.#world = world;
+    this.#troubles = troubles;
+  }
+
+  /** @param machines all that are meant to run */
+  follow(machine: Machine, { role, term }: RoleChange, machines: readonly Machine[]): void {
+    if (term > this.#term) {
+      if (this.leader !== null) this.#judge(this.leader, machine, term, machines);
+      this.#term = term;
+      this.leader = null;
+    }
+    if (role === 'leader' && term === this.#term) this.leader = machine;
+  }
+
+  #judge(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
+    const { voters = [], outgoing = [] } =
+      leader.life?.offer?.member.replica.status().membership ?? {};
+    const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
+    const troubled = machines.filter(({ name }) => this.#troubles.has(name));
+    if (troubled.includes(leader) || 2 * troubled.length >= fewestVoters) return;
+    const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
+    this.#world.break('no needless election', detail);
+  }
+}

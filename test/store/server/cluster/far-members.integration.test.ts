@@ -1,0 +1,114 @@
+/** Founding, changes of members and moves of the leader on far, thin and lossy links, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Machine, peerUrlOf } from '../../../../src/lab/store-simulation/machine.ts';
+import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
+import * as api from '../../../../src/store/api/maintenance.ts';
+import { Isolation } from '../../../../src/store/server/member/isolation.ts';
+import { FarCluster, memberAt } from '../far-cluster.ts';
+
+const badLink = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
+const timerFlags = ['--heartbeat-interval=500', '--election-timeout=5000'];
+const smallPut = putRequest.encode({ key: 'a', value: 'b' });
+
+const isVoter = (at: Machine, node: string): boolean =>
+  memberAt(at)
+    .replica.status()
+    .committedMembership.voters.some((voter) => voter === node);
+
+for (const size of [3, 5]) {
+  for (const flags of [[], timerFlags]) {
+    test(`${size} members on bad links take in and remove one, with the flags [${flags}]`, async () => {
+      const cluster = await FarCluster.found({ size, flags, linkOf: badLink });
+      await cluster.pass(6000);
+      const [, follower] = cluster.byRole;
+      const joining = cluster.add(size + 1);
+      const addition = api.memberAddRequest.encode({
+        peerURLs: [peerUrlOf(joining.name)],
+        isLearner: true,
+      });
+      await cluster.call(7000, follower, 'Cluster/MemberAdd', addition, api.memberAddResponse);
+      joining.ownFlags = ['--initial-cluster-state=existing'];
+      joining.start();
+      await cluster.until('joining', () => joining.life?.isReady, 30_000);
+      const { id: ID, node } = memberAt(joining);
+      const request = api.memberUpdateRequest.encode({ ID });
+      await cluster.call(7000, follower, 'Cluster/MemberPromote', request, api.memberListResponse);
+      assert.ok(isVoter(follower, node));
+      await cluster.call(7000, follower, 'Cluster/MemberRemove', request, api.memberListResponse);
+      assert.ok(!isVoter(follower, node));
+    });
+
+    test(`${size} members on bad links move, stop and replace a leader, with the flags [${flags}]`, async () => {
+      const cluster = await FarCluster.found({
+        size,
+        flags: [...flags, '--rejoin'],
+        linkOf: badLink,
+      });
+      const [first, next] = cluster.byRole;
+      const move = api.moveLeaderRequest.encode({ targetID: memberAt(next).id });
+      await cluster.call(5000, first, 'Maintenance/MoveLeader', move, api.emptyMessage);
+      assert.equal(memberAt(first).replica.leader, next.name);
+      await cluster.pass(3000);
+      const stopping = next.life?.running?.stop();
+      await cluster.within(5000, Promise.resolve(stopping));
+      next.wipe();
+      await cluster.call(5000, first, 'KV/Put', smallPut, putResponse);
+      next.start();
+      await cluster.until('the rejoin', () => next.life?.isReady && isVoter(first, next.name));
+    });
+  }
+}
+
+test('a member that catches up for long proposes its name once, and then takes calls', async () => {
+  const cluster = await FarCluster.found({
+    size: 3,
+    flags: ['--preferred-leader=n1'],
+    linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
+  });
+  const [leader, , behind] = cluster.machines as [Machine, Machine, Machine];
+  await cluster.until('the move', () => memberAt(behind).replica.leader === 'n1');
+  await cluster.pass(1000);
+  behind.kill(false);
+  for (const key of 'abcd') {
+    const request = putRequest.encode({ key, value: 'x'.repeat(900_000) });
+    await cluster.call(1000, leader, 'KV/Put', request, putResponse);
+  }
+  const { lastIndex } = memberAt(leader).replica.status();
+  behind.start();
+  await cluster.until('catching up', () => behind.life?.isReady && behind.life.offer !== null);
+  const entries = memberAt(leader).replica.status().lastIndex - lastIndex;
+  assert.equal(entries, 2, 'its session and its name');
+});
+
+test('leadership returns to a far preferred leader while clients write', async () => {
+  const flags = ['--preferred-leader=n1'];
+  const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({ roundTripMs: 600 }) });
+  const [preferred, other] = cluster.machines as [Machine, Machine];
+  preferred.kill(false);
+  // Large enough not to wait for the batch before.
+  const request = putRequest.encode({ key: 'a', value: 'x'.repeat(140_000) });
+  await cluster.pass(10_000);
+  cluster.world.clock.every(
+    200,
+    () => void cluster.begin(other, 'KV/Put', request).catch(() => {}),
+  );
+  preferred.start();
+  await cluster.until('the move', () => memberAt(other).replica.leader === 'n1', 30_000);
+});
+
+test("with etcd's timer flags, a member is isolated after two to three election timeouts", async () => {
+  const cluster = await FarCluster.found({ size: 3, flags: timerFlags, linkOf: () => ({}) });
+  const [, follower] = cluster.byRole;
+  const member = memberAt(follower);
+  let isIsolated = false;
+  new Isolation(member, cluster.world.clock).during({ isOver: false }, () => {
+    isIsolated = true;
+  });
+  cluster.hosts.partition([follower.address]);
+  await cluster.until('the loss of the leader', () => member.replica.leader === null);
+  await cluster.pass(10_000);
+  assert.ok(!isIsolated);
+  await cluster.until('the isolation', () => isIsolated, 5000);
+});

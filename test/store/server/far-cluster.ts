@@ -1,0 +1,134 @@
+/** Members on virtual time, with slow links between them. Clients are next to their member. */
+
+import assert from 'node:assert/strict';
+import { Hosts } from '../../../src/lab/simulation/hosts.ts';
+import { type Link, perfectLink } from '../../../src/lab/simulation/wire.ts';
+import { Connection } from '../../../src/lab/store-simulation/connection.ts';
+import { Dice } from '../../../src/lab/store-simulation/dice.ts';
+import { Machine, peerUrlOf } from '../../../src/lab/store-simulation/machine.ts';
+import { Troubles } from '../../../src/lab/store-simulation/troubles.ts';
+import { World } from '../../../src/lab/store-simulation/world.ts';
+import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
+import type { Member } from '../../../src/store/server/member/member.ts';
+
+export interface FarOptions {
+  readonly size: number;
+  /** The link between two addresses, which contain the names n1, n2, and so on. */
+  readonly linkOf: (from: string, to: string) => Partial<Link>;
+  readonly flags?: readonly string[];
+  readonly seed?: number;
+}
+
+export class FarCluster {
+  readonly world: World = new World();
+  readonly machines: Machine[] = [];
+  readonly hosts: Hosts;
+  readonly #options: FarOptions;
+  readonly #dice: Dice;
+
+  private constructor(options: FarOptions) {
+    this.#options = options;
+    this.#dice = new Dice(options.seed ?? 1);
+    this.hosts = new Hosts(this.world.clock, this.#dice.random, 0.2, {
+      linkOf: (from, to) => ({ ...perfectLink, ...options.linkOf(from, to) }),
+    });
+  }
+
+  /** Resolves when all members are ready. */
+  static async found(options: FarOptions): Promise<FarCluster> {
+    const cluster = new FarCluster(options);
+    for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
+    await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
+    return cluster;
+  }
+
+  /** Adds a machine whose flags name this many members. It does not run yet. */
+  add(size: number): Machine {
+    const { world, hosts } = this;
+    const { flags = [] } = this.#options;
+    const name = `n${this.machines.length + 1}`;
+    const all = Array.from({ length: size }, (_, at) => `n${at + 1}=${peerUrlOf(`n${at + 1}`)}`);
+    const machine = new Machine({
+      name,
+      world,
+      hosts,
+      troubles: new Troubles(world.clock, 0),
+      seed: this.#dice.seed(),
+      diskMs: 1,
+      flags: [`--initial-cluster=${all}`, ...flags],
+      thresholds: {},
+      onEffects: () => {},
+    });
+    machine.isBusy = false;
+    this.machines.push(machine);
+    return machine;
+  }
+
+  get nowMs(): number {
+    return this.world.clock.now();
+  }
+
+  /** The leader first. */
+  get byRole(): [leader: Machine, follower: Machine, ...others: Machine[]] {
+    const leads = ({ life }: Machine): number =>
+      Number(life?.offer?.member.replica.status().role === 'leader');
+    const [leader, follower, ...others] = this.machines.toSorted((a, b) => leads(b) - leads(a));
+    assert.ok(leader && follower && leads(leader), 'there is a leader');
+    return [leader, follower, ...others];
+  }
+
+  async until(what: string, isOver: () => boolean | undefined, ms = 60_000): Promise<void> {
+    const isInTime = await this.world.until(() => isOver() === true, ms);
+    assert.equal(this.world.violation, null);
+    assert.ok(isInTime, `${what} takes over ${ms} ms:\n${this.world.story.slice(-30).join('\n')}`);
+  }
+
+  async pass(ms: number): Promise<void> {
+    const untilMs = this.nowMs + ms;
+    this.world.clock.after(ms, () => {});
+    await this.until('time', () => this.nowMs >= untilMs, ms + 1);
+  }
+
+  /** Begins a call with one answer. */
+  begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
+    const { life } = machine;
+    assert.ok(life?.offer, `${machine.name} takes calls`);
+    const connection = new Connection(life, life.offer, Number.POSITIVE_INFINITY);
+    return new Promise((resolve, reject) => {
+      const sender = connection.call(path.startsWith('/') ? path : `/etcdserverpb.${path}`, {
+        caller: null,
+        timeoutMs: Number.POSITIVE_INFINITY,
+        onMessage: resolve,
+        onEnd: (error) => error && reject(new Error(`${path}: ${error.message}`)),
+      });
+      sender.send(request, true);
+    });
+  }
+
+  /** Lets time pass until a promise is settled, which must happen within `ms`. */
+  async within<Value>(ms: number, promise: Promise<Value>, what = 'a call'): Promise<Value> {
+    let isSettled = false;
+    const settle = (): void => {
+      isSettled = true;
+    };
+    promise.then(settle, settle);
+    await this.until(what, () => isSettled, ms);
+    return await promise;
+  }
+
+  /** Makes a call that must be answered within `ms`. */
+  async call<Answer extends object>(
+    ms: number,
+    machine: Machine,
+    path: string,
+    request: Uint8Array,
+    answer: MessageType<Answer>,
+  ): Promise<Answer> {
+    return answer.decode(await this.within(ms, this.begin(machine, path, request), path));
+  }
+}
+
+export function memberAt({ name, life }: Machine): Member {
+  assert.ok(life?.offer, `${name} takes calls`);
+  return life.offer.member;
+}

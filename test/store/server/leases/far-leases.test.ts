@@ -1,0 +1,135 @@
+/** Leases and locks on far, thin and lossy links, on virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
+import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
+import * as api from '../../../../src/store/api/lease.ts';
+import { integrationTest } from '../../../tiers.ts';
+import { FarCluster, memberAt } from '../far-cluster.ts';
+
+const keepAlive = 'Lease/LeaseKeepAlive';
+
+const grant = (cluster: FarCluster, at: Machine, TTL: number) =>
+  cluster.call(
+    7000,
+    at,
+    'Lease/LeaseGrant',
+    api.leaseGrantRequest.encode({ TTL }),
+    api.leaseGrantResponse,
+  );
+
+async function renew(cluster: FarCluster, at: Machine, ID: bigint, ms: number): Promise<number> {
+  const request = api.leaseRequest.encode({ ID });
+  return (await cluster.call(ms, at, keepAlive, request, api.leaseKeepAliveResponse)).TTL;
+}
+
+function timeToLive(cluster: FarCluster, at: Machine, ID: bigint, ms: number) {
+  const request = api.leaseTimeToLiveRequest.encode({ ID });
+  return cluster.call(ms, at, 'Lease/LeaseTimeToLive', request, api.leaseTimeToLiveResponse);
+}
+
+const largePut = putRequest.encode({ key: 'large', value: 'x'.repeat(900_000) });
+
+for (const [size, roundTrips, register] of [
+  [3, 1, test],
+  [5, 2, integrationTest],
+] as const) {
+  register(`among ${size} far members, a follower renews in ${roundTrips} × 600 ms`, async () => {
+    const cluster = await FarCluster.found({ size, linkOf: () => ({ roundTripMs: 600 }) });
+    const [leader, follower] = cluster.byRole;
+    const { ID, TTL } = await grant(cluster, follower, 2);
+    assert.equal(TTL, 3);
+    const ms = 600 * roundTrips + 50;
+    assert.equal(await renew(cluster, follower, ID, ms), 3);
+    assert.equal((await timeToLive(cluster, follower, ID, ms)).grantedTTL, 3);
+    assert.equal(await renew(cluster, leader, ID, 650), 3);
+  });
+}
+
+integrationTest('a renewal is answered although a quorum takes over a second', async () => {
+  const cluster = await FarCluster.found({ size: 5, linkOf: () => ({ roundTripMs: 1200 }) });
+  const [leader, follower] = cluster.byRole;
+  const { ID } = await grant(cluster, leader, 600);
+  assert.equal(await renew(cluster, follower, ID, 2500), 600);
+  assert.equal(await renew(cluster, follower, ID, 2500), 600);
+});
+
+for (const size of [3, 5]) {
+  integrationTest(
+    `among ${size} members on bad links, a lock is held as long as it is renewed`,
+    async () => {
+      const linkOf = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
+      const cluster = await FarCluster.found({ size, linkOf });
+      const [leader, follower] = cluster.byRole;
+      const lock = (at: Machine, lease: bigint): Promise<Buffer> =>
+        cluster.begin(at, '/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'it', lease }));
+      const { ID, TTL } = await grant(cluster, follower, 2);
+      const answers: Promise<Buffer>[] = [];
+      let renewedMs = 0;
+      const stopRenewing = cluster.world.clock.every((1000 * TTL) / 3, () => {
+        renewedMs = cluster.nowMs;
+        answers.push(cluster.begin(follower, keepAlive, api.leaseRequest.encode({ ID })));
+      });
+      await cluster.within(7000, lock(follower, ID));
+      const next = lock(leader, 0n).then(
+        (answer) => [lockResponse.decode(answer), cluster.nowMs] as const,
+      );
+      await cluster.pass(60_000);
+      stopRenewing();
+      const [, takenMs] = await cluster.within(10_000, next);
+      assert.ok(takenMs >= renewedMs + 1000 * TTL);
+      for (const answer of answers)
+        assert.equal(api.leaseKeepAliveResponse.decode(await answer).TTL, TTL);
+    },
+  );
+}
+
+test('renewals do not wait for large entries, and a long lease is promised less meanwhile', async () => {
+  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
+  const [leader, follower] = cluster.byRole;
+  const [short, long] = [await grant(cluster, leader, 5), await grant(cluster, leader, 600)];
+  const put = cluster.begin(leader, 'KV/Put', largePut);
+  await cluster.pass(500);
+  for (const at of [leader, follower]) assert.equal(await renew(cluster, at, short.ID, 300), 5);
+  assert.equal(await renew(cluster, follower, long.ID, 1300), 60);
+  await cluster.within(10_000, put);
+  await cluster.pass(100);
+  assert.equal(await renew(cluster, follower, long.ID, 300), 600);
+});
+
+test('a follower that is behind renews a lease that it does not know yet, and tells its time', async () => {
+  const cluster = await FarCluster.found({
+    size: 3,
+    flags: ['--preferred-leader=n1'],
+    linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
+  });
+  const [near, , behind] = cluster.machines as [Machine, Machine, Machine];
+  await cluster.until('the move', () => memberAt(behind).replica.leader === 'n1');
+  await cluster.call(1000, near, 'KV/Put', largePut, putResponse);
+  const { ID } = await grant(cluster, near, 30);
+  assert.equal(await renew(cluster, behind, ID, 300), 30);
+  const { TTL, grantedTTL } = await timeToLive(cluster, behind, ID, 300);
+  assert.deepEqual([TTL, grantedTTL], [29, 30]);
+  assert.equal(memberAt(behind).machine.keyspace.leases.size, 0);
+});
+
+test('a leader that is cut off renews nothing, and a follower asks the next one', async () => {
+  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ roundTripMs: 100 }) });
+  const [leader, follower] = cluster.byRole;
+  const { ID } = await grant(cluster, leader, 5);
+  cluster.hosts.partition([leader.address]);
+  const refused = assert.rejects(
+    cluster.begin(leader, keepAlive, api.leaseRequest.encode({ ID })),
+    /no leader/,
+  );
+  assert.equal(await renew(cluster, follower, ID, 3000), 5);
+  await cluster.within(8000, refused);
+});
+
+test("with etcd's timer flags, the shortest lease is that of etcd", async () => {
+  const flags = ['--heartbeat-interval=500', '--election-timeout=5000'];
+  const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({}) });
+  assert.equal((await grant(cluster, cluster.byRole[1], 1)).TTL, 8);
+});

@@ -12,7 +12,13 @@ import { pingIntervalMs, silenceMs } from './tcp/options.ts';
 const maxSamples = 120;
 
 /** The usual round trip is the median of this many. */
-const usualSamples = 9;
+const usualSamples = 7;
+
+/**
+ * The longest round trip that a lost packet explains: TCP notices the loss within two round trips and Linux's least
+ * timeout of 200 ms. A longer one has met an outage or a pause, which says nothing about the next answer.
+ */
+const withLossMs = (usualMs: number): number => 3 * usualMs + 250;
 
 /** An answer may take this many times the worst round trip. */
 const roundTripsOfPatience = 2;
@@ -41,10 +47,14 @@ const createLanes = (): Lanes => ({ main: new SendingMeter(), bulk: new SendingM
 export class LinkMeter {
   readonly #clock: Pick<Clock, 'now'>;
   #lanes = createLanes();
-  #samples: number[] = [];
+  /** The latest round trips. One is *held* if its ping has waited behind the one before. */
+  #samples: { readonly ms: number; readonly isHeld: boolean }[] = [];
+  #sampledAtMs = Number.NEGATIVE_INFINITY;
   #usualMs: number | null = null;
   #worstMs = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
+  /** Since when each pong of the bulk lane has left a backlog. */
+  #backlogSinceMs: number | null = null;
   /** The last pong of the bulk lane, if that lane has been full since. */
   #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
   /** What the full lane has carried, and in which time. Older parts count less. */
@@ -63,25 +73,32 @@ export class LinkMeter {
   restart(): void {
     this.#lanes = createLanes();
     this.#samples = [];
+    this.#backlogSinceMs = null;
     this.#full = null;
   }
 
   noteRoundTrip(ms: number): void {
     const samples = this.#samples;
-    samples.push(ms);
+    const nowMs = this.#clock.now();
+    const isAfterOutage = (samples.at(-1)?.ms ?? 0) > withLossMs(this.#usualMs ?? ms);
+    samples.push({ ms, isHeld: isAfterOutage && nowMs - ms < this.#sampledAtMs });
+    this.#sampledAtMs = nowMs;
     if (samples.length > maxSamples) samples.shift();
-    const latest = samples.slice(-usualSamples).sort((a, b) => a - b);
-    this.#usualMs = latest[(latest.length - 1) >> 1] ?? ms;
-    // The longest one does not count, because a single pause of a process says nothing about the link.
-    this.#worstMs = samples.toSorted((a, b) => b - a)[1] ?? this.#worstMs;
+    const latest = samples.slice(-usualSamples).sort((a, b) => a.ms - b.ms);
+    const usualMs = latest[(latest.length - 1) >> 1]?.ms ?? ms;
+    this.#usualMs = usualMs;
+    // The handshake alone may have met a process that was starting.
+    if (samples.length === 1) return;
+    const telling = samples.filter((it) => !it.isHeld && it.ms <= withLossMs(usualMs));
+    // The longest one does not count, because it may be a single stall of a process.
+    this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b.ms - a.ms)[1]?.ms ?? 0);
   }
 
   /** Returns whether long messages to the peer move slowly. */
   notePong(lane: Lane, pong: Pong): boolean {
     const roundTripMs = this.#lanes[lane].notePong(pong, this.#clock.now());
     if (lane === 'main' && roundTripMs !== null) this.noteRoundTrip(roundTripMs);
-    // Many short messages fill a lane as well as a long one.
-    const isSlow = pong.isSlow || (lane === 'bulk' && this.#backlogMs > pingIntervalMs);
+    const isSlow = (lane === 'bulk' && this.#hasLastingBacklog()) || pong.isSlow;
     if (isSlow) this.noteSlow();
     if (lane === 'bulk') this.#measureRate(isSlow);
     return isSlow;
@@ -90,6 +107,14 @@ export class LinkMeter {
   /** A long message to the peer, or from it, moves slowly. */
   noteSlow(): void {
     this.#slowAtMs = this.#clock.now();
+  }
+
+  /** Many short messages fill a lane as well as a long one. After an outage, a backlog is gone at once. */
+  #hasLastingBacklog(): boolean {
+    const nowMs = this.#clock.now();
+    this.#backlogSinceMs =
+      this.#backlogMs > pingIntervalMs ? (this.#backlogSinceMs ?? nowMs) : null;
+    return nowMs - (this.#backlogSinceMs ?? nowMs) >= pingIntervalMs / 2;
   }
 
   #measureRate(isSlow: boolean): void {

@@ -24,12 +24,38 @@ test('the patience of a far link is two round trips, and its silence limit grows
 });
 
 test('one long round trip changes nothing, two are allowed for, and a minute later both are forgotten', () => {
-  const { meter } = meterAfter(...times(20, 1), 1900);
+  const { meter } = meterAfter(...times(20, 1), 240, 1);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 2]);
   meter.noteRoundTrip(210);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 420]);
   for (const ms of times(120, 1)) meter.noteRoundTrip(ms);
   assert.equal(meter.measures?.patienceMs, 2);
+});
+
+test('outages do not make a link patient, however often they come', () => {
+  const { meter, time } = meterAfter(...times(20, 1));
+  const { bulk } = meter.lanes;
+  for (let outage = 0; outage < 5; outage++) {
+    for (let ping = 0; ping < 3; ping++, time.ms += 500) {
+      bulk.noteWritten(100_000);
+      bulk.notePing(time.ms);
+    }
+    // All that has waited arrives at once.
+    for (const ms of [1200, 700, 200]) {
+      meter.noteRoundTrip(ms);
+      meter.notePong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
+    }
+    assert.equal(meter.measures?.patienceMs, 2);
+    for (const ms of times(7, 1)) {
+      time.ms += 500;
+      meter.noteRoundTrip(ms);
+    }
+  }
+});
+
+test('a link that has become far is patient after four round trips', () => {
+  const { meter } = meterAfter(...times(20, 1), ...times(4, 600));
+  assert.equal(meter.measures?.patienceMs, 1200);
 });
 
 test('a new connection keeps the patience until it has its own round trips', () => {
@@ -62,7 +88,7 @@ test('a backlog of short messages makes a link slow, and shows its rate', () => 
     verdicts.push(meter.notePong('bulk', { receivedBytes: 125 * time.ms, isSlow: false }));
   }
   time.ms = 2000;
-  assert.deepEqual(verdicts, [false, false, true, true, true, true, true, true]);
+  assert.deepEqual(verdicts, [false, false, false, true, true, true, true, true]);
   const { bytesPerSecond, ...others } = meter.measures ?? {};
   assert.equal(Math.round(bytesPerSecond ?? 0), 125_000);
   assert.deepEqual(others, {

@@ -14,7 +14,7 @@ import {
   settingsForSize,
   type VoteResponse,
 } from '../../src/raft/index.ts';
-import { type Command, message, TestNode, winPreVote } from './cluster.ts';
+import { type Command, message, TestCluster, TestNode, winPreVote } from './cluster.ts';
 
 /** Nodes on a network that takes its time; a tick is 10 ms, as in the replica. */
 class SlowNetwork {
@@ -138,6 +138,19 @@ test('a leader whose process was held up wants a longer timeout, and forgets tha
   for (const ticks of timeouts()) assert.ok(ticks > 62 && ticks <= 72, `${ticks}`);
   network.run(minutes);
   assert.deepEqual(timeouts(), [idleTicks, idleTicks, idleTicks]);
+});
+
+test('pauses do not lengthen a timeout that is set to a second', () => {
+  const settings = {
+    ...defaultSettings,
+    electionTimeoutTicks: { min: 100, max: 400 },
+    quietTicks: 0,
+  };
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  for (let time = 0; time < 5; time++) leader.step({ kind: 'tick', lateTicks: 150 });
+  cluster.run(100);
+  assert.equal(leader.raft.status().electionTicks, 100);
 });
 
 test('a new leader that was held up before says so in its first message', () => {

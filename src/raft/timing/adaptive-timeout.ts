@@ -23,6 +23,7 @@
 
 import type { PreVoteRequest } from '../messages.ts';
 import { progressOf } from '../progress.ts';
+import { defaultSettings } from '../settings.ts';
 import type { Leader, RaftState } from '../state.ts';
 import type { NodeId } from '../types.ts';
 import { crowdingOf } from './backoff.ts';
@@ -63,7 +64,10 @@ const stallLearning = 1 / 2;
 /** A remembered stall shrinks by this fraction each tick: by half in 14 s, with ticks of 10 ms. */
 const stallFading = 1 / 2000;
 
-/** A stall is capped at this many times the least T: a longer one may be a single pause. */
+/**
+ * A stall is capped at this many times the least T: a longer one may be a single pause. A least T
+ * above the default does not raise the cap, because it already allows for stalls.
+ */
 const stallLimit = 2;
 
 /** A false alarm raises T by this factor. */
@@ -117,7 +121,8 @@ function intervalFor(
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
 export function noteStall(state: RaftState<unknown>, lateTicks: number): void {
   const remembered = state.stallTicks * (1 - stallFading);
-  const most = stallLimit * state.settings.electionTimeoutTicks.min;
+  const usualTicks = Math.ceil(defaultSettings.electionTimeoutTicks.min * crowdingOf(state));
+  const most = stallLimit * Math.min(state.settings.electionTimeoutTicks.min, usualTicks);
   const longer = Math.min(lateTicks, most) - remembered;
   state.stallTicks = longer > 0 ? remembered + longer * stallLearning : remembered;
   const isBusy = state.stallTicks >= busyStallTicks;

@@ -11,6 +11,7 @@ import {
   TcpNetwork,
 } from '../../src/embedding/index.ts';
 import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { Registry } from '../../src/observe/metrics/registry.ts';
 import { encodeCbor } from '../../src/transport/cbor.ts';
 import { decodePacket } from '../../src/transport/packets.ts';
 import { freeAddresses, turningClock, until } from '../transport/tcp-world.ts';
@@ -174,6 +175,26 @@ test('over TCP, a cluster works, takes in a new node, and lets an old one go', a
   // One of the first and the new one are a majority of three.
   assert.equal(await d.command(1), 4);
   await until('it knows the leader', () => d.leader !== null && d.leader !== leader?.id);
+});
+
+test('over TCP, the metrics of each node have its round trips', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const nodes = Object.keys(addresses);
+  const registries = await Promise.all(
+    nodes.map(async (id) => {
+      const metrics = { registry: new Registry(), version: '1' };
+      const network = new TcpNetwork({ addresses });
+      const options = { id, nodes, network, metrics, clock: turningClock };
+      const node = await startNode({ ...options, machine: () => new Sum(), storage: 'memory' });
+      t.after(() => node.stop());
+      return metrics.registry;
+    }),
+  );
+  const hasRoundTrip = (registry: Registry): boolean =>
+    registry
+      .collect()
+      .some(({ name, samples }) => name === 'raft_link_round_trip_seconds' && samples.length === 1);
+  await until('both have measured their link', () => registries.every(hasRoundTrip));
 });
 
 test('what may be lost is given to the leader again as soon as the network says so', async () => {

@@ -30,6 +30,9 @@ IFF_TUN_NO_PI = 0x1001
 # A link drops a packet that would wait longer than this for its bandwidth.
 QUEUE_SECONDS = 0.2
 
+# Shorter packets are not counted. They are heartbeats and the like, whose number follows the time.
+COUNTED_BYTES = 256
+
 
 class Link:
     """One direction between two hosts."""
@@ -49,7 +52,8 @@ class Link:
             now = self.free_at = max(self.free_at, now) + size / self.rate
         if random.random() < self.loss:
             return None
-        self.delivered += size
+        if size >= COUNTED_BYTES:
+            self.delivered += size
         return now + self.delay
 
 

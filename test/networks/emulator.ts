@@ -69,7 +69,7 @@ export class Emulator {
     await this.#ask(changes);
   }
 
-  /** The bytes that a host has received from all others, with the headers of IP and TCP. */
+  /** The bytes that a host has received from all others, with the headers of IP and TCP, but without short packets. */
   async bytesTo(host: number): Promise<number> {
     const { delivered } = await this.#ask([]);
     return delivered.reduce((sum, row) => sum + (row[host] ?? 0), 0);

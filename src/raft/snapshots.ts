@@ -316,8 +316,9 @@ export function notePartAnswered(progress: Progress, message: SnapshotResponse):
 }
 
 /**
- * Reads and sends a part again if no answer comes in time; of a large part only the first byte. It waits longer if the follower has
- * answered nothing else sent since then, because the part may still be on its way.
+ * Reads and sends a part again if no answer comes in time; of a large part only the first byte. It
+ * waits longer if the follower has answered nothing else sent since then, because the part may
+ * still be on its way.
  */
 export function tickSnapshot(
   { ticksSinceAnswer }: Progress,

@@ -53,8 +53,8 @@ export interface TcpNetworkOptions {
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
-   * The most bytes that may wait in each of the two lanes to a node. Further messages are lost. A long message counts as half of this at
-   * most. Default: 64 MiB.
+   * The most bytes that may wait in each of the two lanes to a node. Further messages are lost. A long message
+   * counts as half of this at most. Default: 64 MiB.
    */
   readonly maxWaitingBytes?: number;
   /**

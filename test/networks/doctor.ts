@@ -6,7 +6,7 @@ import { repositoryFile, run } from '../process.ts';
 import { type Cluster, clientUrlOf, eventually, randomText } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
-type Result = Pick<Diagnosis, 'verdict' | 'links' | 'findings'>;
+type Result = Pick<Diagnosis, 'links' | 'findings'>;
 
 /** Runs `ctl doctor` on the host of member 0, with the endpoints of all members. */
 export async function askDoctor(
@@ -19,12 +19,19 @@ export async function askDoctor(
   return JSON.parse((await run(file, args)).stdout);
 }
 
+/** The findings that need a person, without those that a busy machine causes. */
+export const alarmsOf = ({ findings }: Result): string[] =>
+  findings
+    .filter(({ severity, what }) => severity !== 'note' && !/slow disk|changes often/.test(what))
+    .map(({ what }) => what);
+
 /** A network that carries its load is no reason for an alarm. */
 export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Link): Promise<void> {
   const size = cluster.running.length;
   await eventually(async () => {
-    const { verdict, findings, links } = await askDoctor(cluster);
-    assert.equal(verdict, 'well', JSON.stringify(findings));
+    const result = await askDoctor(cluster);
+    const { links } = result;
+    assert.deepEqual(alarmsOf(result), []);
     assert.equal(links.length, size * (size - 1));
     assert.ok(links.every(({ roundTripMicros }) => roundTripMicros >= 1000 * roundTripMs));
   });

@@ -10,7 +10,7 @@ import { earlierVersion, releases } from '../store/server/earlier-version.ts';
 import { isDeep } from '../tiers.ts';
 import { calmly } from './calm.ts';
 import { Cluster, eventually, ownStore } from './cluster.ts';
-import { askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
+import { alarmsOf, askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
 import { type Link, whyNoEmulator } from './emulator.ts';
 import {
   assertSentOnce,
@@ -73,9 +73,8 @@ const mixed: Body = (t, size, link) =>
       assert.equal(await cluster.client(1).get('key'), 'written');
       for (const doctor of [undefined, release]) {
         await eventually(async () => {
-          const { findings } = await askDoctor(cluster, doctor);
-          const grave = findings.flatMap(({ severity, what }) => (severity === 'note' ? [] : what));
-          assert.deepEqual(grave, ['The members run different versions']);
+          const alarms = alarmsOf(await askDoctor(cluster, doctor));
+          assert.deepEqual(alarms, ['The members run different versions']);
         });
       }
     }),

@@ -24,7 +24,7 @@ const withLossMs = (usualMs: number): number => 3 * usualMs + 250;
 const roundTripsOfPatience = 2;
 
 /** A full link drops packets. TCP's first retransmission may then take this long. (RFC 6298, section 2) */
-const slowPatienceMs = 1000;
+export const slowPatienceMs = 1000;
 
 const maxPatienceMs = 10_000;
 

@@ -12,20 +12,23 @@ export class Copies {
   readonly #world: World;
   /** The names of the large parts that each connection has carried. */
   readonly #carried = new WeakMap<object, Set<string>>();
+  /** A command that was refused must be forwarded again. */
+  #refusals = 0;
 
   constructor(world: World) {
     this.#world = world;
   }
 
   follow({ connection, from, to, message }: Sent): void {
-    if (message.length < largeBytes) return;
     const packet = decodePacket(message);
     // A relayed message may be lost on a later connection.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
+    const { type, outcome } = packet.payload;
+    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused') this.#refusals++;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Set();
     this.#carried.set(connection, carried);
-    for (const part of largePartsOf(packet.payload)) {
+    for (const part of largePartsOf(packet.payload, this.#refusals)) {
       const name = `${part} of ${origin}`;
       if (carried.has(name))
         this.#world.break('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
@@ -37,7 +40,7 @@ export class Copies {
 const lengthOf = (bytes: unknown): number => (bytes instanceof Uint8Array ? bytes.length : 0);
 
 /** The names of the large entries, blocks of a snapshot, or command in a message. */
-function largePartsOf(fields: Fields): string[] {
+function largePartsOf(fields: Fields, refusals: number): string[] {
   const { type, term, entries, snapshot, offset, data, id, command } = fields;
   switch (type) {
     case 'appendRequest':
@@ -55,7 +58,9 @@ function largePartsOf(fields: Fields): string[] {
       );
     }
     case 'forwardRequest':
-      return lengthOf(command) >= largeBytes ? [`forwarded command ${id}`] : [];
+      return lengthOf(command) >= largeBytes
+        ? [`forwarded command ${id}, after ${refusals} refusals,`]
+        : [];
     default:
       return [];
   }

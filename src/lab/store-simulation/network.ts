@@ -1,5 +1,6 @@
 /** The links that a seed draws, and the time limits that follow from them. */
 
+import { slowPatienceMs } from '../../transport/link-meter.ts';
 import { maxRetryMs, silenceMs } from '../../transport/tcp/options.ts';
 import {
   type Link,
@@ -71,9 +72,13 @@ export const answerMs = (network: Network): number =>
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
 
-/** The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. */
+/**
+ * The limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without the flag,
+ * members wait longer after large values have moved slowly.
+ */
 export const failoverMs = (network: Network): number =>
-  2 * network.electionMs + 3 * answerMs(network);
+  2 * Math.max(network.electionMs, network.links.size > 0 ? slowPatienceMs : 0) +
+  3 * answerMs(network);
 
 /** For this long after its end, a fault may still break connections and cause elections. */
 export const aftermathMs = (network: Network): number =>

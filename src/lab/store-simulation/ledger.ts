@@ -16,6 +16,7 @@ import { leaseExpiry } from '../../store/server/machine/lease-expiry.ts';
 import { decodeUserCommand, type UserCommand } from '../../store/server/machine/user-command.ts';
 import { Model, Refused, type State } from './model.ts';
 import { type Answer, grant, tagField, usersChange, type Write } from './operations.ts';
+import { SessionsModel } from './sessions-model.ts';
 import type { World } from './world.ts';
 
 export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Answer };
@@ -55,8 +56,7 @@ export class Ledger {
   onExpired: (lease: bigint) => void = () => {};
   readonly #world: World;
   readonly #sent: Sent[] = [];
-  /** The commands of sessions that were applied. A retried one stands in the log again. */
-  readonly #seen = new Set<string>();
+  readonly #sessions = new SessionsModel();
   #appliedIndex = 0;
 
   constructor(world: World) {
@@ -86,15 +86,8 @@ export class Ledger {
       this.#appliedIndex = entry.index;
       if (entry.kind !== 'command') continue;
       this.loggedBytes += entry.bytes;
-      const logged = entry.command as SessionCommand<Uint8Array>;
-      if (logged.kind !== 'command') continue;
-      const { session, sequence, firstOpen, command } = logged;
-      const isNew = !this.#seen.has(`${session} ${sequence}`);
-      // A command that its member has given up takes no effect after a later one has said so.
-      for (let at = firstOpen - 1; at > 0 && !this.#seen.has(`${session} below ${at}`); at--)
-        this.#seen.add(`${session} ${at}`).add(`${session} below ${at}`);
-      this.#seen.add(`${session} ${sequence}`);
-      if (isNew) for (const write of commandsIn(command)) this.#apply(write);
+      const command = this.#sessions.follow(entry.command as SessionCommand<Uint8Array>);
+      if (command !== null) for (const write of commandsIn(command)) this.#apply(write);
     }
   }
 

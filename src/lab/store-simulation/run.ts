@@ -4,7 +4,7 @@
  *     plan.ts, thresholds.ts, network.ts      what the seed decides
  *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
  *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
- *     model.ts, users-model.ts, ledger.ts     the right answers, in the order of the log
+ *     model.ts, *-model.ts, ledger.ts         the right answers, in the order of the log
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
  *     trial.ts, steady-clients.ts             demand progress on the drawn links
  *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice

@@ -87,7 +87,8 @@ export class Trial {
     follower.kill(false);
     // A value goes to the leader, and from there to the followers.
     const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes);
-    await this.#withClients(others, loadMs, async (clients) => {
+    // A small put may wait for one value, and then share its batch with the next.
+    await this.#withClients(others, 2 * loadMs, async (clients) => {
       for (let count = 0; count < missedValues; count++) {
         const value = this.#dice.bytes(plan.largeValueBytes).toString('latin1');
         const revision = await this.#dice.one(clients).put(`large/${count}`, value, loadMs);

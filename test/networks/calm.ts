@@ -15,8 +15,8 @@ async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<numb
 
 /**
  * Runs steps, during which member 0 must keep its lead. One cause of an election is accepted: the machine was so busy
- * that the leader or the emulator stood still for about half an election timeout. The steps then prove nothing, and
- * the test says so.
+ * that the leader or the emulator stood still for about half an election timeout. A failure of the steps then proves
+ * nothing, and the test says so.
  *
  * @param link between the leader and its majority
  */
@@ -36,7 +36,9 @@ export async function calmly(
       (await lateTicks(cluster, 0, stallMs)) > late ||
       (await cluster.network.takeLateMs()) > stallMs;
     assert.ok(hasStalled, `an election has no cause:\n${cluster.logOf(0)}`);
-    return t.diagnostic('not judged: the machine has stalled, and caused an election');
+    const outcome =
+      failure === undefined ? 'the steps have passed' : `not judged: ${failure.message}`;
+    return t.diagnostic(`the machine has stalled, and caused an election; ${outcome}`);
   }
   if (failure !== undefined) throw failure;
 }

@@ -10,13 +10,18 @@
 import { TransientMap } from '../common/transient-map.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { NodeId } from '../raft/index.ts';
+import type { Clock } from './clock.ts';
 import type { Answer } from './core-requests.ts';
 import type { Outcome } from './operation.ts';
+import { lightBytes } from './send-queues.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
 
 export interface ForwardedRequestsOptions<Command, Result> {
   readonly id: NodeId;
   readonly send: (response: ForwardResponse<SessionResult<Result>>) => void;
+  readonly clock: Pick<Clock, 'now'>;
+  /** How long an answer may be under way to a node, in milliseconds. */
+  readonly patienceMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
   readonly sizeOf: (command: Command) => number;
   /** See `ReplicaOptions`. */
@@ -33,6 +38,8 @@ interface ForwardedRequest {
   readonly from: NodeId;
   /** The same for all attempts of a command. */
   readonly key: string;
+  /** Whether its sender asks about it instead of sending it again. */
+  readonly isLarge: boolean;
   /** The attempts that get this answer. The oldest are dropped when there are very many. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];
   deadlineMs: number;
@@ -43,10 +50,15 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
+/** An answer may be long, or be held up by a lost packet. It arrives within this many times the link's patience. */
+const answerPatiences = 2;
+
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
   readonly #open = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
+  /** The large commands that were done a moment ago, oldest first, and until when their answers may be under way. */
+  readonly #answered = new Map<string, number>();
   /** A lower bound of all deadlines. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -84,14 +96,19 @@ export class ForwardedRequests<Command, Result> {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineMs);
       return;
     }
-    const request = { from, key, attempts: [{ id, attempt }], deadlineMs };
+    const bytes = this.#weightOf(message);
+    const request = {
+      from,
+      key,
+      isLarge: bytes > lightBytes,
+      attempts: [{ id, attempt }],
+      deadlineMs,
+    };
     if (isFull) return this.#respond(request, { kind: 'refused', reason: 'overloaded' });
     this.#open.set(request, true);
     if (known === undefined) this.#commands.set(key, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
-    this.#options.propose(command, this.#weightOf(message), (outcome) =>
-      this.#end(request, outcome),
-    );
+    this.#options.propose(command, bytes, (outcome) => this.#end(request, outcome));
   }
 
   #weightOf({ command, bytes }: ForwardRequest<SessionCommand<Command>>): number {
@@ -110,6 +127,8 @@ export class ForwardedRequests<Command, Result> {
       known.deadlineMs = Math.max(known.deadlineMs, deadlineOf(message, nowMs));
       return;
     }
+    // "Unknown" could overtake the answer, and the command would be sent again.
+    if (nowMs < (this.#answered.get(numberOf(message)) ?? 0)) return;
     const outcome = { kind: 'unknown', reason: 'compacted' } as const;
     this.#options.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });
   }
@@ -138,7 +157,18 @@ export class ForwardedRequests<Command, Result> {
     if (!this.#open.delete(request)) return;
     const { key } = request;
     if (this.#commands.get(key) === request) this.#commands.delete(key);
+    if (request.isLarge && outcome.kind === 'done') this.#noteAnswered(request);
     this.#respond(request, outcome);
+  }
+
+  #noteAnswered({ from, key }: ForwardedRequest): void {
+    const { clock, patienceMs } = this.#options;
+    const nowMs = clock.now();
+    for (const [old, untilMs] of this.#answered) {
+      if (untilMs > nowMs) break;
+      this.#answered.delete(old);
+    }
+    this.#answered.set(key, nowMs + answerPatiences * patienceMs(from));
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {

@@ -95,6 +95,8 @@ export class Replica<Command, Query, Result> {
     });
     this.#forwarded = new ForwardedRequests({
       id,
+      clock,
+      patienceMs: (node) => this.patienceMs(node),
       sizeOf,
       isLargeResult,
       send: (message) => this.#send(message),

@@ -77,6 +77,8 @@ export async function connect<Command, Result>(
   const life = drawLife(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
+  const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
+  const lanes = new Lanes({ id, clock, measures });
   const links: Links = (await network?.open({
     id,
     cluster,
@@ -91,7 +93,10 @@ export async function connect<Command, Result>(
         onMalformed(from, messageOf(error));
       }
     }),
-    lost: (peer) => lost(asNodeId(peer)),
+    lost(peer) {
+      lanes.noteOpened(peer);
+      lost(asNodeId(peer));
+    },
     alive(peer) {
       relaying?.noteAlive(asNodeId(peer));
       alive(asNodeId(peer));
@@ -103,8 +108,6 @@ export async function connect<Command, Result>(
       measured(asNodeId(peer));
     },
   })) ?? { peers: [], send: () => {}, close: async () => {} };
-  const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
-  const lanes = new Lanes({ id, clock, measures });
   const entries = new EntryEncoder(format.command);
   const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {

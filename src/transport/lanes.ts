@@ -47,17 +47,21 @@ export class Lanes {
   /** The lane of a packet on the link to a peer. Null: drop it, because it is sent again later. */
   choose(to: string, packet: Packet<TypedFields>, bytes: number): Lane | null {
     if (packet.kind === 'survey') return 'main';
+    const { type } = packet.payload;
+    const isLong = bytes > longBytes;
+    const lane = bulkTypes.has(type) || (type === 'forwardResponse' && isLong) ? 'bulk' : 'main';
     if (packet.kind === 'direct') this.#detouredAtMs.delete(to);
-    else if (packet.origin === this.#options.id) {
-      const isPremature = this.#isPremature(to, packet.path.at(-1));
-      if (isPremature && bytes > longBytes) return null;
-    }
-    const { type, outcome } = packet.payload;
-    if (type !== 'forwardResponse') return bulkTypes.has(type) ? 'bulk' : 'main';
-    // "Unknown" must not overtake a long result of the same command, or the command would be sent again.
-    const isUnknown = (outcome as { readonly kind?: string } | undefined)?.kind === 'unknown';
-    const behindBytes = isUnknown ? (this.#options.measures(to)?.waitingBytes ?? 0) : 0;
-    return bytes + behindBytes > longBytes ? 'bulk' : 'main';
+    if (packet.kind === 'direct' || packet.origin !== this.#options.id) return lane;
+    const receiver = packet.path.at(-1);
+    if (!this.#isPremature(to, receiver) || lane === 'main') return lane;
+    // A short one would overtake what is still on the direct link.
+    const directBytes = receiver === undefined ? 0 : this.#options.measures(receiver)?.waitingBytes;
+    return isLong || (directBytes ?? 0) > longBytes ? null : lane;
+  }
+
+  /** The direct link with a peer has opened, so its detour will soon be left. */
+  noteOpened(peer: string): void {
+    this.#detouredAtMs.delete(peer);
   }
 
   /**

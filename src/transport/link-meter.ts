@@ -87,8 +87,6 @@ export class LinkMeter {
     const latest = samples.slice(-usualSamples).sort((a, b) => a.ms - b.ms);
     const usualMs = latest[(latest.length - 1) >> 1]?.ms ?? ms;
     this.#usualMs = usualMs;
-    // The handshake alone may have met a process that was starting.
-    if (samples.length === 1) return;
     const telling = samples.filter((it) => !it.isHeld && it.ms <= withLossMs(usualMs));
     // The longest one does not count, because it may be a single stall of a process.
     this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b.ms - a.ms)[1]?.ms ?? 0);

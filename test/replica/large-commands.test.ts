@@ -219,6 +219,24 @@ test('who is asked for a command says when it does not have it, and nothing whil
   assert.deepEqual(answers(), ['unknown', 'unknown']);
 });
 
+test('a question that crosses the answer to a large command gets no "unknown" at first', async () => {
+  const world = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(world);
+  void follower.replica.submit(add(1), 900, 5000);
+  await world.clock.advance(20);
+  const request = world.sent.findLast(({ kind }) => kind === 'forwardRequest');
+  assert.ok(request?.kind === 'forwardRequest' && request.command.kind === 'command');
+  const { session, sequence } = request.command;
+  const answers = (): number => {
+    world.sent.length = 0;
+    leader.replica.receive({ ...request, kind: 'forwardQuestion', session, sequence });
+    return world.sent.length;
+  };
+  assert.equal(answers(), 0);
+  await world.clock.advance(2 * leader.replica.patienceMs() + 500);
+  assert.equal(answers(), 1);
+});
+
 /** Results are forgotten at once, as the largest are. */
 const forgetful = { isLargeResult: (total: number) => total > 100, limits: { maxResultBytes: 0 } };
 

@@ -20,8 +20,8 @@ function setUp() {
     clock: { now: () => time.ms },
     measures: (peer) => (peer === 'new' ? null : link),
   });
-  const direct = (type: string, bytes = 100, fields = {}) =>
-    lanes.choose('b', { kind: 'direct', payload: { type, ...fields } }, bytes);
+  const direct = (type: string, bytes = 100) =>
+    lanes.choose('b', { kind: 'direct', payload: { type } }, bytes);
   const relayed = (origin: string, path: readonly string[], bytes: number) => {
     const route = { origin: asNodeId(origin), number: 1, path: path.map(asNodeId) };
     return lanes.choose(
@@ -30,7 +30,7 @@ function setUp() {
       bytes,
     );
   };
-  return { time, link, direct, relayed };
+  return { time, link, lanes, direct, relayed };
 }
 
 test('entries, snapshots and commands take the bulk lane, and all that is urgent the main lane', () => {
@@ -45,13 +45,22 @@ test('entries, snapshots and commands take the bulk lane, and all that is urgent
   assert.equal(direct('told', 100_000), 'main');
 });
 
-test('a long result takes the bulk lane, and an unknown outcome does not overtake it', () => {
-  const { direct, link } = setUp();
-  const response = (kind: string, bytes: number) =>
-    direct('forwardResponse', bytes, { outcome: { kind } });
-  assert.deepEqual([response('unknown', 100), response('done', 100_000)], ['main', 'bulk']);
+test('a long result takes the bulk lane', () => {
+  const { direct } = setUp();
+  assert.deepEqual(
+    [direct('forwardResponse'), direct('forwardResponse', 100_000)],
+    ['main', 'bulk'],
+  );
+});
+
+test('a short append takes no new detour while a long one is on the direct link', () => {
+  const { time, link, relayed, lanes } = setUp();
   link.waitingBytes = 100_000;
-  assert.deepEqual([response('unknown', 100), response('done', 100)], ['bulk', 'main']);
+  assert.equal(relayed('a', ['b'], 100), null);
+  time.ms = 4800;
+  assert.equal(relayed('a', ['b'], 100), 'bulk');
+  lanes.noteOpened('b');
+  assert.equal(relayed('a', ['b'], 100), null);
 });
 
 test('a long message takes a detour only when that has lasted, and is never copied', () => {

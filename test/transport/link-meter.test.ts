@@ -61,7 +61,6 @@ test('a link that has become far is patient after four round trips', () => {
 test('a new connection keeps the patience until it has its own round trips', () => {
   const { meter } = meterAfter(600, 600);
   meter.restart();
-  meter.noteRoundTrip(1);
   assert.equal(meter.measures?.patienceMs, 1200);
   meter.noteRoundTrip(1);
   assert.equal(meter.measures?.patienceMs, 2);

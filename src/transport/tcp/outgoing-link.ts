@@ -246,6 +246,7 @@ export class OutgoingLink {
     this.#retryMs = firstRetryMs;
     this.#helloTimeoutMs = helloTimeoutMs;
     meter.noteRoundTrip(clock.now() - this.#helloAtMs);
+    this.#options.onMeasured();
     if (token !== '') {
       this.#join(token);
       main.ping(clock.now());

@@ -49,13 +49,14 @@ async function world(name: string) {
 }
 
 test('a file that was renamed, deleted or emptied is continued under its name', async () => {
-  const { path, until, ...options } = await world('rotated');
+  const { path, ...options } = await world('rotated');
   const file = new AuditFile(options);
   const rotations = [() => {}, () => fs.renameSync(path, `${path}.1`), fs.rmSync, fs.truncateSync];
   for (const [at, rotate] of rotations.entries()) {
     rotate(path);
     file.add(`line ${at}`);
-    await until(() => textOf(path) === `line ${at}\n`);
+    // The clock stands still. A periodic sync could check the name just before a rotation, and write after it.
+    while (textOf(path) !== `line ${at}\n`) await setTimeout(1);
   }
   await file.close();
   assert.equal(textOf(`${path}.1`), 'line 0\n');

@@ -41,22 +41,27 @@ export class Trial {
 
   async run(): Promise<void> {
     const { world, plan } = this.#scene;
-    const { machines, spare } = this.#cluster;
-    world.tell('all members start again for the trial');
-    for (const machine of machines) machine.kill(false);
-    // A snapshot every few entries would replace each one that is being sent. Large values cause the snapshots here.
-    for (const machine of new Set([...machines, spare]))
-      machine.ownFlags = [...machine.ownFlags, '--snapshot-count=100000'];
-    this.#cluster.heal();
-    const started = world.when(() => machines.every(isServing));
-    await world.within('the start', 2 * aftermathMs(this.#network), started);
-    await world.sleep(aftermathMs(this.#network));
+    await this.#restart();
     world.tell('the trial begins');
     await this.#missValues();
     if (!plan.steps.some(({ kind }) => kind === 'addMember')) await this.#changeMembers();
     await this.#loseLeader();
     if (plan.founders === 5) world.reach('five members pass the trial');
     if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');
+  }
+
+  /** A snapshot every few entries would replace each one that is being sent. So only large values cause one here. */
+  async #restart(): Promise<void> {
+    const { world } = this.#scene;
+    const { machines, spare } = this.#cluster;
+    world.tell('all members start again for the trial');
+    for (const machine of machines) machine.kill(false);
+    for (const machine of new Set([...machines, spare]))
+      machine.ownFlags = [...machine.ownFlags, '--snapshot-count=100000'];
+    this.#cluster.heal();
+    const started = world.when(() => machines.every(isServing));
+    await world.within('the start', 2 * aftermathMs(this.#network), started);
+    await world.sleep(aftermathMs(this.#network));
   }
 
   /** @param loadMs how long calls may wait for large values */

@@ -15,6 +15,7 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
     idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
     machine: { roster: { corrupt } },
     query: (read: () => void) => read(),
+    replica: { patienceMs: () => 0 },
     isLearner: false,
   };
   const ask = async (target: string): Promise<readonly [status: number, body: string]> => {

@@ -47,8 +47,8 @@ const createLanes = (): Lanes => ({ main: new SendingMeter(), bulk: new SendingM
 export class LinkMeter {
   readonly #clock: Pick<Clock, 'now'>;
   #lanes = createLanes();
-  /** The latest round trips. One is *held* if its ping has waited behind the one before. */
-  #samples: { readonly ms: number; readonly isHeld: boolean }[] = [];
+  /** The latest round trips. */
+  #samples: number[] = [];
   #sampledAtMs = Number.NEGATIVE_INFINITY;
   #usualMs: number | null = null;
   #worstMs = 0;
@@ -80,16 +80,18 @@ export class LinkMeter {
   noteRoundTrip(ms: number): void {
     const samples = this.#samples;
     const nowMs = this.#clock.now();
-    const isAfterOutage = (samples.at(-1)?.ms ?? 0) > withLossMs(this.#usualMs ?? ms);
-    samples.push({ ms, isHeld: isAfterOutage && nowMs - ms < this.#sampledAtMs });
+    const isAfterOutage = (samples.at(-1) ?? 0) > withLossMs(this.#usualMs ?? ms);
+    // The pings that an outage has held back are answered together, and count as one.
+    if (isAfterOutage && nowMs - this.#sampledAtMs < pingIntervalMs / 2) return;
     this.#sampledAtMs = nowMs;
+    samples.push(ms);
     if (samples.length > maxSamples) samples.shift();
-    const latest = samples.slice(-usualSamples).sort((a, b) => a.ms - b.ms);
-    const usualMs = latest[(latest.length - 1) >> 1]?.ms ?? ms;
+    const latest = samples.slice(-usualSamples).sort((a, b) => a - b);
+    const usualMs = latest[(latest.length - 1) >> 1] ?? ms;
     this.#usualMs = usualMs;
-    const telling = samples.filter((it) => !it.isHeld && it.ms <= withLossMs(usualMs));
+    const telling = samples.filter((sample) => sample <= withLossMs(usualMs));
     // The longest one does not count, because it may be a single stall of a process.
-    this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b.ms - a.ms)[1]?.ms ?? 0);
+    this.#worstMs = Math.max(usualMs, telling.sort((a, b) => b - a)[1] ?? 0);
   }
 
   /** Returns whether long messages to the peer move slowly. */

@@ -10,7 +10,11 @@ import { maxHelloBytes } from '../../src/transport/tcp/hello.ts';
 function meterAfter(...roundTrips: number[]): { meter: LinkMeter; time: { ms: number } } {
   const time = { ms: 0 };
   const meter = new LinkMeter({ now: () => time.ms });
-  for (const ms of roundTrips) meter.noteRoundTrip(ms);
+  for (const ms of roundTrips) {
+    time.ms += 500;
+    meter.noteRoundTrip(ms);
+  }
+  time.ms = 0;
   return { meter, time };
 }
 
@@ -36,12 +40,12 @@ test('outages do not make a link patient, however often they come', () => {
   const { meter, time } = meterAfter(...times(20, 1));
   const { bulk } = meter.lanes;
   for (let outage = 0; outage < 5; outage++) {
-    for (let ping = 0; ping < 3; ping++, time.ms += 500) {
+    for (let ping = 0; ping < 4; ping++, time.ms += 500) {
       bulk.noteWritten(100_000);
       bulk.notePing(time.ms);
     }
     // All that has waited arrives at once.
-    for (const ms of [1200, 700, 200]) {
+    for (const ms of [1700, 1200, 700, 200]) {
       meter.noteRoundTrip(ms);
       meter.notePong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
     }

@@ -105,7 +105,7 @@ export const networks: Benchmark = {
       print(row.join('  '));
       rows.push(row);
     }
-    return `Three members run on [emulated links](../test/networks/emulator.py), with CUBIC and a queue of 200 ms.
+    return `Three members run on the emulated links of the tests, with CUBIC and a queue of 200 ms.
 Bytes include the headers of IP and TCP, but no packets below 256 bytes, such as heartbeats. Each case runs once.
 
 ${table(rows)}`;

@@ -24,6 +24,7 @@ import {
   beginAttempt,
   endAttempt,
   hasSurelyNotHappened,
+  type NewRequest,
   type Request,
   Requests,
 } from './requests.ts';
@@ -95,19 +96,8 @@ export class Dispatcher<Command, Query, Result> {
     return this.#leader === null ? dueMs : Math.min(dueMs, this.#earliestRetryMs);
   }
 
-  submit({
-    operation,
-    bytes,
-    deadlineMs,
-    latestMs,
-    settle,
-  }: Pick<
-    Request<Command, Query, Result>,
-    'operation' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
-  >): void {
-    this.#dispatch(
-      this.#requests.open({ operation, command: null, bytes, deadlineMs, latestMs, settle }),
-    );
+  submit(request: NewRequest<Command, Query, Result>): void {
+    this.#dispatch(this.#requests.open(request));
   }
 
   /** A long message from this node, or to it, moves slowly. */

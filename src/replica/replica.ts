@@ -194,7 +194,7 @@ export class Replica<Command, Query, Result> {
       if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
       if (this.#isFull()) return settle({ kind: 'refused', reason: 'overloaded' });
       const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
-      this.#dispatcher.submit({ operation, bytes, deadlineMs, latestMs, settle });
+      this.#dispatcher.submit({ operation, command: null, bytes, deadlineMs, latestMs, settle });
       this.#setTimer();
     });
   }

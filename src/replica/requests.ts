@@ -47,6 +47,11 @@ export interface Request<Command, Query, Result> {
   refusalDelayMs: number;
 }
 
+export type NewRequest<Command, Query, Result> = Pick<
+  Request<Command, Query, Result>,
+  'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
+>;
+
 /** The most attempts to remember. After more, the outcome of the first ones stays unknown. */
 const maxAttempts = 8;
 
@@ -78,10 +83,7 @@ export class Requests<Command, Query, Result> {
     deadlineMs,
     latestMs,
     settle,
-  }: Pick<
-    Request<Command, Query, Result>,
-    'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
-  >): Request<Command, Query, Result> {
+  }: NewRequest<Command, Query, Result>): Request<Command, Query, Result> {
     const request: Request<Command, Query, Result> = {
       id: this.#nextId++,
       operation,

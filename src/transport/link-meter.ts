@@ -40,9 +40,9 @@ const leastBacklogBytes = 1024;
 /** While one lane answers, the other may be silent this many times as long, because TCP may only be backing off. */
 const oneLaneSilences = 5;
 
-type Lanes = { readonly [L in Lane]: SendingMeter };
+type LaneMeters = { readonly [L in Lane]: SendingMeter };
 
-const createLanes = (): Lanes => ({ main: new SendingMeter(), bulk: new SendingMeter() });
+const createLanes = (): LaneMeters => ({ main: new SendingMeter(), bulk: new SendingMeter() });
 
 export class LinkMeter {
   readonly #clock: Pick<Clock, 'now'>;
@@ -65,7 +65,7 @@ export class LinkMeter {
   }
 
   /** The lanes of the current connection to the peer. */
-  get lanes(): Lanes {
+  get lanes(): LaneMeters {
     return this.#lanes;
   }
 

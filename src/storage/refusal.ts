@@ -28,17 +28,16 @@ export type StoreProblem =
 export class StoreRefusal extends Error {
   /** The kind of problem, for programs. */
   readonly problem: StoreProblem;
+  /** The directory, or a file in it. */
+  readonly where: string;
   /** What is wrong, as a sentence without its full stop. */
   readonly what: string;
 
-  /**
-   * @param where the directory, or a file in it
-   * @param what see the field
-   */
   constructor(problem: StoreProblem, where: string, what: string, directory: string) {
     super(`${where}: ${what}. ${adviceFor(problem, what, directory)}`);
     this.name = 'StoreRefusal';
     this.problem = problem;
+    this.where = where;
     this.what = what;
   }
 }

@@ -1,6 +1,7 @@
 /** Checks tables without an engine: every byte of them. */
 
 import type { Disk } from '../storage/disk.ts';
+import type { ScrubStep } from '../storage/file-damage.ts';
 import { BlockCache } from './cache.ts';
 import { EngineFault } from './fault.ts';
 import { decodeManifest } from './manifest.ts';
@@ -41,16 +42,39 @@ export async function faultOf(
   info: TableInfo,
   name: string = tableName(info.number),
 ): Promise<EngineFault | null> {
-  let table: Table | null = null;
   try {
-    table = await Table.open(disk, info, new BlockCache(0), name);
-    const readBlock = table.reader();
-    for (let at = 0; at < table.blockCount; at++) await readBlock(at);
+    for await (const _ of checkTable(disk, info, Number.POSITIVE_INFINITY, name));
     return null;
   } catch (error) {
     if (error instanceof EngineFault) return error;
     throw error;
+  }
+}
+
+/**
+ * Reads a table by its name, so that it also notices what an open file would hide.
+ *
+ * @throws EngineFault when it is missing or damaged
+ */
+export async function* checkTable(
+  disk: Disk,
+  info: TableInfo,
+  stepBytes: number,
+  name: string = tableName(info.number),
+): AsyncIterable<ScrubStep> {
+  const table = await Table.open(disk, info, new BlockCache(0), name);
+  try {
+    const readBlock = table.reader();
+    let [readBytes, countedBytes] = [0, 0];
+    for (let at = 0; at < table.blockCount; at++) {
+      await readBlock(at);
+      readBytes += table.blockBytes(at);
+      if (readBytes - countedBytes < stepBytes) continue;
+      yield { bytes: readBytes - countedBytes };
+      countedBytes = readBytes;
+    }
+    yield { bytes: info.bytes - countedBytes };
   } finally {
-    await table?.close();
+    await table.close();
   }
 }

@@ -4,11 +4,15 @@
  */
 
 import type { Disk } from '../storage/disk.ts';
+import type { ScrubStep } from '../storage/file-damage.ts';
+import { differenceOf } from '../storage/small-file.ts';
 import type { BlockCache } from './cache.ts';
+import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';
 import { EngineFault, placeIn } from './fault.ts';
 import { bytesOf, Levels, type Tables } from './levels.ts';
 import {
+  encodeManifest,
   installManifest,
   type Manifest,
   manifestName,
@@ -44,15 +48,18 @@ interface Commit {
 export class DurableLevels {
   /** Called when the levels have changed. */
   onChange: () => void = () => {};
+  /** Called for each damage that a read of a table meets. */
+  onDamage: (fault: EngineFault) => void = () => {};
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
-  #position: Position;
+  /** As it is in its file. */
+  #manifest: Manifest;
   #nextNumber: number;
   /** The last commit. Each waits for the one before. */
-  #committing: Promise<void> = Promise.resolve();
+  #committing: Promise<unknown> = Promise.resolve();
   /** All tables whose files are open. Some may only be in the levels of readers. */
-  readonly #open: Set<Table>;
+  readonly #open = new Set<Table>();
   /** The last removal. Each waits for the one before, because many at once would take all threads from the log. */
   #removing: Promise<void> = Promise.resolve();
 
@@ -64,9 +71,9 @@ export class DurableLevels {
   ) {
     this.#disk = disk;
     this.#cache = cache;
-    this.#open = new Set(tables.flat());
+    for (const table of tables.flat()) this.#add(table);
     this.#current = this.#levelsOf(tables);
-    this.#position = manifest.position;
+    this.#manifest = manifest;
     this.#nextNumber = manifest.nextNumber;
   }
 
@@ -107,6 +114,11 @@ export class DurableLevels {
     return new DurableLevels(disk, cache, manifest, tables);
   }
 
+  #add(table: Table): void {
+    table.onDamage = (fault) => this.onDamage(fault);
+    this.#open.add(table);
+  }
+
   #levelsOf(tables: readonly Tables[]): Levels {
     return new Levels(tables, (table) => this.#remove(table));
   }
@@ -117,7 +129,7 @@ export class DurableLevels {
 
   /** Everything up to here is in the tables. */
   get position(): Position {
-    return this.#position;
+    return this.#manifest.position;
   }
 
   /** The length of all tables, including those that only readers still have. */
@@ -144,9 +156,37 @@ export class DurableLevels {
   }
 
   #commit(next: Commit): Promise<void> {
-    const commit = this.#committing.then(() => this.#commitNow(next));
-    this.#committing = commit.catch(() => {});
-    return commit;
+    return this.#afterCommits(() => this.#commitNow(next));
+  }
+
+  #afterCommits<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#committing.then(work);
+    this.#committing = result.catch(() => {});
+    return result;
+  }
+
+  /** See `Engine.scrub`. */
+  async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    for (const table of [...this.#open]) {
+      try {
+        for await (const step of checkTable(this.#disk, table.info, stepBytes)) {
+          yield step;
+          if (!this.#open.has(table)) break;
+        }
+      } catch (error) {
+        // Otherwise a merge has removed it meanwhile.
+        if (this.#open.has(table)) throw error;
+      }
+    }
+    yield await this.#afterCommits(() => this.#scrubManifest());
+  }
+
+  async #scrubManifest(): Promise<ScrubStep> {
+    const expected = encodeManifest(this.#manifest);
+    const repaired = await differenceOf(this.#disk, manifestName, expected);
+    if (repaired === null) return { bytes: expected.length };
+    await this.#commitNow({ added: [], change: (levels) => levels, position: null });
+    return { bytes: expected.length, repaired };
   }
 
   /** Gives received files names of this engine. They are durable, and nobody reads them yet. */
@@ -183,6 +223,7 @@ export class DurableLevels {
 
   async #commitNow({ added, change, position, onReplaced }: Commit): Promise<void> {
     let prepared: string;
+    let manifest: Manifest;
     let next: readonly Tables[];
     const opened: Table[] = [];
     try {
@@ -191,11 +232,8 @@ export class DurableLevels {
       next = change(this.#current.tables, opened);
       const nextNumber = this.createNumber() + 1;
       const levels = next.map((tables) => tables.map(({ info }) => info));
-      prepared = await prepareManifest(this.#disk, {
-        nextNumber,
-        position: position ?? this.#position,
-        levels,
-      });
+      manifest = { nextNumber, position: position ?? this.position, levels };
+      prepared = await prepareManifest(this.#disk, manifest);
     } catch (error) {
       for (const table of opened) await table.close();
       const unused = onReplaced === undefined ? added : [];
@@ -205,11 +243,11 @@ export class DurableLevels {
       );
       throw error;
     }
-    for (const table of opened) this.#open.add(table);
+    for (const table of opened) this.#add(table);
     await installManifest(this.#disk, prepared);
     const last = this.#current;
     this.#current = this.#levelsOf(next);
-    this.#position = position ?? this.#position;
+    this.#manifest = manifest;
     (onReplaced ?? this.onChange)();
     last.release();
   }

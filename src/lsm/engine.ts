@@ -17,6 +17,7 @@
 
 import { messageOf } from '../common/message-of.ts';
 import type { Disk } from '../storage/disk.ts';
+import { damageOf, type ScrubStep } from '../storage/file-damage.ts';
 import { checkChange, checkPosition, checkRead } from './arguments.ts';
 import { hashKey } from './bloom.ts';
 import { Compactor } from './compactor.ts';
@@ -88,6 +89,7 @@ export class Engine {
     const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
     this.#contents = new Contents({ cache, levels, memtables, pause });
     levels.onChange = () => this.#refresh();
+    levels.onDamage = ({ where, what }) => options.onDamage({ where, what });
   }
 
   /**
@@ -344,6 +346,16 @@ export class Engine {
   }
 
   /**
+   * Reads all files of the engine from the disk while it is in use, about `stepBytes` in each step. A damaged manifest
+   * is written again. End the loop before you close the engine.
+   *
+   * @throws EngineFault at the first other damage, or the disk's error
+   */
+  scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    return this.#levels.scrub(stepBytes);
+  }
+
+  /**
    * The contents at the time of the call as files, for another engine. It flushes first.
    *
    * @throws EngineFault when the disk refuses the flush
@@ -419,6 +431,7 @@ export class Engine {
     if (this.#isClosed || this.#isReplacing) return this.#ending();
     const what = `${messageOf(error)}. What was durable still is. No write is accepted until \`flush\` succeeds`;
     const isKnown = error instanceof EngineFault;
+    if (isKnown && damageOf(error) !== null) this.#levels.onDamage(error);
     this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
     this.#room.fail(this.#failure);
     return this.#failure;

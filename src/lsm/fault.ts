@@ -30,6 +30,6 @@ export class EngineFault extends Error {
 }
 
 /** A place in a file, for messages. */
-export function placeIn(directory: string, file: string, byte?: number): string {
-  return `${directory}/${file}${byte === undefined ? '' : `, byte ${byte}`}`;
+export function placeIn(directory: string, file: string): string {
+  return `${directory}/${file}`;
 }

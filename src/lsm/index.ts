@@ -14,6 +14,7 @@
  */
 
 export type { Disk, DiskFile, ReadableFile } from '../storage/disk.ts';
+export type { FileDamage, ScrubStep } from '../storage/file-damage.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from '../storage/node-disk.ts';
 export { type CheckedTable, checkSnapshot } from './checking.ts';
 export type { KeyRange } from './cursor.ts';

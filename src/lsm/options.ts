@@ -1,6 +1,7 @@
 /** The options of an engine, and its limits. */
 
 import { checkOptionalsOf, shown } from '../common/options.ts';
+import type { FileDamage } from '../storage/file-damage.ts';
 import type { Shape } from './picking.ts';
 
 /** All are optional. */
@@ -13,6 +14,8 @@ export interface EngineOptions {
   readonly tableBytes?: number;
   /** Lets others have their turn during long work. Default: `setImmediate`. */
   readonly pause?: () => Promise<void>;
+  /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
+  readonly onDamage?: (damage: FileDamage) => void;
 }
 
 const mebibyte = 2 ** 20;
@@ -36,6 +39,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes: 'number',
     tableBytes: 'number',
     pause: 'function',
+    onDamage: 'function',
   } as const;
   checkOptionalsOf('an engine', options, kinds);
   const {
@@ -43,13 +47,14 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes = 64 * mebibyte,
     tableBytes = 8 * mebibyte,
     pause = nextTurn,
+    onDamage = () => {},
   } = options;
   const sizes = { memtableBytes, cacheBytes, tableBytes };
   for (const [name, bytes] of Object.entries(sizes)) {
     if (!(bytes >= 0))
       throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
   }
-  return { pause, ...sizes };
+  return { pause, onDamage, ...sizes };
 }
 
 export function shapeFor({ memtableBytes }: Required<EngineOptions>): Shape {

@@ -32,11 +32,17 @@ export class StoredSnapshot implements Snapshot {
   async read(name: string, offset: number, length: number): Promise<Uint8Array> {
     const table = this.#levels.tables.flat().find(({ info }) => tableName(info.number) === name);
     if (table === undefined) throw new RangeError(`the snapshot has no file ${name}`);
-    if (offset === 0) {
-      const fault = await faultOf(this.#disk, table.info);
-      if (fault !== null) throw fault;
-    }
-    return this.#disk.read(name, offset, length);
+    const { bytes } = table.info;
+    const data = await this.#disk
+      .read(name, offset, length)
+      .catch((error: unknown) => error as Error);
+    const isWhole = !(data instanceof Error) && data.length >= Math.min(length, bytes - offset);
+    // If a later part has changed, the receiver notices it, and asks for the first part again.
+    if (isWhole && offset > 0) return data;
+    const fault = await faultOf(this.#disk, table.info);
+    if (fault !== null) table.onDamage(fault);
+    if (fault !== null || data instanceof Error) throw fault ?? data;
+    return data;
   }
 
   release(): void {

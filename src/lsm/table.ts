@@ -5,11 +5,12 @@
 
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk, ReadableFile } from '../storage/disk.ts';
+import { readingOrDamage } from '../storage/file-damage.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { mayHave } from './bloom.ts';
 import type { BlockCache, CachedBlock } from './cache.ts';
-import { EngineFault, placeIn } from './fault.ts';
+import { EngineFault, type EngineProblem, placeIn } from './fault.ts';
 import {
   type BlockPlace,
   decodeFooter,
@@ -29,7 +30,10 @@ export class Table {
   readonly info: TableInfo;
   /** How many `Levels` have this table. */
   users: number = 0;
-  readonly #directory: string;
+  /** The path of the file. */
+  readonly #where: string;
+  /** Called for each damage that a read meets. */
+  onDamage: (fault: EngineFault) => void = () => {};
   readonly #file: ReadableFile;
   readonly #cache: BlockCache;
   readonly #filter: Uint8Array;
@@ -42,14 +46,14 @@ export class Table {
   #nextLoad = 0;
 
   private constructor(
-    disk: Disk,
+    where: string,
     file: ReadableFile,
     info: TableInfo,
     parts: Parts,
     cache: BlockCache,
   ) {
     this.info = info;
-    this.#directory = disk.path;
+    this.#where = where;
     this.#file = file;
     this.#cache = cache;
     this.#filter = parts.filter;
@@ -66,12 +70,12 @@ export class Table {
     name: string = tableName(info.number),
   ): Promise<Table> {
     const where = placeIn(disk.path, name);
-    const file = await openToRead(disk, name).catch((error) => {
-      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-      throw isMissing ? new EngineFault('missing', where, 'the file is missing', error) : error;
-    });
+    const damaged = (problem: EngineProblem, what: string): Error =>
+      new EngineFault(problem, where, what);
+    const file = await readingOrDamage(() => openToRead(disk, name), damaged);
     try {
-      return new Table(disk, file, info, await readParts(file, info), cache);
+      const parts = await readingOrDamage(() => readParts(file, info), damaged);
+      return new Table(where, file, info, parts, cache);
     } catch (error) {
       await file.close();
       if (!(error instanceof RangeError)) throw error;
@@ -147,12 +151,25 @@ export class Table {
     use: (bytes: Uint8Array) => Result,
   ): Result | Promise<Result> {
     const bytes = this.#file.readAtOnce?.(start, length, into) ?? null;
-    if (bytes === null) return this.#file.read(start, length, into).then(use);
+    if (bytes === null) return this.#readLater(start, length, into).then(use);
     try {
       return use(bytes);
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  #readLater(start: number, length: number, into: Uint8Array): Promise<Uint8Array> {
+    return readingOrDamage(
+      () => this.#file.read(start, length, into),
+      (problem, what) => this.#fault(problem, start, what),
+    );
+  }
+
+  #fault(problem: EngineProblem, byte: number, what: string): EngineFault {
+    const fault = new EngineFault(problem, `${this.#where}, byte ${byte}`, what);
+    this.onDamage(fault);
+    return fault;
   }
 
   /** Reading one block after the other gets more and more of them at once. */
@@ -187,8 +204,7 @@ export class Table {
       bytes.length === length
         ? `the checksum of a block of ${length} bytes is wrong`
         : 'the file ends too early';
-    const where = placeIn(this.#directory, tableName(this.info.number), at);
-    throw new EngineFault('damaged', where, what);
+    throw this.#fault('damaged', at, what);
   }
 
   /**
@@ -221,9 +237,12 @@ export class Table {
     while (end < this.blockCount && bytes < chunkBytes) bytes += this.#place(end++).length;
     const memory =
       free !== undefined && free.length >= bytes ? free : Buffer.allocUnsafeSlow(bytes);
-    const chunk = this.#file
-      .read(start, bytes, memory)
-      .then((read) => ({ start, end, bytes: read, memory }));
+    const chunk = this.#readLater(start, bytes, memory).then((read) => ({
+      start,
+      end,
+      bytes: read,
+      memory,
+    }));
     // The reader that waits for it gets the failure. If there is none any more, it does not matter.
     chunk.catch(() => {});
     return chunk;

@@ -13,6 +13,8 @@
 export interface Disk {
   /** The path of the directory, for messages. */
   readonly path: string;
+  /** The path of a file that may lie in another directory, for messages. Optional. */
+  pathOf?(name: string): string;
   /** Whether writes need no sync. A store then does not wait to group them. Default: false. */
   readonly neverSyncs?: boolean;
   /**
@@ -42,7 +44,11 @@ export interface Disk {
 }
 
 /** The operations that reading a store needs. They change nothing and take no lock. */
-export type DiskReading = Pick<Disk, 'path' | 'list' | 'read'>;
+export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
+
+/** The path of a file, for messages. */
+export const pathIn = (disk: DiskReading, name: string): string =>
+  disk.pathOf?.(name) ?? `${disk.path}/${name}`;
 
 /** A file that is open for reading. */
 export interface ReadableFile {

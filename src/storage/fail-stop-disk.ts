@@ -5,7 +5,7 @@
  * Failures?", 2020)
  */
 
-import type { Disk, DiskFile } from './disk.ts';
+import { type Disk, type DiskFile, pathIn } from './disk.ts';
 
 export function failStopDisk(disk: Disk): Disk {
   const openToRead = disk.openToRead?.bind(disk);
@@ -16,6 +16,7 @@ export function failStopDisk(disk: Disk): Disk {
   };
   return {
     path: disk.path,
+    pathOf: (name) => pathIn(disk, name),
     acquire: () => disk.acquire(),
     release: () => disk.release(),
     list: () => disk.list(),

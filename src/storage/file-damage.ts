@@ -21,3 +21,38 @@ export function damageOf(error: unknown): FileDamage | null {
 }
 
 export const damageText = ({ where, what }: FileDamage): string => `${where} is damaged: ${what}`;
+
+/** A step of a check of files that are in use. */
+export interface ScrubStep {
+  /** How many bytes it has read. */
+  readonly bytes: number;
+  /** The damage of a file that it has written again from memory. */
+  readonly repaired?: FileDamage;
+}
+
+/** The codes by which a system says that a file's contents are lost. */
+const unreadableCodes = ['EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'];
+
+/** How often a read is tried before its file counts as damaged. */
+const attempts = 3;
+
+/**
+ * Reads a file that must exist. A failure that says nothing about the file, such as a limit, passes unchanged.
+ *
+ * @param damaged creates the error for a file that is missing, or that the system fails to read again and again
+ */
+export async function readingOrDamage<Result>(
+  read: () => Promise<Result>,
+  damaged: (problem: 'damaged' | 'missing', what: string) => Error,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await read();
+    } catch (error) {
+      const { code = '' } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT') throw damaged('missing', 'the file is missing');
+      if (!unreadableCodes.includes(code)) throw error;
+      if (attempt === attempts) throw damaged('damaged', `the system cannot read it (${code})`);
+    }
+  }
+}

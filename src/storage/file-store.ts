@@ -3,7 +3,8 @@ import { withOtherWrites } from '../common/end-of-turn.ts';
 import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './fail-stop-disk.ts';
-import { type FileStoreOptions, openStore } from './opening.ts';
+import { damageOf, type ScrubStep } from './file-damage.ts';
+import { type FileStoreOptions, type OpenedStore, openStore } from './opening.ts';
 import { StoreRefusal } from './refusal.ts';
 import type { LogUsage } from './segment-sizes.ts';
 import type { LogWrite, SegmentedLog } from './segmented-log.ts';
@@ -25,6 +26,7 @@ const optionKinds: OptionKinds<FileStoreOptions<never>> = {
   segmentBytes: 'number',
   createId: 'function',
   onRepair: 'function',
+  onDamage: 'function',
 };
 
 type Done = (failure: Error | null) => void;
@@ -63,6 +65,7 @@ export class FileStore<Command> implements Store<Command> {
   readonly #options: FileStoreOptions<Command>;
   #log: SegmentedLog<Command> | null = null;
   #snapshots: SnapshotFiles | null = null;
+  #scrub: OpenedStore<Command>['scrub'] | null = null;
   #tasks: Task<Command>[] = [];
   #isBusy = false;
   #failure: Error | null = null;
@@ -112,22 +115,35 @@ export class FileStore<Command> implements Store<Command> {
    */
   async loadLog(): Promise<StoredLog<Command>> {
     if (this.#log !== null) throw new Error('a file store is loaded once');
-    const { log, snapshots, state } = await openStore({
+    const { log, snapshots, scrub, state } = await openStore({
       cluster: '',
       segmentBytes: defaultSegmentBytes,
       createId: () => randomBytes(16).toString('hex'),
       onRepair: () => {},
+      onDamage: () => {},
       ...this.#options,
       disk: failStopDisk(this.#options.disk),
     });
     this.#log = log;
     this.#snapshots = snapshots;
+    this.#scrub = scrub;
     return state;
   }
 
   /** The disk space that the log uses; null before the store is loaded. */
   get logUsage(): LogUsage | null {
     return this.#log?.usage ?? null;
+  }
+
+  /**
+   * Reads all files of the store from the disk while it is in use, about `stepBytes` in each step. A damaged
+   * `store.json` is written again. End the loop before you close the store.
+   *
+   * @throws StoreRefusal at the first other damage, or the file system's own error
+   */
+  scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    if (this.#scrub === null) throw new Error('load the store first');
+    return this.#scrub(stepBytes);
   }
 
   write(write: StoreWrite<Command>, done: Done): void {
@@ -294,6 +310,8 @@ export class FileStore<Command> implements Store<Command> {
   #append(writes: readonly LogWrite<Command>[], done: Done): void {
     const { log } = this.#opened();
     log.append(writes, (failure) => {
+      const damage = damageOf(failure);
+      if (damage !== null) this.#options.onDamage?.(damage);
       done(failure === null ? null : this.#fail(failure));
       // The clients that were waiting may write again now. Those writes go into the next sync
       // together.

@@ -26,6 +26,7 @@ export {
   storeConformance,
 } from './conformance.ts';
 export type { Disk, DiskFile, ReadableFile } from './disk.ts';
+export type { FileDamage, ScrubStep } from './file-damage.ts';
 export { FileStore } from './file-store.ts';
 export type { CommandFormat } from './log-record.ts';
 export { MemoryStore } from './memory.ts';

@@ -79,6 +79,9 @@ export function addSegmentStart(batch: RecordBatch, start: SegmentStart): void {
   addJson(batch, codes.segmentStart, start);
 }
 
+/** Whether a record of this kind is the last one of its segment. */
+export const endsSegment = (code: number): boolean => code === codes.segmentEnd;
+
 export function addSegmentEnd(batch: RecordBatch): void {
   batch.add(codes.segmentEnd, 0, () => {});
 }

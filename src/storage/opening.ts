@@ -2,6 +2,7 @@
 
 import type { LogIndex, Term } from '../raft/index.ts';
 import type { Disk, DiskFile } from './disk.ts';
+import type { FileDamage, ScrubStep } from './file-damage.ts';
 import {
   draftIdentity,
   formatVersion,
@@ -16,6 +17,7 @@ import type { LogReading, SegmentReading } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
 import { headerBytes, RecordBatch } from './record.ts';
 import { StoreRefusal } from './refusal.ts';
+import { scrubStore } from './scrubbing.ts';
 import { fillIfPossible, fillWithZeros, prepareSegment, segmentName } from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
 import { SegmentedLog } from './segmented-log.ts';
@@ -53,6 +55,8 @@ export interface FileStoreOptions<Command> {
   readonly createId?: () => string;
   /** Called when a start has cut off the rest of a torn write. */
   readonly onRepair?: (repair: StoreRepair) => void;
+  /** Called when a read or a write of the open store meets damage, before it fails. */
+  readonly onDamage?: (damage: FileDamage) => void;
 }
 
 /** The options with their defaults. */
@@ -62,6 +66,8 @@ export interface OpenedStore<Command> {
   readonly state: StoredLog<Command>;
   readonly log: SegmentedLog<Command>;
   readonly snapshots: SnapshotFiles;
+  /** See `FileStore.scrub`. */
+  readonly scrub: (stepBytes: number) => AsyncIterable<ScrubStep>;
 }
 
 /** @throws StoreRefusal, or the file system's own error; the directory is then released */
@@ -89,7 +95,9 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
   const { log: logReading, replay, current } = reading;
 
   // Everything was checked. Only now may files change.
-  const file = await openCurrentSegment(options, logReading, current);
+  const sizes = new SegmentSizes();
+  for (const { number, fileBytes } of logReading.segments) sizes.note(number, fileBytes);
+  const file = await openCurrentSegment(options, logReading, current, sizes);
   // Only now is the record durable that refers to another snapshot.
   await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
   const log = new SegmentedLog(Object.assign({}, options, { identity }), {
@@ -101,24 +109,20 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
     lastIndex: replay.lastIndex,
     snapshot: replay.snapshot,
     marks: replay.marks,
-    sizes: sizesOf(logReading, current, options.segmentBytes),
+    sizes,
   });
-  const snapshots = new SnapshotFiles(disk, identity.store, replay.snapshot, await disk.list());
+  const snapshots = new SnapshotFiles(
+    disk,
+    identity.store,
+    replay.snapshot,
+    await disk.list(),
+    options.onDamage,
+  );
   const { hardState, entries } = replay;
   const snapshot = replay.snapshot?.meta ?? null;
-  return { state: { hardState, snapshot, entries }, log, snapshots };
-}
-
-/** The sizes of the segments that were read. The current one has been filled to its full size. */
-function sizesOf(
-  { segments }: LogReading,
-  current: SegmentReading,
-  segmentBytes: number,
-): SegmentSizes {
-  const sizes = new SegmentSizes();
-  for (const { number, fileBytes } of segments) sizes.note(number, fileBytes);
-  sizes.note(current.number, Math.max(current.fileBytes, segmentBytes));
-  return sizes;
+  const scrub: OpenedStore<Command>['scrub'] = (stepBytes) =>
+    scrubStore({ disk, identity, log, snapshots }, stepBytes);
+  return { state: { hardState, snapshot, entries }, log, snapshots, scrub };
 }
 
 function checkOwner(
@@ -147,6 +151,7 @@ async function openCurrentSegment<Command>(
   { disk, segmentBytes, onRepair }: OpeningOptions<Command>,
   { segments }: LogReading,
   current: SegmentReading,
+  sizes: SegmentSizes,
 ): Promise<DiskFile> {
   const { number, fileBytes, ending } = current;
   const before = segments.find((segment) => segment.number === number - 1);
@@ -162,7 +167,8 @@ async function openCurrentSegment<Command>(
     await cutTail(file, offset, Math.max(fileBytes, offset + bytes));
     onRepair({ kind: 'tornTail', file: name, offset, bytes });
   }
-  if (fileBytes < segmentBytes) await fillIfPossible(file, fileBytes, segmentBytes);
+  if (fileBytes < segmentBytes)
+    sizes.note(number, await fillIfPossible(file, fileBytes, segmentBytes));
   await rewriteLast(disk, file, current);
   await disk.syncNames();
   return file;

@@ -24,7 +24,7 @@ export const headerBytes = 30;
 export const overheadBytes: number = headerBytes + 1;
 
 const headerMark = 0xa5;
-const endMark = 0x5a;
+export const endMark = 0x5a;
 
 /** The end of a chain of records, where the next one continues. */
 export interface ChainEnd {

@@ -1,6 +1,8 @@
 /** Why a store does not open or stops writing: what is wrong, where, and what to do about it. */
 
 import { systemRemedy } from '../common/system-remedy.ts';
+import { type DiskReading, pathIn } from './disk.ts';
+import { readingOrDamage } from './file-damage.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =
@@ -49,6 +51,23 @@ export class StoreRefusal extends Error {
 export function isSystemRefusal(error: unknown): boolean {
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   return syscall !== undefined && !['ENOENT', 'EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'].includes(code);
+}
+
+/**
+ * Reads a file that must exist: see `Disk.read`.
+ *
+ * @throws StoreRefusal when it is missing, or the system cannot read it
+ */
+export function readOrRefuse(
+  disk: DiskReading,
+  name: string,
+  offset?: number,
+  length?: number,
+): Promise<Uint8Array> {
+  return readingOrDamage(
+    () => disk.read(name, offset, length),
+    (problem, what) => new StoreRefusal(problem, pathIn(disk, name), what, disk.path),
+  );
 }
 
 function adviceFor(problem: StoreProblem, what: string, directory: string): string {

@@ -33,22 +33,38 @@ export async function fillWithZeros(file: DiskFile, from: number, to: number): P
   await file.sync();
 }
 
-/** Like `fillWithZeros`, but accepts a full disk. A later write will report that. */
-export async function fillIfPossible(file: DiskFile, from: number, to: number): Promise<void> {
+/**
+ * Like `fillWithZeros`, but accepts a full disk. A later write will report that.
+ *
+ * @returns the length that the file has at least
+ */
+export async function fillIfPossible(file: DiskFile, from: number, to: number): Promise<number> {
   try {
     await fillWithZeros(file, from, to);
+    return to;
   } catch (error) {
     // EDQUOT: the quota of the user or the directory is used up.
     const isFull = ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
     if (!isFull) throw error;
     await file.sync();
+    return from;
   }
 }
 
-/** Creates a blank segment of this size, or as large as the disk allows. */
-export async function prepareSegment(disk: Disk, number: number, bytes: number): Promise<DiskFile> {
+/**
+ * Creates a blank segment of this size, or as large as the disk allows.
+ *
+ * @param onPrepared gets the length that it has at least
+ */
+export async function prepareSegment(
+  disk: Disk,
+  number: number,
+  bytes: number,
+  onPrepared: (bytes: number) => void = () => {},
+): Promise<DiskFile> {
   const file = await disk.open(segmentName(number));
-  await fillIfPossible(file, 0, bytes);
+  const filledBytes = await fillIfPossible(file, 0, bytes);
   await disk.syncNames();
+  onPrepared(filledBytes);
   return file;
 }

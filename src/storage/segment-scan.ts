@@ -79,7 +79,7 @@ export function scanSegment(bytes: Buffer, options: ScanOptions): SegmentScan {
   }
 }
 
-function isNext(header: RecordHeader, { number, checksum }: ChainEnd): boolean {
+export function isNext(header: RecordHeader, { number, checksum }: ChainEnd): boolean {
   return header.number === number + 1 && header.previousChecksum === checksum;
 }
 

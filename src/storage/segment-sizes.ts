@@ -16,6 +16,16 @@ export class SegmentSizes {
     this.#bytes.set(segment, Math.max(bytes, this.#bytes.get(segment) ?? 0));
   }
 
+  /** The numbers of all segments, in order. */
+  get segments(): number[] {
+    return [...this.#bytes.keys()].sort((a, b) => a - b);
+  }
+
+  /** The size that a segment has at least. */
+  of(segment: number): number {
+    return this.#bytes.get(segment) ?? 0;
+  }
+
   removed(segment: number): void {
     this.#bytes.delete(segment);
   }

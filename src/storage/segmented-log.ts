@@ -57,6 +57,16 @@ export interface LogOptions<Command> {
   readonly segmentBytes: number;
 }
 
+/** What a segment must hold at this moment. Positions are in bytes. */
+export interface SegmentExtent {
+  /** Its records are durable up to here. Null if it is complete, and has a record that ends it. */
+  readonly durableBytes: number | null;
+  /** No write has begun from here on. */
+  readonly touchedBytes: number;
+  /** The length that the file has at least. */
+  readonly fileBytes: number;
+}
+
 type Done = (failure: Error | null) => void;
 
 export class SegmentedLog<Command> {
@@ -67,6 +77,10 @@ export class SegmentedLog<Command> {
   #segment: number;
   #file: DiskFile;
   #offset: number;
+  /** The end of the last write to the current segment, which may be under way. */
+  #touched: number;
+  /** The segments up to this one are removed, or will be. */
+  #lastObsolete = 0;
   #chainEnd: ChainEnd;
   #hardState: HardState;
   #lastIndex: LogIndex;
@@ -82,6 +96,7 @@ export class SegmentedLog<Command> {
     this.#segment = position.segment;
     this.#file = position.file;
     this.#offset = position.offset;
+    this.#touched = position.offset;
     this.#chainEnd = position.chainEnd;
     this.#hardState = position.hardState;
     this.#lastIndex = position.lastIndex;
@@ -98,6 +113,20 @@ export class SegmentedLog<Command> {
 
   get usage(): LogUsage {
     return this.#sizes.usage;
+  }
+
+  /** The numbers of its segments, in order, also of the one that is prepared. */
+  get segments(): number[] {
+    return this.#sizes.segments;
+  }
+
+  /** Null for a segment that is not needed any more. */
+  extentOf(segment: number): SegmentExtent | null {
+    if (segment <= this.#lastObsolete) return null;
+    const fileBytes = this.#sizes.of(segment);
+    if (segment < this.#segment) return { durableBytes: null, touchedBytes: 0, fileBytes };
+    if (segment > this.#segment) return { durableBytes: 0, touchedBytes: 0, fileBytes };
+    return { durableBytes: this.#offset, touchedBytes: this.#touched, fileBytes };
   }
 
   /** Makes writes durable, in order, and calls `done`. Only one call may be in progress. */
@@ -149,6 +178,7 @@ export class SegmentedLog<Command> {
 
   #persist(batch: RecordBatch, writes: readonly LogWrite<Command>[], done: Done): void {
     if (batch.length === 0) return done(null);
+    this.#touched = this.#offset + batch.length;
     this.#file.persist(batch.bytes, this.#offset, (failure) => {
       if (failure !== null) return done(failure);
       if (this.#offset === 0) this.#begin();
@@ -194,6 +224,7 @@ export class SegmentedLog<Command> {
     const batch = this.#batch;
     batch.begin(this.#chainEnd, this.#offset);
     addSegmentEnd(batch);
+    this.#touched = this.#offset + batch.length;
     this.#prepareNext();
     // The next segment must exist before this one refers to it.
     void this.#next?.then(
@@ -206,6 +237,7 @@ export class SegmentedLog<Command> {
           this.#file = next;
           this.#next = null;
           this.#offset = 0;
+          this.#touched = 0;
           this.#chainEnd = batch.end;
           void full.close().catch(() => {});
           done(null);
@@ -218,17 +250,17 @@ export class SegmentedLog<Command> {
     const { disk, segmentBytes } = this.#options;
     if (this.#next !== null) return;
     const segment = this.#segment + 1;
-    this.#next = prepareSegment(disk, segment, segmentBytes);
-    // `#completeSegment` reports the failure. The preparation is not tried again.
-    this.#next.then(
-      () => this.#sizes.note(segment, segmentBytes),
-      () => {},
+    this.#next = prepareSegment(disk, segment, segmentBytes, (bytes) =>
+      this.#sizes.note(segment, bytes),
     );
+    // `#completeSegment` reports the failure. The preparation is not tried again.
+    this.#next.catch(() => {});
   }
 
   /** Removes the segments whose entries are all at or before `index`. */
   compact(index: LogIndex): void {
     for (const segment of this.#marks.takeObsolete(index)) {
+      this.#lastObsolete = segment;
       this.#removals = this.#remove(segment, this.#removals);
     }
   }

@@ -10,7 +10,7 @@ import type { SnapshotMeta } from '../raft/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { DiskFile, DiskReading } from './disk.ts';
 import type { SnapshotReference } from './log-record.ts';
-import { isSystemRefusal } from './refusal.ts';
+import { isSystemRefusal, readOrRefuse } from './refusal.ts';
 
 export const snapshotFileSuffix = '.snapshot';
 
@@ -106,7 +106,7 @@ export class SnapshotReader {
   /** @throws Error saying how the file differs from the snapshot that the log refers to */
   static async open(disk: DiskReading, reference: SnapshotReference): Promise<SnapshotReader> {
     const { file, bytes, checksum } = reference;
-    const json = footerIn(Buffer.from(await disk.read(file, bytes)));
+    const json = footerIn(Buffer.from(await readOrRefuse(disk, file, bytes)));
     if (json === null) throw new Error('its footer cannot be read');
     if (crc32c(json) !== checksum) throw new Error('it is not the snapshot that the log speaks of');
     return new SnapshotReader(disk, reference, JSON.parse(json.toString()) as Footer);
@@ -125,7 +125,7 @@ export class SnapshotReader {
     const firstBlock = Math.floor(start / blockBytes);
     const from = firstBlock * blockBytes;
     const to = Math.min(bytes, Math.ceil(end / blockBytes) * blockBytes);
-    const data = await this.#disk.read(this.reference.file, from, to - from);
+    const data = await readOrRefuse(this.#disk, this.reference.file, from, to - from);
     if (data.length !== to - from) throw new Error('it is shorter than its footer says');
     for (let block = firstBlock, at = 0; at < data.length; block++, at += blockBytes) {
       const blockEnd = Math.min(data.length, at + blockBytes);

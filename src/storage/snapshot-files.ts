@@ -6,6 +6,7 @@
 
 import type { SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import type { Disk, DiskReading } from './disk.ts';
+import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import type { SnapshotReference } from './log-record.ts';
 import { isSystemRefusal, StoreRefusal } from './refusal.ts';
 import { partBytes, SnapshotReader, SnapshotWriter, snapshotFileSuffix } from './snapshot-file.ts';
@@ -25,6 +26,7 @@ interface Current {
 export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #store: string;
+  readonly #onDamage: (damage: FileDamage) => void;
   #nextNumber: number;
   #current: Current | null;
   #receiving: { readonly writer: SnapshotWriter; readonly file: string } | null = null;
@@ -35,7 +37,9 @@ export class SnapshotFiles {
     store: string,
     current: SnapshotReference | null,
     names: readonly string[],
+    onDamage: (damage: FileDamage) => void,
   ) {
+    this.#onDamage = onDamage;
     this.#disk = disk;
     this.#store = store;
     this.#current = current === null ? null : notYetRead(current);
@@ -122,10 +126,12 @@ export class SnapshotFiles {
           const reader = await current.reader;
           return await reader.read(offset, maxBytes);
         } catch (error) {
-          if (!isSystemRefusal(error)) throw damagedSnapshot(this.#disk, reference, error as Error);
           // The next read may succeed.
           current.reader = null;
-          throw error;
+          if (isSystemRefusal(error)) throw error;
+          const refusal = damagedSnapshot(this.#disk, reference, error as Error);
+          this.#onDamage({ where: refusal.where, what: refusal.what });
+          throw refusal;
         }
       },
       close: () => {
@@ -135,6 +141,22 @@ export class SnapshotFiles {
         this.#removeIfUnused(current);
       },
     };
+  }
+
+  /** Reads the whole file of the current snapshot, until another one replaces it. */
+  async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    const current = this.#current;
+    if (current === null) return;
+    const { reference } = current;
+    try {
+      const reader = await SnapshotReader.open(this.#disk, reference);
+      for (let at = 0; at < reference.bytes && !current.isReplaced; at += stepBytes) {
+        yield { bytes: (await reader.read(at, stepBytes)).length };
+      }
+    } catch (error) {
+      if (current.isReplaced) return;
+      throw isSystemRefusal(error) ? error : damagedSnapshot(this.#disk, reference, error as Error);
+    }
   }
 
   async close(): Promise<void> {
@@ -192,8 +214,8 @@ export function damagedSnapshot(
   { file, meta }: SnapshotReference,
   error: Error,
 ): StoreRefusal {
-  const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-  const what = isMissing ? 'it is missing' : error.message;
+  const isMissing = error instanceof StoreRefusal && error.problem === 'missing';
+  const what = isMissing ? 'it is missing' : (damageOf(error)?.what ?? error.message);
   return new StoreRefusal(
     isMissing ? 'missing' : 'damaged',
     `${disk.path}/${file}`,

@@ -3,7 +3,7 @@
  * examination use it, so that they always agree.
  */
 
-import type { DiskReading } from './disk.ts';
+import { type DiskReading, pathIn } from './disk.ts';
 import { type Identity, identityDraft, identityFile } from './identity.ts';
 import {
   type Damage,
@@ -94,9 +94,10 @@ export async function readStore<Command>(
 
 export function refusalOf(
   { problem, file, offset, what }: Damage,
-  { path }: DiskReading,
+  disk: DiskReading,
 ): StoreRefusal {
-  const place = file === null ? path : `${path}/${file}`;
+  const { path } = disk;
+  const place = file === null ? path : pathIn(disk, file);
   return new StoreRefusal(
     problem,
     offset === null ? place : `${place}, byte ${offset}`,

@@ -73,6 +73,15 @@ export interface Thresholds {
   /** How many keys one step deletes or collects. */
   readonly stepKeys: number;
 
+  // The scrub: see startup/scrub.ts.
+
+  /** About how many bytes one step reads. */
+  readonly scrubStepBytes: number;
+  /** The highest rate of a pass. */
+  readonly scrubBytesPerSecond: number;
+  /** The shortest pause between two passes. */
+  readonly scrubPauseMs: number;
+
   // Writes.
 
   /**
@@ -199,6 +208,10 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     stepPairs: 2000,
     stepEntries: 1000,
     stepKeys: 500,
+
+    scrubStepBytes: 512 * kibibyte,
+    scrubBytesPerSecond: 16 * mebibyte,
+    scrubPauseMs: 10_000,
 
     batchBytes: 128 * kibibyte,
     shortKeys: 1000,

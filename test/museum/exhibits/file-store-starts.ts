@@ -126,12 +126,12 @@ export const fileStoreStarts: readonly Exhibit[] = [
       'The record that names the newest snapshot may be only in memory. After a power ' +
       'failure, the log names a snapshot that was removed. This project once had this defect.',
     file: 'storage/opening.ts',
-    find: `  const file = await openCurrentSegment(options, logReading, current);
+    find: `  const file = await openCurrentSegment(options, logReading, current, sizes);
   // Only now is the record durable that refers to another snapshot.
   await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
 `,
     replace: `  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
-  const file = await openCurrentSegment(options, logReading, current);
+  const file = await openCurrentSegment(options, logReading, current, sizes);
 `,
     caughtBy: { crashes: 'kill' },
   },

@@ -84,6 +84,7 @@ export function logStoreDisk(
   const at = (name: string): Disk => (isOfLog(name) ? log : data);
   return {
     path: data.path,
+    pathOf: (name) => join(at(name).path, name),
     async acquire() {
       await data.acquire();
       await log.acquire().catch(async (error: unknown) => {

@@ -7,7 +7,13 @@
  * limit, it moves to the engine while the member runs. It returns when compactions have made it small again.
  */
 
-import { type Disk, EngineFault, MachineEngine } from '../../../lsm/index.ts';
+import {
+  type Disk,
+  EngineFault,
+  type FileDamage,
+  MachineEngine,
+  type ScrubStep,
+} from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
@@ -55,6 +61,8 @@ const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 export interface StateOptions extends Partial<Thresholds> {
   /** Called when the keyspace has moved between memory and the disk. */
   readonly onMoved?: (isOnDisk: boolean) => void;
+  /** See `EngineOptions`. */
+  readonly onDamage?: (damage: FileDamage) => void;
   readonly loop?: EventLoop;
 }
 
@@ -86,12 +94,21 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Set while commands wait for `#copiedBytes` to reach `untilBytes`. */
   #held: { readonly untilBytes: number; readonly goOn: () => void } | null = null;
 
-  constructor(disk: Disk, { onMoved, loop = realLoop, ...given }: StateOptions) {
+  constructor(
+    disk: Disk,
+    { onMoved, onDamage = () => {}, loop = realLoop, ...given }: StateOptions,
+  ) {
     const thresholds = { ...defaultThresholds, ...given };
     const { memtableBytes, tableBytes, cacheBytes } = thresholds;
     const rest = pauses(loop, () => this.#pace);
     const pause = async (): Promise<void> => void (await rest());
-    this.#files = new MachineEngine(disk, { memtableBytes, tableBytes, cacheBytes, pause });
+    this.#files = new MachineEngine(disk, {
+      memtableBytes,
+      tableBytes,
+      cacheBytes,
+      pause,
+      onDamage,
+    });
     this.#thresholds = thresholds;
     this.#loop = loop;
     this.#onMoved = onMoved;
@@ -409,6 +426,11 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   pause(): Promise<void> | null {
     return (this.#memory === null ? this.#room() : null) ?? this.#prefetch.pause();
+  }
+
+  /** See `Engine.scrub`. */
+  scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    return this.#files.engine.scrub(stepBytes);
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,160 @@
+/**
+ * Reads all files of a running node again and again, so that damage is found before the data is needed, and while the
+ * other nodes still have it. (ZFS calls this a scrub.)
+ */
+
+import type { Clock } from '../replica/index.ts';
+import { damageOf, type FileDamage, type ScrubStep } from '../storage/file-damage.ts';
+
+export interface ScrubPace {
+  /** About how many bytes one step reads. */
+  readonly scrubStepBytes: number;
+  /** The highest rate of a slow pass. */
+  readonly scrubBytesPerSecond: number;
+  /** The shortest pause between two slow passes. The first one begins after a tenth of it. */
+  readonly scrubPauseMs: number;
+}
+
+export const defaultScrubPace: ScrubPace = {
+  scrubStepBytes: 512 * 1024,
+  scrubBytesPerSecond: 16 * 1024 * 1024,
+  scrubPauseMs: 10_000,
+};
+
+/** Reads some files, and throws at the first damage. */
+export type FileCheck = (stepBytes: number) => AsyncIterable<ScrubStep>;
+
+export interface ScrubOptions {
+  readonly clock: Clock;
+  readonly pace?: ScrubPace;
+  /** Called in each pass that finds damage. */
+  readonly onDamage: (damage: FileDamage) => void;
+  /** A damaged file was written again from memory. */
+  readonly onRepaired: (damage: FileDamage) => void;
+  /** A pass has failed for a reason that says nothing about the files, such as a limit of open files. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** A step of a slow pass rests this many times as long as it took. So a busy or slow machine scrubs less. */
+const stepRests = 9;
+
+/** A longer step has waited, as for a stopped process, and counts as this long. In milliseconds. */
+const longestStepMs = 50;
+
+/** The pause after a slow pass is this many times as long as the pass, but at most `longestPauseMs`. */
+const passRests = 3;
+const longestPauseMs = 3600_000;
+
+export class Scrub {
+  readonly #options: ScrubOptions;
+  readonly #pace: ScrubPace;
+  /** The callers of `checkNow` that wait for the next pass. */
+  readonly #callers: (() => void)[] = [];
+  #running: Promise<void> | null = null;
+  #isStopped = false;
+  #wake = (): void => {};
+  #readBytes = 0;
+  #lastPassMs: number | null = null;
+
+  constructor(options: ScrubOptions) {
+    this.#options = options;
+    this.#pace = options.pace ?? defaultScrubPace;
+  }
+
+  /** How many bytes all passes have read. */
+  get readBytes(): number {
+    return this.#readBytes;
+  }
+
+  /** When the last pass ended that found all files intact, by the clock. Null before the first. */
+  get lastPassMs(): number | null {
+    return this.#lastPassMs;
+  }
+
+  /**
+   * Call it when all files are open.
+   *
+   * @param checks a pass runs them in this order, and ends at the first error
+   */
+  begin(checks: readonly FileCheck[]): void {
+    this.#running ??= this.#run(checks);
+  }
+
+  /**
+   * Resolves after a pass without rests that begins after this call. Its damage is reported by then. A pass that fails
+   * is repeated, so this never resolves for files that were not read, and not after `stop`.
+   */
+  checkNow(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#callers.push(resolve);
+      this.#wake();
+    });
+  }
+
+  /** Resolves when no file is in use. Call it before the files are closed. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#wake();
+    await this.#running;
+  }
+
+  async #run(checks: readonly FileCheck[]): Promise<void> {
+    const { clock } = this.#options;
+    const { scrubPauseMs } = this.#pace;
+    if (this.#callers.length === 0) await this.#rest(scrubPauseMs / 10);
+    while (!this.#isStopped) {
+      const callers = this.#callers.splice(0);
+      const startMs = clock.now();
+      const hasResult = await this.#pass(checks, callers.length > 0);
+      if (hasResult) for (const resolve of callers.splice(0)) resolve();
+      if (callers.length > 0) {
+        this.#callers.push(...callers);
+        await this.#rest(scrubPauseMs / 10);
+      } else if (this.#callers.length === 0) {
+        const restMs = Math.min(longestPauseMs, passRests * (clock.now() - startMs));
+        await this.#rest(Math.max(scrubPauseMs, restMs));
+      }
+    }
+  }
+
+  /** @returns whether it has read all files, or found damage */
+  async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
+    const { clock, onDamage, onRepaired, onFailure } = this.#options;
+    const { scrubStepBytes, scrubBytesPerSecond } = this.#pace;
+    const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
+    try {
+      for (const check of checks) {
+        let startMs = clock.now();
+        for await (const { bytes, repaired } of check(scrubStepBytes)) {
+          this.#readBytes += bytes;
+          if (repaired !== undefined) onRepaired(repaired);
+          const tookMs = Math.min(clock.now() - startMs, longestStepMs);
+          const restMs = Math.max(stepRests * tookMs, (1000 * bytes) / scrubBytesPerSecond);
+          if (!isQuick && !isOver()) await this.#rest(restMs);
+          if (isOver()) return false;
+          startMs = clock.now();
+        }
+      }
+      this.#lastPassMs = clock.now();
+      return true;
+    } catch (error) {
+      if (this.#isStopped) return false;
+      const damage = damageOf(error);
+      if (damage === null) onFailure(error);
+      else onDamage(damage);
+      return damage !== null;
+    }
+  }
+
+  /** `checkNow` and `stop` end it early. */
+  async #rest(ms: number): Promise<void> {
+    if (this.#isStopped) return;
+    await new Promise<void>((resolve) => {
+      const cancel = this.#options.clock.after(ms, resolve);
+      this.#wake = () => {
+        cancel();
+        resolve();
+      };
+    });
+  }
+}

@@ -1,0 +1,40 @@
+/** Checks the files of a store that is in use. Unlike a start, it knows where the log ends, so no damage looks torn. */
+
+import type { Disk } from './disk.ts';
+import type { ScrubStep } from './file-damage.ts';
+import { type Identity, identityFile, seedOf, writtenIdentity } from './identity.ts';
+import type { ChainEnd } from './record.ts';
+import { SegmentCheck } from './segment-check.ts';
+import type { SegmentedLog } from './segmented-log.ts';
+import { scrubSmallFile } from './small-file.ts';
+import type { SnapshotFiles } from './snapshot-files.ts';
+
+interface OpenStore {
+  readonly disk: Disk;
+  readonly identity: Identity;
+  readonly log: Pick<SegmentedLog<unknown>, 'segments' | 'extentOf'>;
+  readonly snapshots: SnapshotFiles;
+}
+
+/** See `FileStore.scrub`. */
+export async function* scrubStore(
+  { disk, identity, log, snapshots }: OpenStore,
+  stepBytes: number,
+): AsyncIterable<ScrubStep> {
+  let after: ChainEnd | null = null;
+  for (const segment of log.segments) {
+    const extent = () => log.extentOf(segment);
+    const check: SegmentCheck = new SegmentCheck({
+      disk,
+      segment,
+      extent,
+      seed: seedOf(identity),
+      after,
+    });
+    yield* check.steps(stepBytes);
+    after = check.chainEnd;
+  }
+  yield* snapshots.scrub(stepBytes);
+  // It comes last, so that nothing is written into a directory that was emptied or replaced.
+  yield await scrubSmallFile(disk, identityFile, writtenIdentity(identity));
+}

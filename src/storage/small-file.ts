@@ -1,0 +1,60 @@
+/** Checks a small file whose contents a running node knows. */
+
+import { type Disk, type DiskReading, pathIn } from './disk.ts';
+import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
+import { readOrRefuse } from './refusal.ts';
+
+/**
+ * How a file differs from what was written, or null.
+ *
+ * @throws the file system's error, if that says nothing about the file
+ */
+export async function differenceOf(
+  disk: DiskReading,
+  name: string,
+  written: Uint8Array,
+): Promise<FileDamage | null> {
+  try {
+    const found = await readOrRefuse(disk, name, 0, written.length + 1);
+    if (Buffer.compare(found, written) === 0) return null;
+    return { where: pathIn(disk, name), what: 'it has changed since it was written' };
+  } catch (error) {
+    const damage = damageOf(error);
+    if (damage === null) throw error;
+    return damage;
+  }
+}
+
+/** Writes a file of the log store's directory again if it differs. Nothing else may write it meanwhile. */
+export async function scrubSmallFile(
+  disk: Disk,
+  name: string,
+  written: Uint8Array,
+): Promise<ScrubStep> {
+  const bytes = written.length;
+  const repaired = await differenceOf(disk, name, written);
+  if (repaired === null) return { bytes };
+  // A start removes drafts of this name. It would take `store.json.tmp` for an unfinished store.
+  await replaceSmallFile(disk, name, written, `${name}.repair.tmp`);
+  return { bytes, repaired };
+}
+
+/** After a crash, the file has either its old or its new contents. */
+export async function replaceSmallFile(
+  disk: Disk,
+  name: string,
+  contents: Uint8Array,
+  draft: string,
+): Promise<void> {
+  // A longer draft would keep its end.
+  if ((await disk.list()).includes(draft)) await disk.remove(draft);
+  const file = await disk.open(draft);
+  try {
+    await file.write(contents, 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await disk.rename(draft, name);
+  await disk.syncNames();
+}

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { Engine, type FileDamage } from '../../src/lsm/index.ts';
+import { MemoryDisk } from '../storage/memory-disk.ts';
+import { damagesOf, scrubbed, systemError } from '../storage/scrubbed.ts';
+
+const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);
+
+/** An engine with one table of several blocks. */
+async function usedEngine(disk = new MemoryDisk()) {
+  const reported: FileDamage[] = [];
+  const engine = await Engine.open(disk, { cacheBytes: 0, onDamage: (it) => reported.push(it) });
+  for (let at = 0; at < 100; at++) engine.write([[keyOf(at), Buffer.alloc(100, at)]]);
+  await engine.flush();
+  const table = [...disk.files.keys()].find((name) => name.endsWith('.table')) as string;
+  return { disk, engine, table, reported };
+}
+
+test('a pass finds each damage of a table, although the engine has the old file open', async () => {
+  const { disk, engine, table } = await usedEngine();
+  const bytes = disk.files.get(table) as Buffer;
+  for (const [way, damaged] of damagesOf(bytes, 23)) {
+    if (damaged === null) disk.files.delete(table);
+    else disk.files.set(table, damaged);
+    assert.equal(await scrubbed(engine.scrub(5000)), `damaged ${table}`, way);
+  }
+  disk.files.set(table, bytes);
+  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+  await engine.close();
+  assert.equal(disk.openFiles, 0);
+});
+
+test('a pass writes a damaged manifest again', async () => {
+  const { disk, engine } = await usedEngine();
+  for (const [way, damaged] of damagesOf(disk.files.get('manifest') as Buffer, 7)) {
+    if (damaged === null) disk.files.delete('manifest');
+    else disk.files.set('manifest', damaged);
+    assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest', way);
+    assert.equal(await scrubbed(engine.scrub(5000)), 'intact', way);
+  }
+  const reopened = await Engine.open(disk.copy());
+  assert.deepEqual(await reopened.get(keyOf(7)), Buffer.alloc(100, 7));
+});
+
+test('a pass reads a replaced table that a snapshot still needs', async () => {
+  const { disk, engine, table } = await usedEngine();
+  const snapshot = await engine.snapshot();
+  for (let at = 0; at < 100; at++) engine.write([[keyOf(at), undefined]]);
+  await engine.purge();
+  disk.files.delete(table);
+  assert.equal(await scrubbed(engine.scrub(5000)), `damaged ${table}`);
+  snapshot.release();
+  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+});
+
+test('flushes and merges during a pass cause no alarm', async () => {
+  const engine = await Engine.open(new MemoryDisk(), { memtableBytes: 5000, tableBytes: 10_000 });
+  async function* slowly() {
+    for await (const step of engine.scrub(1)) yield await setImmediate(step);
+  }
+  let isWriting = true;
+  const results = new Set<string>();
+  const scrub = (async () => {
+    while (isWriting) results.add(await scrubbed(slowly()));
+  })();
+  for (let at = 0; at < 2000; at++) {
+    engine.write([[keyOf((at * 769) % 300), Buffer.alloc(500)]]);
+    if (at % 5 === 0) await setImmediate();
+  }
+  isWriting = false;
+  await scrub;
+  await engine.close();
+  assert.deepEqual([...results], ['intact']);
+});
+
+type Use = (engine: Engine, table: string) => Promise<unknown>;
+
+const uses: { readonly [name: string]: Use } = {
+  'a lookup': async (engine) => engine.get(keyOf(0)),
+  'a range': async (engine) => engine.read({ from: keyOf(0), to: keyOf(9) }, 10),
+  'a load': async (engine) => engine.load({ keys: [keyOf(0)], ranges: [] }),
+  'a merge': async (engine) => {
+    engine.write([[keyOf(5), undefined]]);
+    await engine.purge();
+  },
+  'a snapshot for another engine': async (engine, table) =>
+    (await engine.snapshot()).read(table, 0, 100),
+};
+
+for (const [name, use] of Object.entries(uses)) {
+  test(`${name} reports a changed table`, async () => {
+    const { disk, engine, table, reported } = await usedEngine();
+    disk.files.get(table)?.fill(255, 10, 11);
+    await assert.rejects(use(engine, table), { problem: 'damaged' });
+    assert.equal(reported[0]?.where, `/data/n1/${table}, byte 0`);
+  });
+
+  test(`${name} reports a table that the system cannot read`, async () => {
+    const disk = new MemoryDisk();
+    const openToRead = disk.openToRead.bind(disk);
+    let broken = '';
+    disk.openToRead = async (file) => {
+      const { read, close } = await openToRead(file);
+      return {
+        close,
+        read: (...part) => (file === broken ? Promise.reject(systemError('EIO')) : read(...part)),
+      };
+    };
+    const { engine, table, reported } = await usedEngine(disk);
+    broken = table;
+    await assert.rejects(use(engine, table), { problem: 'damaged' });
+    assert.equal(reported[0]?.what, 'the system cannot read it (EIO)');
+  });
+}
+
+test('the sender of a table reports a cut that happens during the transfer', async () => {
+  const { disk, engine, table, reported } = await usedEngine();
+  const snapshot = await engine.snapshot();
+  await snapshot.read(table, 0, 100);
+  disk.files.set(table, (disk.files.get(table) as Buffer).subarray(0, 150));
+  await assert.rejects(snapshot.read(table, 100, 100), { problem: 'damaged' });
+  assert.equal(reported[0]?.where, `/data/n1/${table}`);
+});

@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/testbed/virtual-clock.ts';
+import { Scrub } from '../../src/startup/scrub.ts';
+import { StoreRefusal } from '../../src/storage/index.ts';
+
+const mebibyte = 2 ** 20;
+
+/** A scrub of files of this size. Each step takes `stepMs`. */
+function scrubOf(bytes: number, stepMs = 0) {
+  const clock = new VirtualClock();
+  const events: string[] = [];
+  /** When each pass has begun. */
+  const starts: number[] = [];
+  const files = { error: null as Error | null, open: 0 };
+  const scrub = new Scrub({
+    clock,
+    onDamage: ({ where }) => events.push(`damage of ${where}`),
+    onRepaired: ({ where }) => events.push(`repair of ${where}`),
+    onFailure: () => events.push('failure'),
+  });
+  async function* check(stepBytes: number) {
+    starts.push(clock.now());
+    files.open++;
+    try {
+      if (files.error !== null) throw files.error;
+      for (let at = 0; at < bytes; at += stepBytes) {
+        await new Promise<void>((resolve) => clock.after(stepMs, resolve));
+        yield { bytes: stepBytes };
+      }
+    } finally {
+      files.open--;
+    }
+  }
+  const checkNow = (name: string): void => void scrub.checkNow().then(() => events.push(name));
+  return { clock, scrub, events, starts, files, checkNow, begin: () => scrub.begin([check]) };
+}
+
+test('a small directory is read soon after the start, and then every 10 to 15 seconds', async () => {
+  const { clock, scrub, starts, begin } = scrubOf(32 * mebibyte);
+  begin();
+  await clock.advance(30_000);
+  assert.deepEqual(starts, [1000, 13_000, 25_000]);
+  assert.equal(scrub.readBytes, 96 * mebibyte);
+  assert.equal(scrub.lastPassMs, 27_000);
+});
+
+test('a large directory is read at 4 MiB a second on average', async () => {
+  const { clock, starts, begin } = scrubOf(400 * mebibyte);
+  begin();
+  await clock.advance(102_000);
+  assert.deepEqual(starts, [1000, 101_000]);
+});
+
+test('slow steps take a tenth of the time of a pass', async () => {
+  const { clock, scrub, begin } = scrubOf(5 * mebibyte, 20);
+  begin();
+  await clock.advance(5000);
+  assert.equal(scrub.lastPassMs, 1000 + 10 * 10 * 20);
+});
+
+test('checkNow waits for a quick pass that begins after the call, and callers share it', async () => {
+  const { clock, events, starts, checkNow, begin } = scrubOf(50 * mebibyte, 1);
+  begin();
+  await clock.advance(1050);
+  checkNow('a');
+  await clock.advance(50);
+  checkNow('b');
+  checkNow('c');
+  await clock.advance(60);
+  assert.deepEqual(events, ['a']);
+  await clock.advance(100);
+  assert.deepEqual(events, ['a', 'b', 'c']);
+  assert.deepEqual(starts, [1000, 1050, 1150]);
+});
+
+test('checkNow waits until the files are open, and resolves after their damage is reported', async () => {
+  const { clock, scrub, events, files, checkNow, begin } = scrubOf(mebibyte);
+  files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
+  checkNow('checked');
+  await clock.advance(5000);
+  begin();
+  await clock.advance(0);
+  assert.deepEqual(events, ['damage of a.wal', 'checked']);
+  assert.equal(scrub.lastPassMs, null);
+});
+
+test('files that cannot be opened are neither damaged nor checked', async () => {
+  const { clock, events, files, checkNow, begin } = scrubOf(mebibyte);
+  files.error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  checkNow('checked');
+  begin();
+  await clock.advance(1500);
+  files.error = null;
+  await clock.advance(1000);
+  assert.deepEqual(events, ['failure', 'failure', 'checked']);
+});
+
+test('stop ends a pass, and closes its files', async () => {
+  const { clock, scrub, starts, files, begin } = scrubOf(50 * mebibyte);
+  begin();
+  await clock.advance(1100);
+  assert.equal(files.open, 1);
+  await scrub.stop();
+  assert.equal(files.open, 0);
+  await clock.advance(60_000);
+  assert.equal(starts.length, 1);
+});

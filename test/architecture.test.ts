@@ -50,7 +50,7 @@ const product: { readonly [folder: string]: Rule } = {
   replica: { values: ['raft', 'common'], types: ['storage', 'machine'] },
   transport: { values: ['replica', 'raft', 'common', 'node:'] },
   identity: { values: ['replica', 'raft', 'storage', 'common'], types: ['transport'] },
-  startup: { values: ['replica', 'raft', 'storage', 'transport'], types: ['identity'] },
+  startup: { values: ['identity', 'replica', 'raft', 'storage', 'transport', 'common', 'node:'] },
   rpc: { values: ['common', 'node:'] },
   'store/api': { values: ['rpc'] },
   'store/tuning': { values: [] },

@@ -16,7 +16,19 @@ export type RejoinRole = 'voter' | 'learner';
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
-export interface Greeting {
+/** What a node tells about damage: see consent.ts. */
+export interface Health {
+  /** The damage that it has met. */
+  readonly damage: string | null;
+  /** Whether it asks for the consent to set its files aside. */
+  readonly isPetitioning: boolean;
+  /** The runs of the petitioners for which it has found all its files sound. Null before 0.4.0. */
+  readonly checked: readonly string[] | null;
+  /** The runs of the petitioners to which it consents, as the leader. */
+  readonly consents: readonly string[];
+}
+
+export interface Greeting extends Health {
   /** Random for each process. */
   readonly run: string;
   /** Rises with each change, except of marks. Two connections carry greetings, so old ones may come late. */
@@ -43,6 +55,10 @@ export type Heard = ReadonlyMap<string, Greeting | null>;
 export const runsWithoutIdentity = (greeting: Greeting | null): boolean =>
   greeting === null || (greeting.cluster === null && greeting.contents === 'unidentified');
 
+/** A greeting must fit into a hello, and paths can be long. */
+export const shortened = (damage: string): string =>
+  damage.length > 600 ? `…${damage.slice(-600)}` : damage;
+
 /** @throws Error saying what is wrong */
 export function parseGreeting(json: string): Greeting {
   const fields = object(JSON.parse(json), 'greeting');
@@ -66,6 +82,19 @@ export function parseGreeting(json: string): Greeting {
     loss: textOrNull(fields, 'loss'),
     mayRejoin: flag(fields, 'mayRejoin'),
     rejoinsAs,
+    ...parseHealth(fields),
+  };
+}
+
+function parseHealth(fields: Fields): Health {
+  if (fields['checked'] === undefined) {
+    return { damage: null, isPetitioning: false, checked: null, consents: [] };
+  }
+  return {
+    damage: textOrNull(fields, 'damage'),
+    isPetitioning: flag(fields, 'isPetitioning'),
+    checked: texts(fields, 'checked'),
+    consents: texts(fields, 'consents'),
   };
 }
 
@@ -111,6 +140,13 @@ function text(fields: Fields, name: string): string {
 
 const textOrNull = (fields: Fields, name: string): string | null =>
   fields[name] === null ? null : text(fields, name);
+
+function texts(fields: Fields, name: string): readonly string[] {
+  const value = fields[name];
+  const isText = (item: unknown): boolean => typeof item === 'string';
+  check(Array.isArray(value) && value.every(isText), `${name} is no list of texts`);
+  return value;
+}
 
 function list(fields: Fields, name: string): readonly Fields[] {
   const value = fields[name];

@@ -10,20 +10,29 @@
  * - Nodes exchange their records when they connect (greeting.ts). Messages pass only between directories
  *   that the same cluster has admitted (admission.ts), and that lack nothing (verdicts.ts).
  *
+ * A node with damaged files asks the others before it gives them up (consent.ts).
+ *
  * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md says what stays undetected.
  */
 
-import { asNodeId, hasQuorum, type RaftView } from '../raft/index.ts';
+import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Greeting, parseGreeting, type RejoinRole } from './greeting.ts';
+import { type Consent, Examiner, hasConsented, obstacleOf } from './consent.ts';
+import {
+  type Greeting,
+  type Health,
+  parseGreeting,
+  type RejoinRole,
+  shortened,
+} from './greeting.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
-import type { ClusterRecord } from './record.ts';
+import { bindingOf, type ClusterRecord } from './record.ts';
 import { type GuardState, readState, StateSaver } from './state-file.ts';
 
 export interface GuardOptions {
@@ -45,6 +54,11 @@ export interface GuardOptions {
   readonly onChange: (standing: Standing) => void;
   /** The file cannot be saved; null when that is over. It is tried again. */
   readonly onSaveFailed: (reason: string | null) => void;
+  /**
+   * Reads all files of the node, because a damaged member asks whether they are sound. It calls `noteDamage` before it
+   * resolves, if they are not. Default: the node has no files that could be damaged.
+   */
+  readonly checkFiles?: () => Promise<void>;
 }
 
 /** How often marks are told and saved while they change, in milliseconds. */
@@ -65,6 +79,12 @@ interface Loaded {
 export class Guard implements Gate {
   readonly #options: GuardOptions;
   readonly #checkpoints = new Checkpoints();
+  readonly #examiner: Examiner;
+  #damage: string | null = null;
+  /** Not null while this node petitions. */
+  #onConsent: ((consent: Consent) => void) | null = null;
+  /** What each member has last told of its damage. It may have stopped since. */
+  readonly #damageOfPeers = new Map<string, string>();
   #loaded: Loaded | null = null;
   #core: RaftView | null = null;
   #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
@@ -82,6 +102,8 @@ export class Guard implements Gate {
 
   constructor(options: GuardOptions) {
     this.#options = options;
+    const { checkFiles = async () => {} } = options;
+    this.#examiner = new Examiner({ checkFiles, onChecked: () => this.#look() });
     let committed: unknown = null;
     this.observer = {
       onLoaded: (core) => {
@@ -160,6 +182,48 @@ export class Guard implements Gate {
   /** Null until this node is admitted to a cluster with an identity. */
   get cluster(): ClusterRecord | null {
     return this.#loaded?.knowledge.state.cluster ?? null;
+  }
+
+  /** Whether this node has a new directory, and is not back in its role yet. */
+  get isRejoining(): boolean {
+    return this.#loaded?.knowledge.state.isRejoining ?? false;
+  }
+
+  /** Tells the others that this node is damaged, or with null that it is not any more. That ends a petition. */
+  noteDamage(damage: string | null): void {
+    if (damage === this.#damage) return;
+    this.#damage = damage;
+    if (damage === null) this.#onConsent = null;
+    this.#look();
+  }
+
+  /** The damage of this node or of another member, or null. */
+  damageOf(node: string): string | null {
+    return node === this.#options.node ? this.#damage : (this.#damageOfPeers.get(node) ?? null);
+  }
+
+  /** Asks the others whether this damaged node may set its files aside. It goes on voting meanwhile. */
+  petition(onConsent: (consent: Consent) => void): void {
+    this.#onConsent = onConsent;
+    this.#lookAfter(0);
+  }
+
+  /** Why the petition has no consent yet. */
+  get obstacle(): string {
+    const members = this.#core === null ? [] : membersOf(membershipOf(this.#core));
+    const peers = members.filter((node) => node !== this.#options.node);
+    return obstacleOf(peers, this.#checkpoints.heard(), this.#parts.knowledge.run);
+  }
+
+  /** A connected voter without damage, to which a damaged leader can hand over. Null if there is none. */
+  get intactVoter(): NodeId | null {
+    if (this.#core?.role.kind !== 'leader') return null;
+    const { voters } = membershipOf(this.#core);
+    const [best] = this.#core.role.progress
+      .filter(({ peer }) => voters.includes(peer))
+      .filter(({ peer }) => this.connectedMs(peer) !== null && this.damageOf(peer) === null)
+      .sort((a, b) => b.matchIndex - a.matchIndex);
+    return best?.peer ?? null;
   }
 
   /** For how long messages to a peer have passed without a break, in milliseconds; null if they do not. */
@@ -248,9 +312,39 @@ export class Guard implements Gate {
     if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
     const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
+    this.#followDamage();
     this.#updateCheckpoints(isTick);
     for (const [peer, greeting] of heard) if (greeting) this.#helpToRejoin(peer, greeting);
     this.#report();
+  }
+
+  #followDamage(): void {
+    const { knowledge } = this.#parts;
+    const { cluster } = knowledge.state;
+    const heard = this.#checkpoints.heard();
+    for (const [peer, greeting] of heard) {
+      if (greeting?.damage) this.#damageOfPeers.set(peer, greeting.damage);
+      else this.#damageOfPeers.delete(peer);
+    }
+    for (const peer of this.#damageOfPeers.keys()) {
+      if (!bindingOf(cluster, peer)?.directory) this.#damageOfPeers.delete(peer);
+    }
+    const isIntact = this.#damage === null && this.standing.kind === 'admitted';
+    this.#examiner.follow(heard, isIntact ? this.#core : null);
+    const [damage, onConsent] = [this.#damage, this.#onConsent];
+    if (damage === null || cluster === null || !hasConsented(heard, knowledge.run)) return;
+    this.#onConsent = null;
+    onConsent?.({ damage, cluster });
+  }
+
+  #health(): Health {
+    const { knowledge } = this.#parts;
+    const trusted = [...this.#checkpoints.heard()].filter((it) => knowledge.trusts(...it));
+    return {
+      damage: this.#damage && shortened(this.#damage),
+      isPetitioning: this.#onConsent !== null,
+      ...this.#examiner.answers(new Map(trusted), this.#core),
+    };
   }
 
   #updateCheckpoints(isTick: boolean): void {
@@ -276,7 +370,7 @@ export class Guard implements Gate {
   #news(): Told {
     const { knowledge, saver } = this.#parts;
     knowledge.noteProgress(this.#core);
-    const greeting = knowledge.greeting(this.#core, saver.saved);
+    const greeting = { ...knowledge.greeting(this.#core, saver.saved), ...this.#health() };
     const urgent = urgentPart(greeting);
     if (urgent !== this.#newest.urgent)
       this.#newest = { version: this.#newest.version + 1, urgent };

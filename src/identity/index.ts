@@ -1,7 +1,9 @@
 /** The identity of clusters and directories: see guard.ts. */
 
+export type { Consent } from './consent.ts';
 export type { RejoinRole } from './greeting.ts';
 export { Guard, type GuardOptions } from './guard.ts';
 export type { Standing } from './knowledge.ts';
+export { Petition, type Remains, readRemains } from './petition.ts';
 export { bindingOf, type ClusterRecord } from './record.ts';
-export { afterDamage, examineState, stateFile } from './state-file.ts';
+export { afterDamage, examineState, stateFile, writeState } from './state-file.ts';

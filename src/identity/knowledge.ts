@@ -8,6 +8,7 @@ import { Candidacy, type Situation } from './candidacy.ts';
 import {
   type Contents,
   type Greeting,
+  type Health,
   type Heard,
   type RejoinRole,
   runsWithoutIdentity,
@@ -71,7 +72,8 @@ const ofElections: ReadonlySet<PeerMessageKind> = new Set([
 export class Knowledge {
   readonly #node: string;
   readonly #directory: string;
-  readonly #run: string;
+  /** Random for each process. */
+  readonly run: string;
   readonly #rejoinsAs: RejoinRole | null;
   /** What the node has until its core runs. */
   readonly #stored: Position;
@@ -87,7 +89,7 @@ export class Knowledge {
     const { node, directory, first, createId, log } = options;
     this.#node = node;
     this.#directory = directory;
-    this.#run = createId();
+    this.run = createId();
     this.#rejoinsAs = options.rejoinsAs;
     const index = Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot?.index ?? 0);
     this.#stored = { term: log.hardState.currentTerm, index };
@@ -177,7 +179,7 @@ export class Knowledge {
 
   noteProgress(core: RaftView | null): void {
     const { cluster } = this.state;
-    if (cluster !== null && core !== null) this.#setCluster(withProgress(cluster, core, this.#run));
+    if (cluster !== null && core !== null) this.#setCluster(withProgress(cluster, core, this.run));
     this.#forgetOwnMark(core);
   }
 
@@ -229,7 +231,7 @@ export class Knowledge {
   }
 
   /** Others rely on a pledge and on bindings, so only saved ones are told. Marks and terms are the newest. */
-  greeting(core: RaftView | null, saved: GuardState): Omit<Greeting, 'version'> {
+  greeting(core: RaftView | null, saved: GuardState): Omit<Greeting, 'version' | keyof Health> {
     const standing = this.standing(core);
     const promise = core !== null && standing.kind === 'admitted' ? promiseOf(core) : origin;
     const isSure = this.state.cluster !== null || this.#candidacy.isSure;
@@ -239,7 +241,7 @@ export class Knowledge {
       return { ...binding, mark: known === this.#own ? latest(known.mark, promise) : known.mark };
     };
     return {
-      run: this.#run,
+      run: this.run,
       directory: this.#directory,
       contents: this.#candidacy.contents,
       cluster: saved.cluster && {

@@ -55,7 +55,7 @@ export async function readState(disk: Disk): Promise<GuardState> {
   throw new Error(`${where} is damaged: ${found.what}. ${afterDamage}`);
 }
 
-async function writeState(disk: Disk, state: GuardState): Promise<void> {
+export async function writeState(disk: Disk, state: GuardState): Promise<void> {
   // A longer draft would keep its end.
   if ((await disk.list()).includes(draft)) await disk.remove(draft);
   const file = await disk.open(draft);

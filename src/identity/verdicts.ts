@@ -67,10 +67,17 @@ function unrelated(
  *
  * @param holdings its term and the last index of its log
  */
-export function lossOf({ node, directory, cluster }: Self, holdings: Position): string | null {
+export function lossOf(
+  { node, directory, contents, cluster }: Self,
+  holdings: Position,
+): string | null {
   const binding = bindingOf(cluster, node);
   if (binding === undefined || binding.directory === null) return null;
-  if (binding.directory !== directory) return `another directory has taken the place of ${node}`;
+  if (binding.directory !== directory) {
+    if (contents === 'empty')
+      return `${node} has been a member with other files, and its log is empty`;
+    return `another directory has taken the place of ${node}`;
+  }
   const { mark } = binding;
   if (!isBefore(holdings, mark)) return null;
   return (

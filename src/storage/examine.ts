@@ -101,7 +101,7 @@ export async function examineStore(
 
 const notRead = { replay: null, log: null, tornTail: null, findings: [], point: null, later: null };
 
-interface ExaminedIdentity {
+export interface ExaminedIdentity {
   readonly identity: Identity | null;
   readonly damage: Damage | null;
 }
@@ -109,7 +109,7 @@ interface ExaminedIdentity {
 const nothingKnown: ExaminedIdentity = { identity: null, damage: null };
 
 /** Reads the store's identity from its own file, or from the log if that file is lost. */
-async function examineIdentity(
+export async function examineIdentity(
   disk: DiskReading,
   names: readonly string[],
 ): Promise<ExaminedIdentity> {

@@ -153,6 +153,10 @@ const greeting: Greeting = {
   loss: null,
   mayRejoin: false,
   rejoinsAs: null,
+  damage: 'a file is damaged',
+  isPetitioning: true,
+  checked: ['r'],
+  consents: ['r'],
 };
 
 fuzz<unknown>({

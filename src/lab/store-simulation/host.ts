@@ -72,6 +72,11 @@ export function simulatedHost({
       replaceSoon: async (path, text) => void texts.set(path, text),
       createDirectory: async () => {},
     },
+    damagedFiles: () => ({
+      mayHeal: async () => false,
+      deleteBut: async () => false,
+      setAside: () => Promise.reject(new Error('this host sets no files aside')),
+    }),
     disk: (path) =>
       dirname(path) === directory.path
         ? mountTableDisk(tables, reads, clock, dice, turnMs)

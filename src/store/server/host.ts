@@ -11,6 +11,7 @@ import { type Clock, realClock } from '../../replica/index.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../storage/index.ts';
 import { type Network, TcpNetwork, type TcpNetworkOptions } from '../../transport/index.ts';
 import { askNode } from '../../transport/tcp/ask.ts';
+import { damagedFilesOf } from './directory/damaged-files.ts';
 import { realFiles, type TextFiles } from './directory/text-files.ts';
 import { hashPassword, isPassword } from './passwords/passwords.ts';
 
@@ -26,6 +27,7 @@ export interface Host {
   readonly hashPassword: typeof hashPassword;
   readonly isPassword: typeof isPassword;
   readonly files: TextFiles;
+  readonly damagedFiles: typeof damagedFilesOf;
   /** @param neverWaits whether this thread must not even wait for a quick read or sync */
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
   /** The size of a file system, in blocks. */
@@ -41,6 +43,7 @@ export const realHost: Host = {
   hashPassword,
   isPassword,
   files: realFiles,
+  damagedFiles: damagedFilesOf,
   disk: (path, observer, neverWaits) => nodeDisk(path, observer, { neverWaits }),
   statfs: (path) => statfs(path),
   network: (options) => new TcpNetwork(options),

@@ -14,6 +14,7 @@ import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
 import { openAuditFile } from './request-log/audit-file.ts';
+import { startIncarnations } from './start/incarnations.ts';
 import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
@@ -43,16 +44,16 @@ export async function serve(
   wrapNetwork: (network: Network) => Network = (network) => network,
 ): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
-  // It comes first, because a start that it refuses must leave no certificates or logs behind.
-  await prepareDirectory(flags, log);
-  const keyMaterial = await readKeyMaterial(flags);
-  await awaitOwnNames(flags, host.clock, log);
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
     onReady = resolve;
   });
   let clientUrls: readonly string[] = [];
   const start = async (callers: readonly string[]): Promise<Running> => {
+    // It comes first, because a start that it refuses must leave no certificates or logs behind.
+    await prepareDirectory(flags, log);
+    const keyMaterial = await readKeyMaterial(flags);
+    await awaitOwnNames(flags, host.clock, log);
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
     const whole = await withDiscovered(flags, host.clock, log);
     const bootstrap = await findBootstrap(whole, keyMaterial.peerTls, host, log, callers);
@@ -73,19 +74,18 @@ export async function serve(
     clientUrls = front.clientUrls;
     return running;
   };
-  let running = await start([]);
-  const run = async (): Promise<string | null> => {
-    for (;;) {
-      const failure = await running.ended;
-      if (failure !== null || running.wrongCluster === null) return failure;
-      discardStore(flags.dataDir);
-      await prepareDirectory(flags, log);
-      running = await start(running.wrongCluster.callers);
-    }
-  };
-  const ended = run().catch((error: unknown) => {
-    log('fatal', 'the member cannot start', {
-      error: withAdvice(error, flags.dataDir),
+  const member = await startIncarnations({
+    flags,
+    host,
+    log,
+    wrapNetwork,
+    start,
+    readPeerTls: async () => (await readKeyMaterial(flags)).peerTls,
+    discard: () => discardStore(flags.dataDir),
+  });
+  const ended = member.ended.catch((error: unknown) => {
+    log('fatal', 'the member has stopped', {
+      reason: withAdvice(error, flags.dataDir),
       'data-dir': flags.dataDir,
     });
     return messageOf(error);
@@ -94,12 +94,12 @@ export async function serve(
     ready,
     ended,
     get problems() {
-      return running.problems;
+      return member.running.problems;
     },
     get clientUrls() {
       return clientUrls;
     },
-    leads: (timeoutMs) => running.leads(timeoutMs),
-    stop: () => running.stop(),
+    leads: (timeoutMs) => member.running.leads(timeoutMs),
+    stop: () => member.stop(),
   };
 }

@@ -13,6 +13,7 @@
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
+import { isPeerUrl } from '../config/urls.ts';
 import { firstVersionWith, ownLevel, trueVersion } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { LevelRise } from '../machine/roster.ts';
@@ -34,6 +35,16 @@ function parseAbout(about: string | null): About {
   if (about === null) return { level: 0, version: firstVersionWith(0) };
   const sent: About = JSON.parse(about);
   return { ...sent, version: trueVersion(sent) };
+}
+
+/** The address that a caller has sent. Earlier versions send none. */
+export function urlIn(about: string | null | undefined): string | null {
+  try {
+    const { url } = JSON.parse(about ?? '');
+    return isPeerUrl(url) ? url : null;
+  } catch {
+    return null;
+  }
 }
 
 export class Levels {

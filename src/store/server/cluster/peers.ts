@@ -1,13 +1,13 @@
 /** A member's connections with the others: where they are, who they are, and which version they run. */
 
 import { systemRemedy } from '../../../common/system-remedy.ts';
-import { Guard, type Standing } from '../../../identity/index.ts';
+import { bindingOf, Guard, type Standing } from '../../../identity/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Disk } from '../../../storage/index.ts';
 import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialled, hasAnyPort, isPeerUrl, isSecure, listened } from '../config/urls.ts';
+import { dialled, hasAnyPort, isSecure, listened } from '../config/urls.ts';
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -18,14 +18,15 @@ import { peerConnections } from '../net/descriptors.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
+import { DamageWatch, type DamageWatchOptions } from './damage-watch.ts';
 import { ask } from './introduction.ts';
-import { Levels } from './levels.ts';
+import { Levels, urlIn } from './levels.ts';
 import { type LinkState, LinkWatch } from './link-watch.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
 import { afterLoss } from './remedies.ts';
 
-export interface PeersOptions {
+export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'> {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly host: Host;
@@ -65,6 +66,7 @@ export class Peers {
   readonly #addressBook: AddressBook;
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
+  readonly #damageWatch: DamageWatch;
   #tls: Certificates | null;
   #member: Member | null = null;
   #standing: Standing['kind'] | null = null;
@@ -144,10 +146,24 @@ export class Peers {
       isDispensable: () => this.#isDispensable(),
       startOver: options.startOver,
     });
+    this.#damageWatch = new DamageWatch({
+      ...options,
+      guard: this.guard,
+      files: host.damagedFiles(flags),
+      isPublished: () => {
+        const generation = bindingOf(this.guard.cluster, bootstrap.node)?.generation;
+        return !this.guard.isRejoining && this.#addressBook.published?.generation === generation;
+      },
+    });
   }
 
   get #status(): RaftStatus | null {
     return this.#member?.replica.status() ?? null;
+  }
+
+  /** Called as soon as a file is found to be damaged. */
+  noteDamage(): void {
+    if (!this.#isStopped) this.#damageWatch.look(this.#member);
   }
 
   /** Uses other certificates for new links, and for requests for an introduction. */
@@ -161,6 +177,7 @@ export class Peers {
     const { flags, peerTls, machine, clock, log, problems } = this.#options;
     this.#member = member;
     member.identify(this.guard.cluster, this.guard.standing);
+    member.damageOf = (node) => this.guard.damageOf(node);
     this.#addressBook.begin();
     machine.onMembers = () => this.#addressBook.changed();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
@@ -176,6 +193,7 @@ export class Peers {
       this.#addressBook.tidy();
       this.#discovery.look();
       this.#links.look();
+      this.#damageWatch.look(member);
     };
     this.#timers = [
       clock.every(lookMs, look),
@@ -304,13 +322,3 @@ const unsaved = (cause: string): Problem => ({
   cause,
   remedy: systemRemedy(cause) ?? 'check the disk of the data directory',
 });
-
-/** The address that a caller has sent. Earlier versions send none. */
-function urlIn(about: string | undefined): string | null {
-  try {
-    const { url } = JSON.parse(about ?? '');
-    return isPeerUrl(url) ? url : null;
-  } catch {
-    return null;
-  }
-}

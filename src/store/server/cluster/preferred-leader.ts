@@ -12,7 +12,7 @@ import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 
 export interface PreferredLeaderOptions {
-  readonly member: Pick<Member, 'node' | 'hasCaughtUp' | 'takesPart'> & {
+  readonly member: Pick<Member, 'node' | 'hasCaughtUp' | 'takesPart' | 'isCorrupt'> & {
     readonly replica: Pick<Member['replica'], 'status' | 'transferLeadership'>;
     readonly machine: Pick<Member['machine'], 'roster'>;
   };
@@ -107,7 +107,7 @@ export class PreferredLeader {
       member.hasCaughtUp &&
       member.takesPart &&
       membership.voters.includes(asNodeId(member.node)) &&
-      !member.machine.roster.corrupt.has(member.node);
+      !member.isCorrupt();
     this.#steadyMs = leader !== null && keepsUp && isFit ? this.#steadyMs + lookMs : 0;
     if (leader === null || this.#wish !== 'lead' || this.#steadyMs < this.#neededMs) return;
     this.#steadyMs = 0;

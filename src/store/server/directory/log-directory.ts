@@ -22,10 +22,10 @@ import {
 import { realFiles, type TextFiles } from './text-files.ts';
 
 /** In the data directory: the path of the log's directory, and a line feed. */
-const logPointer = 'log-directory';
+export const logPointer = 'log-directory';
 
 /** In the log's directory: the path of the data directory. */
-const dataPointer = 'data-directory';
+export const dataPointer = 'data-directory';
 
 function pointerIn(
   directory: string,
@@ -154,12 +154,17 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
     if (isHome(to)) return removeAll(dataDir, [logPointer]);
     await whileLocked(to, () => {
       moveSegments(moving, dataDir, to);
-      replaceFile(join(to, dataPointer), `${resolve(dataDir)}\n`);
-      // A log within the data directory is moved and copied with it.
-      const within = relative(dataDir, to);
-      replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(to) : within}\n`);
+      writePointers(dataDir, to);
     });
   });
+}
+
+/** Makes the two directories name each other. */
+export function writePointers(dataDir: string, walDir: string): void {
+  replaceFile(join(walDir, dataPointer), `${resolve(dataDir)}\n`);
+  // A log within the data directory is moved and copied with it.
+  const within = relative(dataDir, walDir);
+  replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(walDir) : within}\n`);
 }
 
 /** The first record of each segment has the id of its store. */

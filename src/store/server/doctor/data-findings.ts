@@ -101,7 +101,7 @@ export function corruptionFindings({ members }: Picture, take: Take): Finding[] 
       severity: 'attention',
       what: `${name} has the alarm CORRUPT, and refuses clients`,
       cause: 'its keys differ from those of a majority',
-      remedy: `check its disk and memory. Then run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
+      remedy: `check its disk and memory. With --rejoin, it replaces itself. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
     }));
 }
 

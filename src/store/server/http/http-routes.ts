@@ -170,8 +170,7 @@ const liveChecks: readonly Check[] = [['serializable_read', () => true]];
 
 /** The checks of /readyz. */
 const readyChecks = (member: Member): readonly Check[] => [
-  // Such a member refuses its clients.
-  ['data_corruption', () => !member.machine.roster.corrupt.has(member.node)],
+  ['data_corruption', () => !member.isCorrupt()],
   ['serializable_read', () => !member.machine.isRestorePending],
   ['linearizable_read', () => isLinearizable(member)],
   ['non_learner', () => !member.isLearner],

@@ -27,10 +27,12 @@ export function alarmsOf(
   quota: Pick<Quota, 'isExceeded' | 'alarm'>,
 ): readonly Alarm[] {
   const { roster } = member.machine;
+  const nodes = roster.nodesWith(member.replica.status().membership);
+  const corrupt = nodes.filter((node) => member.isCorrupt(node));
   const isFull = quota.isExceeded && quota.alarm !== 'disarmed';
   return [
     ...(isFull ? [{ node: member.node, memberID: member.id, name: 'NOSPACE' } as const] : []),
-    ...Array.from(roster.corrupt, (node): Alarm => {
+    ...corrupt.map((node): Alarm => {
       return { node, memberID: member.idOfMember(node), name: 'CORRUPT' };
     }),
   ];
@@ -84,6 +86,8 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
         : ofType().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';
+      // The alarm of a damaged file ends only with the damage.
+      if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
       const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
       // It is not a command of a client, so it must not have a user.
       const own = { timeoutMs, fail: call.fail.bind(call) };

@@ -64,7 +64,7 @@ function corruption({ machine: { roster } }: Member): Problem | null {
     what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
     peer,
     cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
-    remedy: `check the disk and the memory of ${peer}, and replace it: "etcdctl member remove", then "etcdctl member add"`,
+    remedy: `check the disk and the memory of ${peer}, and restart it with --rejoin, unless it has that flag. It then replaces itself`,
   };
 }
 

@@ -104,6 +104,8 @@ export class Member {
   hasCaughtUp = false;
   /** False while its cluster has not admitted it, or it has lost data. Its copy then means nothing. */
   takesPart = true;
+  /** The damage that this member or another one has met, or null. */
+  damageOf: (node: string) => string | null = () => null;
   onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
@@ -274,6 +276,11 @@ export class Member {
     if (call.identity !== undefined) return new Rights(access, keyspace.leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
+  }
+
+  /** Whether a member has the alarm CORRUPT: one of its files is damaged, or its keys differ from the majority's. */
+  isCorrupt(node: string = this.node): boolean {
+    return this.machine.roster.corrupt.has(node) || this.damageOf(node) !== null;
   }
 
   /** Whether it has no vote yet. */

@@ -1,8 +1,10 @@
 /** What all phases of a start share: the timers, the problems, and the way in which the member ends. */
 
 import { Ending } from '../../../common/ending.ts';
+import type { Consent } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
+import type { FileDamage } from '../../../storage/file-damage.ts';
 import { withAdvice } from '../log/advice.ts';
 import { surviving } from '../log/failed-tasks.ts';
 import { Problems } from '../log/problems.ts';
@@ -28,6 +30,12 @@ export class Lifetime {
   stop: () => Promise<void> = async () => {};
   /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
   wrongCluster: { readonly callers: readonly string[] } | null = null;
+  /** The first damage that the member has met. */
+  damage: FileDamage | null = null;
+  /** Not null if the member ends in order to heal. */
+  consent: Consent | null = null;
+  /** The phase that creates the network sets it. */
+  onDamage: () => void = () => {};
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
   readonly #ending = new Ending();
   readonly #closers = new Map<Part, () => Promise<void> | void>();
@@ -59,13 +67,22 @@ export class Lifetime {
     this.#closers.set(part, close);
   }
 
+  /** A file is damaged. The member goes on as far as it can. */
+  noteDamage(damage: FileDamage): void {
+    if (this.damage !== null) return;
+    this.damage = damage;
+    this.onDamage();
+  }
+
   /** Logs why the member cannot continue. */
   noteFailure(reason: string): void {
     const { flags, log } = this.#setup;
-    log('fatal', 'the member has stopped', {
-      reason: withAdvice(reason, flags.dataDir),
-      'data-dir': flags.dataDir,
-    });
+    // A damaged member may still heal: see incarnations.ts.
+    if (this.damage !== null) log('error', 'the damaged member cannot go on', { reason });
+    else {
+      const fields = { reason: withAdvice(reason, flags.dataDir), 'data-dir': flags.dataDir };
+      log('fatal', 'the member has stopped', fields);
+    }
     this.#ending.note(reason);
   }
 

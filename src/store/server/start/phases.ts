@@ -142,7 +142,13 @@ export function createNetwork(
       life.wrongCluster = { callers: url === null ? [] : [url] };
       life.stopReplica();
     },
+    damage: () => life.damage,
+    heal: (consent) => {
+      life.consent = consent;
+      void life.stop();
+    },
   });
+  life.onDamage = () => peers.noteDamage();
   life.atEnd('peers', () => peers.stop());
   life.atEnd('guard', () => peers.guard.close());
   return { clients, peers, leadership: new Leadership({ clock: timers, log, problems, peers }) };

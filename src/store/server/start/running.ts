@@ -17,7 +17,8 @@ import {
 import type { Setup } from './setup.ts';
 
 /** A member that has started. */
-export interface Running extends Readonly<Pick<Lifetime, 'ended' | 'wrongCluster'>> {
+export interface Running
+  extends Readonly<Pick<Lifetime, 'ended' | 'wrongCluster' | 'damage' | 'consent'>> {
   readonly problems: Problems;
   /** Whether it leads, and a majority confirms that within this time. */
   leads(timeoutMs: number): Promise<boolean>;
@@ -57,6 +58,12 @@ async function runPhases(setup: Setup, life: Lifetime): Promise<Running> {
     problems: life.problems,
     get wrongCluster() {
       return life.wrongCluster;
+    },
+    get damage() {
+      return life.damage;
+    },
+    get consent() {
+      return life.consent;
     },
     leads: (timeoutMs) =>
       new Promise((resolve) => {

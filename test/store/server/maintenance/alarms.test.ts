@@ -58,6 +58,7 @@ test('a disarmed CORRUPT ends, and the members compare their keys again', async 
   const roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   const member = {
     node: 'a',
+    isCorrupt: (node: string) => roster.corrupt.has(node),
     idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
     machine: { roster, keyspace: { databaseBytes: 0 } },
     replica: { status: () => ({ membership: { voters: ['a', 'b'], learners: [] } }) },

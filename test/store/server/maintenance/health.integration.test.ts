@@ -13,9 +13,10 @@ test('a member that refuses its clients is not healthy: its keys are wrong, or i
     node: 'a',
     id: 1n,
     idOfMember: (node: string) => (node === 'a' ? 1n : 2n),
-    machine: { roster: { corrupt } },
+    machine: { roster: { nodesWith: () => ['a', 'b'] } },
+    isCorrupt: (node = 'a') => corrupt.has(node),
     query: (read: () => void) => read(),
-    replica: { patienceMs: () => 0 },
+    replica: { patienceMs: () => 0, status: () => ({}) },
     isLearner: false,
   };
   const ask = async (target: string): Promise<readonly [status: number, body: string]> => {

@@ -1,0 +1,105 @@
+/**
+ * How a damaged node gets the consent to give up its files.
+ *
+ * Its files may be the last copy of a write, and the others may be damaged too without knowing it. So:
+ *
+ * 1. The damaged node *petitions*: its greeting says so. The id of its run makes the petition unique.
+ * 2. Each intact member then reads all its files. If they are sound, its greeting names that run.
+ * 3. The leader consents when it and a majority of the voters have done so. The petitioner never counts.
+ *
+ * Such a majority shares a member with the majority that has committed any entry, so it has every entry.
+ */
+
+import { hasQuorum, type RaftView } from '../raft/index.ts';
+import type { Greeting, Health, Heard } from './greeting.ts';
+import { hasMember, membershipOf } from './positions.ts';
+import type { ClusterRecord } from './record.ts';
+
+/** What a damaged node needs in order to set its files aside. */
+export interface Consent {
+  /** The damage, for people. */
+  readonly damage: string;
+  /** Its next directory begins with this record, so it can neither found a cluster nor join another one. */
+  readonly cluster: ClusterRecord;
+}
+
+export const hasConsented = (heard: Heard, run: string): boolean =>
+  [...heard.values()].some((greeting) => greeting?.consents.includes(run));
+
+/** Whether a member is still reading its files for this petition. */
+export const isChecking = (greeting: Greeting | null, run: string): boolean =>
+  greeting?.checked?.includes(run) === false && greeting.damage === null;
+
+/**
+ * Why a petition has no consent yet.
+ *
+ * @param peers the other members, as far as they are known
+ */
+export function obstacleOf(peers: readonly string[], heard: Heard, run: string): string {
+  const states = [...new Set([...peers, ...heard.keys()])].sort().map((peer) => {
+    const greeting = heard.get(peer);
+    if (greeting === undefined) return `${peer} does not answer`;
+    if (greeting === null || greeting.checked === null)
+      return `${peer} runs a version before 0.4.0`;
+    if (greeting.damage !== null) return `${peer} is damaged too`;
+    if (greeting.loss !== null || greeting.cluster === null) return `${peer} has no data`;
+    return isChecking(greeting, run) ? `${peer} checks its files` : `${peer} is intact`;
+  });
+  return states.join(', ');
+}
+
+export interface ExaminerOptions {
+  /** Resolves when all files have been read after the call. It reports damage before that. */
+  readonly checkFiles: () => Promise<void>;
+  readonly onChecked: () => void;
+}
+
+/** The part of a member in the petitions of others. */
+export class Examiner {
+  readonly #options: ExaminerOptions;
+  /** For the run of each petitioner: whether the check for it has ended. */
+  readonly #checks = new Map<string, { isOver: boolean }>();
+
+  constructor(options: ExaminerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Begins a check for each new petition, and forgets those that have ended.
+   *
+   * @param core null if this node is in no state to judge
+   */
+  follow(heard: Heard, core: RaftView | null): void {
+    const runs = [...heard].flatMap(([node, greeting]) =>
+      core !== null && greeting?.isPetitioning && hasMember(node)(membershipOf(core))
+        ? [greeting.run]
+        : [],
+    );
+    for (const run of this.#checks.keys()) if (!runs.includes(run)) this.#checks.delete(run);
+    for (const run of runs) if (!this.#checks.has(run)) this.#begin(run);
+  }
+
+  #begin(run: string): void {
+    const check = { isOver: false };
+    this.#checks.set(run, check);
+    this.#options.checkFiles().then(
+      () => {
+        check.isOver = true;
+        this.#options.onChecked();
+      },
+      // The system has refused a read. The next look begins again.
+      () => this.#checks.delete(run),
+    );
+  }
+
+  /** @param trusted the greetings of the peers that take part */
+  answers(trusted: Heard, core: RaftView | null): Pick<Health, 'checked' | 'consents'> {
+    const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
+    if (core?.role.kind !== 'leader') return { checked, consents: [] };
+    // A petitioner is damaged, so it has checked nothing.
+    const hasChecked = (run: string) => (voter: string) =>
+      voter === core.id || trusted.get(voter)?.checked?.includes(run) === true;
+    const consents = checked.filter((run) => hasQuorum(membershipOf(core), hasChecked(run)));
+    return { checked, consents };
+  }
+}

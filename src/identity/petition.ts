@@ -1,0 +1,185 @@
+/**
+ * The petition of a node that is too damaged to run: see consent.ts. It opens only the network, lets no message pass,
+ * and writes nothing. A damaged node that still runs petitions through its guard.
+ */
+
+import { createRandom } from '../raft/index.ts';
+import type { Clock } from '../replica/index.ts';
+import type { Disk } from '../storage/disk.ts';
+import { examineIdentity } from '../storage/examine.ts';
+import type { Identity } from '../storage/identity.ts';
+import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
+import type { Network } from '../transport/network.ts';
+import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
+import { type Consent, hasConsented, isChecking, obstacleOf } from './consent.ts';
+import { type Greeting, parseGreeting, shortened } from './greeting.ts';
+import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
+import { examineState } from './state-file.ts';
+import { strangeness } from './verdicts.ts';
+
+/** What a damaged directory still says about its node. Each is null if it cannot be read. */
+export interface Remains {
+  readonly identity: Identity | null;
+  readonly cluster: ClusterRecord | null;
+}
+
+export async function readRemains(disk: Disk): Promise<Remains> {
+  const readIdentity = async () => (await examineIdentity(disk, await disk.list())).identity;
+  const identity = await readIdentity().catch(() => null);
+  const state = await examineState(disk).catch(() => null);
+  return { identity, cluster: state === null || 'problem' in state ? null : state.cluster };
+}
+
+export interface PetitionOptions {
+  readonly node: string;
+  /** The cluster's name on the network. */
+  readonly name: string;
+  readonly remains: Remains;
+  /** The damage, for people. */
+  readonly damage: string;
+  /** False: the node only tells the others of its damage, so that they can report it. */
+  readonly isPetitioning: boolean;
+  readonly network: Network;
+  readonly clock: Clock;
+  /** Random. */
+  readonly run: string;
+  /** Called regularly with the reason why there is no consent yet. */
+  readonly onWaiting: (obstacle: string) => void;
+}
+
+/** How often a petition looks at the time, in milliseconds. */
+const tickMs = 250;
+
+/**
+ * A petition ends after this time in which no member has checked its files, in milliseconds. The node should then try
+ * to start again, because a disk may have failed only for a while, and at all members.
+ */
+const patienceMs = 30_000;
+
+/** A node that only tells of its damage waits this long for the others, in milliseconds. */
+const tellingMs = 1000;
+
+export class Petition implements Gate {
+  readonly #options: PetitionOptions;
+  readonly #checkpoints = new Checkpoints();
+  readonly #greeting: Greeting;
+  #peers: readonly string[] = [];
+  #idleMs = 0;
+  #end: (consent: Consent | null) => void = () => {};
+  readonly #ended = new Promise<Consent | null>((resolve) => {
+    this.#end = resolve;
+  });
+
+  constructor(options: PetitionOptions) {
+    this.#options = options;
+    const { node, remains, run, isPetitioning } = options;
+    const { identity, cluster } = remains;
+    const damage = shortened(options.damage);
+    this.#greeting = {
+      run,
+      version: 1,
+      directory: identity?.store ?? bindingOf(cluster, node)?.directory ?? run,
+      contents: 'empty',
+      // Its marks show the others whether they have lost data too.
+      cluster,
+      proposal: null,
+      pledge: null,
+      loss: damage,
+      mayRejoin: true,
+      rejoinsAs: null,
+      damage,
+      isPetitioning,
+      checked: [],
+      consents: [],
+    };
+  }
+
+  /**
+   * Resolves when the network is closed again: to the consent, or to null if none has come.
+   *
+   * @throws Error when the node's address is in use
+   */
+  async run(): Promise<Consent | null> {
+    const { node: id, name: cluster, network, clock, run } = this.#options;
+    const ignore = (): void => {};
+    const links = await network.open({
+      id,
+      cluster,
+      isDurable: true,
+      clock,
+      random: createRandom(Buffer.from(run).readUInt32BE()),
+      gate: this,
+      receive: ignore,
+      lost: ignore,
+      added: ignore,
+    });
+    this.#peers = links.peers;
+    const stopTicks = clock.every(tickMs, () => this.#tick());
+    const consent = await this.#ended;
+    stopTicks();
+    await links.close();
+    return consent;
+  }
+
+  /** Ends it without a consent. */
+  stop(): void {
+    this.#end(null);
+  }
+
+  begin(): void {}
+
+  watch(peer: string, connection: GatedConnection): Checkpoint {
+    const checkpoint: OwnCheckpoint = {
+      peer,
+      connection,
+      peerGreeting: undefined,
+      openSinceMs: null,
+      told: null,
+      isOpen: false,
+      greeting: () => JSON.stringify(this.#greeting),
+      hear: (text) => this.#hear(checkpoint, text === null ? null : parseGreeting(text)),
+      close: () => void this.#checkpoints.delete(checkpoint),
+    };
+    this.#checkpoints.add(checkpoint);
+    return checkpoint;
+  }
+
+  /** @throws Error saying why the peer is refused */
+  #hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void {
+    const { node, damage, run } = this.#options;
+    const { peer, connection } = checkpoint;
+    const refusal = strangeness({ node, ...this.#greeting }, peer, greeting);
+    if (refusal !== null) throw new Error(refusal);
+    const isFirst = checkpoint.peerGreeting === undefined;
+    checkpoint.peerGreeting = greeting;
+    if (isFirst && greeting !== null && !connection.isOutgoing)
+      connection.tell(checkpoint.greeting());
+    const cluster = this.#ownCluster(greeting?.cluster ?? null);
+    if (cluster !== null && hasConsented(new Map([[peer, greeting]]), run))
+      this.#end({ damage, cluster });
+  }
+
+  /** A peer's record, if the remains prove that it is of this node's cluster. Names and addresses prove nothing. */
+  #ownCluster(told: ClusterRecord | null): ClusterRecord | null {
+    const { cluster, directory } = this.#greeting;
+    if (told === null) return null;
+    if (cluster !== null) return mergeRecords(cluster, told);
+    return bindingOf(told, this.#options.node)?.directory === directory ? told : null;
+  }
+
+  #tick(): void {
+    const { run, isPetitioning, onWaiting } = this.#options;
+    const heard = this.#checkpoints.heard();
+    this.#idleMs += tickMs;
+    if (!isPetitioning) {
+      if (this.#checkpoints.hasTriedAll || this.#idleMs >= tellingMs) this.stop();
+      return;
+    }
+    const strangers = [...heard].filter(([, it]) => it?.cluster && !this.#ownCluster(it.cluster));
+    if (strangers.length > 0)
+      onWaiting('its files do not show that it belongs to the cluster that answers');
+    else onWaiting(obstacleOf(this.#peers, heard, run));
+    if ([...heard.values()].some((greeting) => isChecking(greeting, run))) this.#idleMs = 0;
+    if (this.#idleMs >= patienceMs) this.stop();
+  }
+}

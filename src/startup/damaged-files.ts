@@ -1,0 +1,139 @@
+/**
+ * The files that a node has set aside in order to heal. Each healing has a folder, such as
+ * `damaged/2-2026-03-01T120000Z`, which looks like the directory before it. The names of these folders also tell how
+ * often the node has healed.
+ */
+
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { timeOfDayMs } from '../common/time-of-day.ts';
+import { type Consent, stateFile, writeState } from '../identity/index.ts';
+import { nodeDisk } from '../storage/node-disk.ts';
+
+/** In each directory of a node. */
+export const damagedFolder = 'damaged';
+
+/** A disk that damages more copies than this in one day must be replaced. */
+export const healingsPerDay = 3;
+
+const dayMs = 24 * 3600_000;
+
+/** Says what the damage was. It is written last, so a folder without it is unfinished. */
+const noteFile = 'damage.txt';
+
+interface Healing {
+  readonly name: string;
+  readonly number: number;
+  readonly isRecent: boolean;
+  readonly isFinished: boolean;
+}
+
+const namesIn = (directory: string): Promise<string[]> =>
+  readdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return [];
+    throw error;
+  });
+
+const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+
+const syncNames = (directory: string): Promise<void> => nodeDisk(directory).syncNames();
+
+export class DamagedFiles {
+  readonly #home: string;
+  readonly #directories: readonly string[];
+
+  /**
+   * @param home the directory with the node's cluster.json
+   * @param others more directories with files of the node. They may be on other file systems
+   */
+  constructor(home: string, others: readonly string[] = []) {
+    this.#home = home;
+    this.#directories = [home, ...others];
+  }
+
+  /** Oldest first. */
+  async #healings(): Promise<Healing[]> {
+    const healings: Healing[] = [];
+    for (const name of await namesIn(join(this.#home, damagedFolder))) {
+      const [, number, day, ...time] = /^(\d+)-([\d-]{10})T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
+      if (number === undefined) continue;
+      // The clock may have been set back.
+      const ageMs = Math.abs(timeOfDayMs() - Date.parse(`${day}T${time.join(':')}Z`));
+      const names = await namesIn(join(this.#home, damagedFolder, name));
+      const isFinished = names.includes(noteFile);
+      healings.push({ name, number: Number(number), isRecent: ageMs < dayMs, isFinished });
+    }
+    return healings.sort((a, b) => a.number - b.number);
+  }
+
+  /** False after `healingsPerDay` healings within 24 hours. */
+  async mayHeal(): Promise<boolean> {
+    const recent = (await this.#healings()).filter((it) => it.isRecent && it.isFinished);
+    return recent.length < healingsPerDay;
+  }
+
+  /**
+   * Moves files out of the way, and leaves a cluster.json with which the node rejoins. Returns the new folder of the
+   * home directory. The caller must hold the lock of that directory.
+   *
+   * After a crash, the next start finds that files are missing, and the next healing completes the same folder.
+   *
+   * @param paths of files or folders in the node's directories. store.json must be the first, because the rest of a
+   * log must never pass for a whole one
+   */
+  async setAside(paths: readonly string[], { damage, cluster }: Consent): Promise<string> {
+    const last = (await this.#healings()).at(-1);
+    const time = new Date(timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
+    const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;
+    const folder = join(this.#home, damagedFolder, name);
+    await mkdir(folder, { recursive: true });
+    await moveAside(join(this.#home, stateFile), name);
+    await writeState(nodeDisk(this.#home), { cluster, pledge: null, isRejoining: true });
+    for (const path of paths) await moveAside(path, name);
+    const note = await open(join(folder, noteFile), 'w');
+    try {
+      await note.writeFile(`${damage}\n`);
+      await note.sync();
+    } finally {
+      await note.close();
+    }
+    await syncNames(folder);
+    return folder;
+  }
+
+  /**
+   * Deletes the files of all healings but the last ones. Call it only while the node is admitted to its cluster: then
+   * a majority has committed that it needs nothing of them. Returns whether there were any.
+   *
+   * @param kept 1, or 0 if the disk is short of space
+   */
+  async deleteBut(kept: 0 | 1): Promise<boolean> {
+    const healings = (await this.#healings()).filter(({ isFinished }) => isFinished);
+    let hasDeleted = false;
+    for (const { name, isRecent } of healings.slice(0, healings.length - kept)) {
+      for (const directory of this.#directories) {
+        const folder = join(directory, damagedFolder, name);
+        const files = (await namesIn(folder)).filter((file) => file !== noteFile);
+        for (const file of files) await remove(join(folder, file));
+        hasDeleted ||= files.length > 0;
+        // The note of a recent healing stays, because it counts.
+        if (!isRecent || directory !== this.#home) await remove(folder);
+      }
+    }
+    return hasDeleted;
+  }
+}
+
+/** Does nothing if there is no such file. */
+async function moveAside(path: string, healing: string): Promise<void> {
+  const [directory, file] = [dirname(path), basename(path)];
+  if (!(await namesIn(directory)).includes(file)) return;
+  const folder = join(directory, damagedFolder, healing);
+  await mkdir(folder, { recursive: true });
+  // A start after an interrupted attempt may have created the file again.
+  const taken = await namesIn(folder);
+  let name = file;
+  while (taken.includes(name)) name += '.later';
+  await rename(path, join(folder, name));
+  for (const changed of [folder, dirname(folder), directory]) await syncNames(changed);
+}

@@ -1,0 +1,50 @@
+/** Sets the files of a damaged member aside: see src/startup/damaged-files.ts. */
+
+import { basename, join } from 'node:path';
+import { type Consent, stateFile } from '../../../identity/index.ts';
+import { DamagedFiles, damagedFolder } from '../../../startup/damaged-files.ts';
+import { identityFile } from '../../../storage/identity.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import {
+  isSameDirectory,
+  type membersFile,
+  segmentsIn,
+  storeFilesIn,
+  whileLocked,
+} from './files.ts';
+import { dataPointer, logPointer, writePointers } from './log-directory.ts';
+
+export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'deleteBut'> {
+  /**
+   * Returns the folder that has the files afterwards.
+   *
+   * @param kept small files of the data directory that are intact, and that the next incarnation needs
+   */
+  setAside(consent: Consent, kept: readonly (typeof membersFile)[]): Promise<string>;
+}
+
+export function damagedFilesOf(flags: Pick<MemberFlags, 'dataDir' | 'walDir'>): MemberDamagedFiles {
+  const { dataDir } = flags;
+  const walDir =
+    flags.walDir === null || isSameDirectory(flags.walDir, dataDir) ? null : flags.walDir;
+  const files = new DamagedFiles(dataDir, walDir === null ? [] : [walDir]);
+  const setAside: MemberDamagedFiles['setAside'] = async (consent, kept) => {
+    const others: readonly string[] = [identityFile, stateFile, ...kept];
+    const names = [identityFile, ...storeFilesIn(dataDir).filter((name) => !others.includes(name))];
+    const paths = names.map((name) => join(dataDir, name));
+    if (walDir === null)
+      return await files.setAside([...paths, join(dataDir, logPointer)], consent);
+    const segments = segmentsIn(walDir).map((name) => join(walDir, name));
+    const pointers = [join(walDir, dataPointer), join(dataDir, logPointer)];
+    const folder = await files.setAside([...paths, ...segments, ...pointers], consent);
+    // So `wal verify` and `restore` find the log that was set aside, and not the new one.
+    const logFolder = join(walDir, damagedFolder, basename(folder));
+    if (segments.length > 0) writePointers(folder, logFolder);
+    return folder;
+  };
+  return {
+    mayHeal: () => files.mayHeal(),
+    deleteBut: (kept) => files.deleteBut(kept),
+    setAside: (...parts) => whileLocked(dataDir, () => setAside(...parts)),
+  };
+}

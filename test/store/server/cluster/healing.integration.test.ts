@@ -1,0 +1,112 @@
+/** Members whose files are damaged, as processes. */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { run } from '../../../process.ts';
+import { Members, program } from '../members.ts';
+import { headerAt, keysAt, put, untilVoters } from '../operator.ts';
+
+const segment = '0000000001.wal';
+
+function flipBit(path: string, offset = 700): void {
+  const bytes = readFileSync(path);
+  bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
+  writeFileSync(path, bytes);
+}
+
+/** Members that all have twenty keys. */
+async function used(count: number, flags: readonly string[] = []): Promise<Members> {
+  const members = await Members.start(count, flags);
+  for (let at = 0; at < 20; at++) await put(members.ports[0], `key-${at}`);
+  for (const port of members.ports) await keysAt(port);
+  return members;
+}
+
+const healingsOf = (directory: string): string[] =>
+  readdirSync(join(directory, 'damaged')).map((name) => join(directory, 'damaged', name));
+
+test('a member with a damaged log names --rejoin, and heals itself with it', async () => {
+  const members = await used(3);
+  const directory = members.dataOf(2);
+  const before = await headerAt(members.ports[2]);
+  await members.kill(2);
+  flipBit(join(directory, segment));
+  const damaged = readFileSync(join(directory, segment));
+  assert.match(await members.refusal(2), /0000000001\.wal, byte \d+ is damaged.*with --rejoin/);
+  assert.ok(!existsSync(join(directory, 'damaged')));
+
+  members.setFlags(2, '--rejoin');
+  await members.restart(2);
+  await untilVoters(members.ports[0], 3);
+  assert.equal((await keysAt(members.ports[2])).length, 20);
+  const after = await headerAt(members.ports[2]);
+  assert.equal(after.cluster_id, before.cluster_id);
+  assert.notEqual(after.member_id, before.member_id);
+  const [folder = '', ...others] = healingsOf(directory);
+  assert.deepEqual(others, []);
+  assert.ok(members.logOf(2).includes(`"folder":"${folder}"`));
+  assert.ok(readFileSync(join(folder, segment)).equals(damaged));
+});
+
+test('two damaged members of three move nothing, until one of them is intact again', async () => {
+  const members = await used(3, ['--rejoin']);
+  const paths = [1, 2].map((at) => join(members.dataOf(at), segment));
+  await Promise.all([members.kill(1), members.kill(2)]);
+  for (const path of paths) flipBit(path);
+  await Promise.all([
+    members.restart(1, /waits for the consent.*n0 is intact, n2 is damaged too/),
+    members.restart(2, /waits for the consent.*n0 is intact, n1 is damaged too/),
+  ]);
+  for (const at of [1, 2]) assert.ok(!existsSync(join(members.dataOf(at), 'damaged')));
+
+  await members.kill(1);
+  flipBit(paths[0] ?? '');
+  await members.restart(1);
+  await members.untilLogged(2, /ready to serve/);
+  assert.equal((await keysAt(members.ports[2])).length, 20);
+});
+
+test('an only member keeps its files, and is told to restore a backup', async () => {
+  const members = await used(1, ['--rejoin']);
+  await members.kill(0);
+  flipBit(join(members.dataOf(0), segment));
+  const names = readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock'));
+  assert.match(await members.refusal(0), /\.wal, byte \d+ is damaged.*restore a backup/);
+  assert.deepEqual(readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock')), names);
+});
+
+test('a member heals three times a day, and again when the operator deletes the folder', async () => {
+  const members = await used(3, ['--rejoin']);
+  const directory = members.dataOf(2);
+  await members.kill(2);
+  const time = new Date().toISOString().replace(/:|\.\d+/g, '');
+  for (const number of [1, 2, 3]) {
+    mkdirSync(join(directory, 'damaged', `${number}-${time}`), { recursive: true });
+    writeFileSync(join(directory, 'damaged', `${number}-${time}`, 'damage.txt'), '');
+  }
+  // The file that has the addresses of the others.
+  writeFileSync(join(directory, 'members.json'), '{"clus');
+  const refusal = await members.refusal(2);
+  assert.match(refusal, /members\.json is damaged.*replace its disk.* delete \S+\/damaged/);
+  rmSync(join(directory, 'damaged'), { recursive: true });
+  await members.restart(2);
+  assert.equal((await keysAt(members.ports[2])).length, 20);
+});
+
+test('a log in its own directory is set aside there, and the old files still belong together', async () => {
+  const members = await used(3, ['--rejoin']);
+  const walDir = join(members.directory, 'wal');
+  await members.kill(2);
+  members.setFlags(2, '--wal-dir', walDir);
+  await members.restart(2);
+  await members.kill(2);
+  flipBit(join(walDir, segment));
+  await members.restart(2);
+  assert.equal((await keysAt(members.ports[2])).length, 20);
+  assert.ok(existsSync(join(walDir, segment)));
+  assert.ok(existsSync(join(healingsOf(walDir)[0] ?? '', segment)));
+  const { stdout } = await run(program, ['wal', 'verify', healingsOf(members.dataOf(2))[0] ?? '']);
+  assert.match(stdout, /0000000001\.wal.*byte \d+/);
+});

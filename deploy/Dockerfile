@@ -13,8 +13,8 @@ COPY --from=build /build/package.json /build/LICENSE ./
 COPY --from=build /build/bin/raftwright /build/deploy/health-check bin/
 COPY --from=build /build/dist/programs dist/programs
 COPY --from=build /build/dist/src/observe/pages/browser/store.js dist/src/observe/pages/browser/
-# Any user can create the data directory, which only that user can then read.
-RUN chmod -R a+rX . && chmod a+x bin/* && mkdir -m 1777 /var/lib/raftwright \
+# Any user can create the directories for data and backups, which only that user can then read.
+RUN chmod -R a+rX . && chmod a+x bin/* && mkdir -m 1777 /var/lib/raftwright /var/lib/raftwright-backups \
   && ln -s /opt/raftwright/bin/raftwright /opt/raftwright/bin/health-check /usr/local/bin/ \
   && ln -s raftwright /usr/local/bin/etcd
 

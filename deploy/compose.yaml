@@ -12,6 +12,7 @@ x-member: &member
     # Set it to "existing" after the first start. Then empty volumes never make a new cluster.
     ETCD_INITIAL_CLUSTER_STATE: ${ETCD_INITIAL_CLUSTER_STATE:-new}
     ETCD_REJOIN: "true"
+    ETCD_BACKUP_DIR: /var/lib/raftwright-backups/store
   # Compose restarts nothing that is unhealthy, so here "healthy" can mean that there is a quorum.
   healthcheck:
     test: [CMD, health-check, /readyz]
@@ -28,19 +29,20 @@ services:
     <<: *member
     command: [raftwright, serve, --name=n1, "--advertise-client-urls=http://n1:2379"]
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["n1:/var/lib/raftwright"]
+    volumes: ["n1:/var/lib/raftwright", "backups:/var/lib/raftwright-backups"]
   n2:
     <<: *member
     command: [raftwright, serve, --name=n2, "--advertise-client-urls=http://n2:2379"]
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["n2:/var/lib/raftwright"]
+    volumes: ["n2:/var/lib/raftwright", "backups:/var/lib/raftwright-backups"]
   n3:
     <<: *member
     command: [raftwright, serve, --name=n3, "--advertise-client-urls=http://n3:2379"]
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["n3:/var/lib/raftwright"]
+    volumes: ["n3:/var/lib/raftwright", "backups:/var/lib/raftwright-backups"]
 
 volumes:
+  backups:
   n1:
   n2:
   n3:

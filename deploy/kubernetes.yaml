@@ -114,6 +114,9 @@ spec:
                   optional: true
             - name: ETCD_REJOIN
               value: "true"
+            # For backups, enable this and the volume below.
+            # - name: ETCD_BACKUP_DIR
+            #   value: /var/lib/raftwright-backups/store
           ports:
             - name: client
               containerPort: 2379
@@ -157,6 +160,12 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/raftwright
+            # - name: backups
+            #   mountPath: /var/lib/raftwright-backups
+      # volumes:
+      #   - name: backups
+      #     persistentVolumeClaim:
+      #       claimName: raftwright-backups
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -528,6 +528,37 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: 'RaftwrightBackupOverdue: the last backup grows old'
+    interval: 1m
+    input_series:
+      - {series: 'raftwright_backup_interval_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '600+0x60'}
+      - {series: 'raftwright_backup_age_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+60x60'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing"}'
+        eval_time: 30m
+        exp_samples: []
+      - expr: 'ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing"}'
+        eval_time: 40m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
+            value: 1
+
+  - name: 'RaftwrightBackupOverdue: there is no backup'
+    interval: 1m
+    input_series:
+      - {series: 'raftwright_backup_interval_seconds{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '600+0x60'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing"}'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing"}'
+        eval_time: 20m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightBackupOverdue",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
+            value: 1
+
   - name: what an alert says
     interval: 15s
     input_series:

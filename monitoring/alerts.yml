@@ -205,6 +205,18 @@ groups:
             One is due every 100,000 entries or 64 MiB. Without them the log grows until memory or
             disk are full. The node's stderr says whether the disk refuses them.
 
+      - alert: RaftwrightBackupOverdue
+        expr: |-
+          raftwright_backup_interval_seconds{job=~"raftwright.*"}
+          unless raftwright_backup_age_seconds < 2 * raftwright_backup_interval_seconds
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.job }} has no recent backup'
+          description: >-
+            Its directory has no good backup of the last two intervals. The member's log and
+            "raftwright ctl doctor" name the cause and the remedy.
+
       - alert: RaftwrightHeldUp
         expr: |-
           histogram_quantile(0.99, sum by (job, instance, node, le) (

@@ -158,7 +158,17 @@ const floors: readonly (readonly string[])[] = [
   ['directory', 'host.ts', 'machine', 'state'],
   ['batching', 'member'],
   ['auth', 'cluster', 'kv', 'leases', 'locks', 'watches'],
-  ['backup', 'browsing', 'doctor', 'http', 'maintenance', 'request-log', 'restore', 'takeover'],
+  [
+    'backup',
+    'backup-schedule',
+    'browsing',
+    'doctor',
+    'http',
+    'maintenance',
+    'request-log',
+    'restore',
+    'takeover',
+  ],
   ['serve.ts', 'services.ts', 'start'],
 ];
 

@@ -1,5 +1,6 @@
 /** `raftwright restore`: makes the data directory of a new cluster from a backup. */
 
+import { statSync } from 'node:fs';
 import { escapeControls } from '../common/escape-controls.ts';
 import { messageOf } from '../common/message-of.ts';
 import { withRemedy } from '../common/system-remedy.ts';
@@ -10,7 +11,8 @@ import { StoreRefusal } from '../storage/refusal.ts';
 import { FlagFault } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
 import { DataFault } from '../store/server/directory/data-fault.ts';
-import { fallbackBump, revisionAt } from '../store/server/machine/restored-revision.ts';
+import { type PastTime, whyClockIsBehind } from '../store/server/member/late-clock.ts';
+import { described } from '../store/server/restore/choose-backup.ts';
 import {
   type RestoreOptions,
   type RestoreReport,
@@ -26,6 +28,8 @@ Makes a data directory for raftwright serve from FILE: a backup that \`etcdctl s
 taken of this store or of etcd, or the data directory of a stopped member of either. A
 backup may be packed with gzip or zip, and - reads it from the standard input. On a cluster of
 several members, run it on each, with the same file and the same flags as for serve.
+
+FILE may also be a directory of backups, such as --backup-dir. Then the newest good one is used.
 
 To take over from etcd, stop all its members. On each machine, give etcd's data directory as FILE,
 with etcd's flags. Members, revisions and history stay as they are, and so do the files of etcd.
@@ -65,11 +69,14 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
   process.umask(0o077);
+  const onSkipped = (reason: string): void =>
+    void process.stdout.write(`Skipped: ${escapeControls(reason)}.\n`);
   try {
     const report = await withProgress((onProgress) =>
-      restore({ source, skipHashCheck, bumpRevision, onProgress }, flags),
+      restore({ source, skipHashCheck, bumpRevision, onProgress, onSkipped }, flags),
     );
     process.stdout.write(summary(flags, report));
+    process.stderr.write(clockWarning(source, report));
     return exitStatus.valid;
   } catch (error) {
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
@@ -85,15 +92,24 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
 }
 
+const mayRepeat =
+  'If the old cluster has reached a higher revision, revisions move back: restart its clients.';
+
+const sameFile =
+  'Every member must print this name, or it is refused. If one does not, copy this file to it, and restore that.';
+
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
-  const { keys, from, bumpRevision, cluster, lockedOut } = report;
+  const { keys, from, bumpRevision, cluster, lockedOut, choice, members } = report;
   const lines = [
+    ...(choice ? [`Used: ${described(choice.used)}.`] : []),
     `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bumpRevision)}.`,
+    ...(bumpRevision !== null && report.etcd === undefined ? [mayRepeat] : []),
     ...takeoverLines(report),
     ...lockedOut.map(
       (user) => `The store cannot check the password of ${user}: give this user a new one.`,
     ),
     `The new cluster is called "${cluster}".`,
+    ...(choice && members.length > 1 ? [sameFile] : []),
     'Start it by raftwright serve with the same flags.',
   ];
   return `${lines.join('\n')}\n`;
@@ -121,10 +137,23 @@ function takeoverLines({ etcd, members }: RestoreReport): string[] {
 
 function nextRevision(from: number, bump: number | null): string {
   if (bump !== null) return bump === 0 ? '' : `, which is ${from + bump} from now on`;
-  if (revisionAt(timeOfDayMs()) > from) return '. The first start raises the revision';
+  return '. The first start raises the revision';
+}
+
+/** Empty if the clock seems right, or does not matter. */
+function clockWarning(source: string, { from, bumpRevision, choice }: RestoreReport): string {
+  if (bumpRevision !== null) return '';
+  const backups = choice?.among ?? [];
+  const past = backups.map(({ timeMs }): PastTime => ({ timeMs, what: 'the date of a backup' }));
+  const file = source === '-' ? undefined : statSync(source, { throwIfNoEntry: false });
+  if (file !== undefined) past.push({ timeMs: file.mtimeMs, what: `the date of ${source}` });
+  const revision = Math.max(from, ...backups.map((backup) => backup.revision));
+  const cause = whyClockIsBehind(timeOfDayMs(), revision, past);
+  if (cause === null) return '';
   return (
-    `.\nThe clock of this machine is behind that revision. Set it before the first start. Otherwise ` +
-    `the revision rises by ${fallbackBump}, and clients may not notice a second restore`
+    `Warning: the clock of this machine is behind: ${cause}.\n` +
+    'Set it before the first start, which takes the revision from it. Otherwise revisions can move back, and\n' +
+    'clients can miss changes without an error.\n'
   );
 }
 

@@ -82,6 +82,9 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --watch-progress-notify-interval D  how often idle watches with progress_notify get the revision (10m)
   --corrupt-check-time D         how often members compare their keys (1h)
   --initial-corrupt-check        also compare the keys when this member starts
+  --backup-dir DIR               take backups by schedule, and keep them here. Members may share it
+  --backup-interval D            the time between two backups (6h)
+  --backup-keep N                how many good backups stay (8)
   --audit-log FILE               append a JSON line for each change, without values
   --warning-unary-request-duration D  log requests that take longer (300ms)
   --log-level LEVEL              debug, info, warn or error (info)

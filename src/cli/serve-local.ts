@@ -12,7 +12,7 @@ import { lineOf } from '../store/server/log/logger.ts';
 
 /** The flags that differ between the members, or that concern this process. The members get all others. */
 const notPassedOn =
-  /^(?:name|local|log-outputs?|enable-log-rotation|log-rotation-.*|initial-(?:cluster|adv.*)|discovery.*|.*-(?:dir|urls))$/;
+  /^(?:name|local|log-outputs?|enable-log-rotation|log-rotation-.*|initial-(?:cluster|adv.*)|discovery.*|(?:data|wal)-dir|.*-urls)$/;
 
 /** @param output takes the log lines of all members */
 export async function runLocal(

@@ -80,12 +80,20 @@ test('an alert says how bad it is, what is wrong, and what to do', () => {
   }
 });
 
+/** The store's own metrics, which its page lists. */
+const isOfStore = (metric: string): boolean =>
+  metric.startsWith('raftwright_') &&
+  readFileSync(repositoryFile('docs/store/monitoring.md'), 'utf8').includes(`\`${metric}\``);
+
 test('an alert reads only what a node shows', () => {
   for (const { name, expression } of alerts) {
     const names = metricNamesOf(expression);
     assert.ok(names.length > 0, `${name}: ${expression}`);
     for (const metric of names) {
-      assert.ok(metric === 'up' || familyOf(metric) !== undefined, `${name} reads ${metric}`);
+      assert.ok(
+        metric === 'up' || isOfStore(metric) || familyOf(metric) !== undefined,
+        `${name} reads ${metric}`,
+      );
     }
   }
 });

@@ -10,6 +10,7 @@ import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
 import type { OnProgress } from '../../store/server/backup/restoring.ts';
+import { checkedBytes, checkRoom } from '../../store/server/backup/room.ts';
 import { pauses } from '../../store/server/pauses.ts';
 import { withProgress } from '../progress.ts';
 import type { CtlCommand } from './commands.ts';
@@ -86,6 +87,7 @@ async function save(
     let bytes = 0;
     onProgress('waiting for the member', 0, 0);
     await receive(session, signal, (blob, remainingBytes) => {
+      if (bytes % checkedBytes === 0) checkRoom(dirname(path), blob.length + remainingBytes);
       hash.update(last);
       last = blob;
       // Nothing is received while this blocks. So a slow disk slows the member down, and no blobs pile up here.

@@ -163,6 +163,18 @@ const reportedProblem: MessageType<ReportedProblem> = new MessageType({
   remedy: text(5),
 });
 
+/** A member's schedule of backups. */
+export interface Backups {
+  readonly intervalMs: number;
+  /** The age of the last good backup in its directory; -1 without one. */
+  readonly ageMs: number;
+}
+
+const backups: MessageType<Backups> = new MessageType(
+  { intervalMs: int(1), ageMs: int(2) },
+  'as here',
+);
+
 /** What a member says about itself. */
 export interface Report {
   readonly node: string;
@@ -201,6 +213,8 @@ export interface Report {
   readonly uncompactedSeconds: number;
   /** When the first of its certificates expires, in seconds since 1970; 0 without certificates. */
   readonly certificateEnd: number;
+  /** Undefined if it takes no backups by schedule. */
+  readonly backups: Backups | undefined;
   /** All members, also the author. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
@@ -236,6 +250,7 @@ export const report: MessageType<Report> = new MessageType(
     isFull: bool(24),
     syncCount: int(25),
     links: repeated(message(26, () => link)),
+    backups: message(40, () => backups),
   },
   'as here',
 );
@@ -252,7 +267,7 @@ export interface Diagnosis {
   readonly links: readonly Link[];
   /** The most severe first. */
   readonly findings: readonly Finding[];
-  /** Whole sentences on the quota, the history and the certificates, also if all is well. */
+  /** Whole sentences on the quota, the history, backups and certificates, also if all is well. */
   readonly facts: readonly string[];
   /** What all this is concluded from. A client can join the reports that members on both sides of a partition have. */
   readonly reports: readonly Report[];

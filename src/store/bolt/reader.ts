@@ -102,13 +102,28 @@ export class BoltReader {
 
   /** Like `entries`, for a caller that will read values again from the file. */
   placedEntries(bucket: string): Iterable<PlacedEntry> {
+    const root = this.#rootOf(bucket);
+    return root === null ? [] : this.#walk(root);
+  }
+
+  /** The highest key of a bucket, or null if it has none. This counts as a read of that bucket. */
+  lastKey(bucket: string): string | null {
+    for (let page = this.#rootOf(bucket); page !== null; ) {
+      const last: Element | undefined = [...elementsOf(page)].at(-1);
+      if (last === undefined || page.kind === pageKinds.leaf) return last?.key ?? null;
+      page = this.#page(last.page);
+    }
+    return null;
+  }
+
+  #rootOf(bucket: string): Page | null {
     const header = this.#buckets.get(bucket);
-    if (header === undefined) return [];
+    if (header === undefined) return null;
     const { value, offset } = header;
     const rootPage = pageNumber(value, 0);
-    if (rootPage !== 0) return this.#walk(this.#page(rootPage));
+    if (rootPage !== 0) return this.#page(rootPage);
     const name = `the page in the bucket ${bucket}`;
-    return this.#walk(parsed(value.subarray(bucketBytes), offset + bucketBytes, name));
+    return parsed(value.subarray(bucketBytes), offset + bucketBytes, name);
   }
 
   *#walk(root: Page): Iterable<Element> {

@@ -17,5 +17,5 @@ export type { Codec, Credentials } from '../client/index.ts';
 export { type Cluster, startCluster } from './cluster.ts';
 export type { ClusterMember } from './cluster-members.ts';
 export type { LogLevel } from './messages.ts';
-export type { ClusterOptions, LogLine, StoreOptions, TlsFiles } from './options.ts';
+export type { BackupOptions, ClusterOptions, LogLine, StoreOptions, TlsFiles } from './options.ts';
 export { type Store, startStore } from './store.ts';

@@ -29,6 +29,16 @@ export interface TlsFiles {
   readonly caFile: string;
 }
 
+/** Backups by schedule: see docs/store/backup.md. */
+export interface BackupOptions {
+  /** Where the backups are kept. Members may share it. */
+  readonly directory: string | URL;
+  /** The time between two backups. Default: 6 hours. */
+  readonly intervalMs?: number | undefined;
+  /** How many good backups stay. Default: 8. */
+  readonly keep?: number | undefined;
+}
+
 /** The options of `startCluster`. `startStore` has them too. */
 export interface ClusterOptions<Value> {
   /** Encrypts all connections. Members and clients must show a certificate. */
@@ -60,6 +70,8 @@ export interface StoreOptions<Value> extends ClusterOptions<Value> {
   readonly peers?: { readonly [name: string]: string } | string | undefined;
   /** Where other programs reach the store, such as `0.0.0.0:2379`. Default: a free port of 127.0.0.1. */
   readonly listen?: string | undefined;
+  /** Takes backups by schedule. `raftwright restore` makes a new `directory` from them. */
+  readonly backups?: BackupOptions | undefined;
   /** Ends a start that waits, for example for its host name. It has no effect afterwards. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -79,6 +91,7 @@ export const storeOptionKinds: OptionKinds<StoreOptions<never>> = {
   directory: 'any',
   peers: 'any',
   listen: 'text',
+  backups: 'object',
   signal: 'object',
   ...clusterOptionKinds,
 };
@@ -118,6 +131,7 @@ export const inTermsOfOptions = (message: string): string =>
   message
     .replace('--listen-peer-urls has', 'peers has')
     .replace(/needs --(peer-)?cert-file and --(peer-)?key-file/, 'needs the option tls')
+    .replace('--backup-dir needs', 'backups.directory needs')
     .replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
 
 /**
@@ -165,13 +179,35 @@ function tlsFlags(tls: TlsFiles): string[] {
   );
 }
 
-/** The absolute path, because the program may change its working directory. */
-export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
-  if (directory instanceof URL) return fileURLToPath(directory);
-  if (typeof directory === 'string' && directory.trim() !== '') return resolve(directory);
-  if (directory !== undefined && directory !== null) {
-    throw new TypeError(`directory must be a path, and not ${shown(directory)}`);
+/** @throws TypeError */
+export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
+  if (backups === undefined || backups === null) return [];
+  checkOptions('backups', backups, { directory: 'any', intervalMs: 'number', keep: 'number' });
+  const { directory, intervalMs = null, keep = null } = backups;
+  if (intervalMs !== null && !(intervalMs >= 100 && intervalMs <= Number.MAX_SAFE_INTEGER)) {
+    throw new TypeError(
+      `backups.intervalMs must be at least 100 and finite, and not ${intervalMs}`,
+    );
   }
+  if (keep !== null && !(Number.isSafeInteger(keep) && keep >= 1)) {
+    throw new TypeError(`backups.keep must be a whole number from 1, and not ${keep}`);
+  }
+  return [
+    `--backup-dir=${pathOf('backups.directory', directory)}`,
+    ...(intervalMs === null ? [] : [`--backup-interval=${intervalMs}ms`]),
+    ...(keep === null ? [] : [`--backup-keep=${keep}`]),
+  ];
+}
+
+/** The absolute path, because the program may change its working directory. */
+function pathOf(option: string, given: unknown): string {
+  if (given instanceof URL) return fileURLToPath(given);
+  if (typeof given === 'string' && given.trim() !== '') return resolve(given);
+  throw new TypeError(`${option} must be a path, and not ${shown(given)}`);
+}
+
+export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
+  if (directory !== undefined && directory !== null) return pathOf('directory', directory);
   if (!peers) return null;
   throw new TypeError(
     'a member with peers needs a directory, because it must remember its votes. For tests, use startCluster',

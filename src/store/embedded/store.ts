@@ -7,6 +7,7 @@ import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from '
 import { MemberThread } from './member-thread.ts';
 import {
   addressFlags,
+  backupFlags,
   checkOptions,
   directoryOf,
   inTermsOfOptions,
@@ -52,7 +53,11 @@ export async function startStore<Value = string>(
   const signal = signalOf({ usage: 'startStore', names: [] }, { signal: options.signal });
   const kept = directoryOf(options);
   const isTemporary = kept === null;
-  const flags = [...addressFlags(options), ...sharedFlags(options, isTemporary)];
+  const flags = [
+    ...addressFlags(options),
+    ...backupFlags(options),
+    ...sharedFlags(options, isTemporary),
+  ];
   if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
     throw new Error(
       `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`,

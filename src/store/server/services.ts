@@ -1,5 +1,6 @@
 /** All services of a member, and the objects that they share. */
 
+import { timeOfDayMs } from '../../common/time-of-day.ts';
 import type { Guard } from '../../identity/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import { TimerScope } from '../../replica/timer-scope.ts';
@@ -10,7 +11,10 @@ import { PasswordQueue } from './auth/password-queue.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
 import { withUsers } from './auth/users.ts';
+import { spareOnDisk } from './backup/room.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
+import { BackupSchedule } from './backup-schedule/schedule.ts';
+import { sourceOf } from './backup-schedule/source.ts';
 import { browseService } from './browsing/browse-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
@@ -40,6 +44,7 @@ import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
 import { maintenanceServices } from './maintenance/maintenance-service.ts';
 import { watchSpace } from './maintenance/space-watch.ts';
+import { watchRestoreClock } from './member/after-restore.ts';
 import { Isolation, withRequiredLeader } from './member/isolation.ts';
 import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
@@ -57,6 +62,8 @@ export interface ServicesOptions {
   readonly flags: MemberFlags;
   readonly host: Host;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
+  /** The name that members exchange. */
+  readonly clusterName: string;
   /** The longest message of a client, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
@@ -85,6 +92,7 @@ export class Services {
   readonly leaseTimes: LeaseTimes;
   readonly preferredLeader: PreferredLeader;
   readonly auditLog: AuditLog | null;
+  readonly backups: BackupSchedule | null;
   /** Stops all background work. */
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
@@ -96,6 +104,7 @@ export class Services {
     flags,
     host,
     guard,
+    clusterName,
     maxMessageBytes,
     clock: given,
     tell,
@@ -195,7 +204,26 @@ export class Services {
       after: given.after.bind(given),
     };
     this.auditLog = file && new AuditLog({ file, member, flags, clock: lasting, log, problems });
-    const reporter = new Reporter({ member, flags, guard, clock, problems, ...vitals });
+    watchRestoreClock(member, clock, problems);
+    const taking = {
+      dataDir: flags.dataDir,
+      budgetBytes: thresholds.budgetBytes,
+      spare: spareOnDisk,
+    };
+    const backups =
+      flags.backups &&
+      new BackupSchedule({
+        flags: flags.backups,
+        source: sourceOf({ member, clusterName, guard, ...taking }),
+        spare: taking.spare,
+        clock: given,
+        loop,
+        timeOfDayMs,
+        log,
+        problems,
+      });
+    this.backups = backups;
+    const reporter = new Reporter({ member, flags, guard, clock, problems, backups, ...vitals });
     this.#doctor = new Doctor({ member, reporter, clock, tell: tellOn(channels.doctor) });
     const tokens = new Tokens(clock, flags.tokenTtlMs);
     machine.onToken = (note) => {
@@ -228,12 +256,7 @@ export class Services {
         new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
       ),
       ...browseService(member, clock),
-      snapshotService(member, {
-        clock,
-        problems,
-        dataDir: flags.dataDir,
-        budgetBytes: thresholds.budgetBytes,
-      }),
+      snapshotService(member, { clock, problems, ...taking }),
       ...clusterService(member, {
         clock,
         guard,

@@ -185,8 +185,11 @@ export class Members {
   }
 
   /** Resolves when its log says that the member serves clients, or what else is expected. */
-  async restart(at: number, sign: RegExp = ready): Promise<void> {
-    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], this.#env);
+  async restart(at: number, sign: RegExp = ready, env: Record<string, string> = {}): Promise<void> {
+    this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], {
+      ...this.#env,
+      ...env,
+    });
     await this.untilLogged(at, sign);
   }
 

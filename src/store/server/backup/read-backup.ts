@@ -17,8 +17,8 @@ import type { AccessState } from '../../mvcc/access.ts';
 import type { BackupEvent } from '../../mvcc/backup.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
-import { DataFault } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';
+import { BadBackup } from './bad-backup.ts';
 import type { OnProgress } from './restoring.ts';
 import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
 import { openUnpacked } from './unpack.ts';
@@ -49,18 +49,43 @@ const partBytes = 1024 * 1024;
  *
  * @throws DataFault, also for damage that `use` finds
  */
-export async function readBackup<Result>(
+export function readBackup<Result>(
   path: string,
   reading: BackupReading,
   use: (backup: Backup) => Result | Promise<Result>,
 ): Promise<Result> {
+  return withOpen(path, reading, async (file) => use(await checked(path, file, reading)));
+}
+
+/**
+ * The newest revision of a backup, and the ids of its members. It reads only a few pages, and checks no hash.
+ *
+ * @throws BadBackup
+ */
+export function peekAtBackup(
+  path: string,
+  reading: BackupReading,
+): Promise<{ readonly revision: number; readonly members: readonly string[] }> {
+  return withOpen(path, reading, async (file) => {
+    const reader = new BoltReader(file);
+    const last = parseRevisionKey(reader.lastKey('key') ?? '')?.main ?? 1;
+    const members = Array.from(reader.entries('members'), ([id]) => id);
+    return { revision: Math.max(last, compactRevisionIn(reader)), members };
+  });
+}
+
+async function withOpen<Result>(
+  path: string,
+  reading: BackupReading,
+  use: (file: OpenFile) => Promise<Result>,
+): Promise<Result> {
   const { scratchDirectory = tmpdir(), onProgress = () => {} } = reading;
   const file = await openUnpacked(path, scratchDirectory, onProgress);
   try {
-    return await use(await checked(path, new OpenFile(file), reading));
+    return await use(new OpenFile(file));
   } catch (error) {
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
-    throw new DataFault(`${path} cannot be restored: ${error.message}`);
+    throw new BadBackup(`${path} cannot be restored: ${error.message}`);
   } finally {
     closeSync(file);
   }
@@ -77,11 +102,20 @@ class OpenFile implements BoltSource {
 
   read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
     for (let at = 0; at < bytes; ) {
-      const count = readSync(this.#file, memory, at, bytes - at, offset + at);
+      const count = this.#readSome(memory.subarray(at, bytes), offset + at);
       if (count === 0) throw new BoltFault('it became shorter while it was read');
       at += count;
     }
     return memory.subarray(0, bytes);
+  }
+
+  #readSome(memory: Buffer, offset: number): number {
+    try {
+      return readSync(this.#file, memory, 0, memory.length, offset);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EIO') throw error;
+      throw new BoltFault(`its disk cannot read it at byte ${offset} (EIO)`);
+    }
   }
 }
 
@@ -102,23 +136,32 @@ async function checked(
   }
   const sha256 = hash.digest();
   if (hasHash && !skipHashCheck && !sha256.equals(file.read(bytes, hashBytes))) {
-    throw new DataFault(
-      `${path} is damaged or cut off: its contents do not match the SHA-256 at its end. Use another backup`,
+    throw new BadBackup(
+      `${path} is damaged or cut off: its contents do not match the SHA-256 at its end`,
+      'Use another backup',
     );
   }
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
   if (!reader.buckets.includes('key')) {
-    throw new DataFault(
+    throw new BadBackup(
       `${path} is a bbolt file, but not a backup of etcd: it has no bucket named key`,
     );
   }
   if (!hasHash && !skipHashCheck) {
-    throw new DataFault(
-      `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\`. If it is a ` +
-        "copy of etcd's database, restore it with --skip-hash-check, or, better, restore etcd's whole directory",
+    throw new BadBackup(
+      `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\``,
+      "If it is a copy of etcd's database, restore it with --skip-hash-check, or, better, restore etcd's whole directory",
     );
   }
   return new Backup(file, reader, sha256.toString('hex'));
+}
+
+function compactRevisionIn(reader: BoltReader): number {
+  const meta = new Map(reader.entries('meta'));
+  const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map(
+    (key) => parseRevisionKey(meta.get(key)?.toString('latin1') ?? '')?.main ?? 0,
+  );
+  return Math.max(...compactions);
 }
 
 /** An open backup. Its events and its leases can be read once. */
@@ -134,11 +177,7 @@ export class Backup {
     this.file = file;
     this.sha256 = sha256;
     this.access = readUsers(reader);
-    const meta = new Map(reader.entries('meta'));
-    const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map(
-      (key) => parseRevisionKey(meta.get(key)?.toString('latin1') ?? '')?.main ?? 0,
-    );
-    this.compactRevision = Math.max(...compactions);
+    this.compactRevision = compactRevisionIn(reader);
     this.#reader = reader;
   }
 

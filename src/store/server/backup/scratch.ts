@@ -5,10 +5,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
-import { type FileHandle, open, statfs, unlink } from 'node:fs/promises';
+import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
 import type { Scratch } from './external-sort.ts';
+import { checkedBytes, checkFits, checkRoom, type Spare } from './room.ts';
 
 const newName = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);
@@ -23,11 +24,12 @@ export function openNameless(directory: string): number {
 
 const cutOff = 'a temporary file is shorter than what was written to it';
 
-/** For a process that has nothing else to do while it waits for the disk. */
+/** For a process that has nothing else to do while it waits for the disk. Its writes throw `NoRoom`. */
 export function blockingScratch(directory: string): Scratch {
   let file = -1;
   return {
     write(bytes, offset) {
+      checkRoom(directory, bytes.length);
       if (file < 0) file = openNameless(directory);
       for (let at = 0; at < bytes.length; ) {
         at += writeSync(file, bytes, at, bytes.length - at, offset + at);
@@ -50,28 +52,15 @@ export class ScratchFault extends Error {
   override readonly name: string = 'ScratchFault';
 }
 
-/** A member stops when its log cannot be written. So a backup leaves this much of the disk free, in bytes. */
-export const reserveBytes: number = 256 * 2 ** 20;
-
-/** The free space is checked again after this many bytes. */
-const checkedBytes = 4 * 2 ** 20;
-
-/** The free space on the disk of a directory, in bytes. */
-export async function freeBytes(directory: string): Promise<number> {
-  const { bavail, bsize } = await statfs(directory);
-  return bavail * bsize;
-}
-
 /** For a member: it never blocks, and never fills the disk. Its writes throw `ScratchFault`. */
-export function memberScratch(directory: string): Scratch {
+export function memberScratch(directory: string, spare: Spare): Scratch {
   let file: FileHandle | null = null;
   let checkedUntil = 0;
   const write = async (bytes: Buffer, offset: number): Promise<void> => {
-    if (offset >= checkedUntil) {
-      if ((await freeBytes(directory)) < reserveBytes) {
-        throw new Error(`less than ${reserveBytes / 2 ** 20} MiB are free, and the log needs them`);
-      }
-      checkedUntil = offset + checkedBytes;
+    if (offset + bytes.length > checkedUntil) {
+      const stepBytes = Math.max(checkedBytes, bytes.length);
+      checkFits(directory, stepBytes, await spare(directory));
+      checkedUntil = offset + stepBytes;
     }
     if (file === null) {
       const path = newName(directory);

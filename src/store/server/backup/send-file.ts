@@ -1,23 +1,25 @@
-/** Sends the contents of a backup as a bbolt file, in messages of one size, and then its SHA-256. */
+/** Sends the contents of a backup as a bbolt file, in blobs of one size, and then its SHA-256. */
 
 import { createHash } from 'node:crypto';
-import { snapshotResponse } from '../../api/maintenance.ts';
 import { BoltWriter, Planner } from '../../bolt/index.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { BackupContents } from './contents.ts';
-import { bucketNames, storageVersion } from './schema.ts';
+import { bucketNames } from './schema.ts';
 
-/** The size of a message, as in etcd. */
+/**
+ * Takes the next part of the file, which is valid until the returned promise, if any, resolves.
+ *
+ * @param remainingBytes how much follows, without the SHA-256
+ */
+export type SendBlob = (blob: Buffer, remainingBytes: number) => Promise<void> | null;
+
+/** The size of a blob, as in etcd. */
 const blobBytes = 32 * 1024;
 
 /** How many entries are planned in one step. */
 const stepEntries = 200;
 
-/** @param send returns a promise if the next message must wait */
-export function* sendFile(
-  contents: BackupContents,
-  send: (message: Uint8Array) => Promise<void> | null,
-): Steps<void> {
+export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void> {
   const planner = new Planner();
   let planned = 0;
   for (const bucket of bucketNames) {
@@ -42,13 +44,13 @@ export function* sendFile(
 }
 
 class Blobs {
-  readonly #send: (message: Uint8Array) => Promise<void> | null;
+  readonly #send: SendBlob;
   readonly #hash = createHash('sha256');
   readonly #blob = Buffer.alloc(blobBytes);
   #used = 0;
   #remaining: number;
 
-  constructor(fileBytes: number, send: (message: Uint8Array) => Promise<void> | null) {
+  constructor(fileBytes: number, send: SendBlob) {
     this.#remaining = fileBytes;
     this.#send = send;
   }
@@ -68,19 +70,10 @@ class Blobs {
     this.#hash.update(blob);
     this.#remaining -= blob.length;
     this.#used = 0;
-    return this.#send(this.#message(blob));
+    return this.#send(blob, this.#remaining);
   }
 
   *finish(): Steps<void> {
-    yield this.#send(this.#message(this.#hash.digest()));
-  }
-
-  #message(blob: Buffer): Uint8Array {
-    const remainingBytes = BigInt(this.#remaining);
-    return snapshotResponse.encode({
-      remainingBytes,
-      blob: blob.toString('latin1'),
-      version: storageVersion,
-    });
+    yield this.#send(this.#hash.digest(), 0);
   }
 }

@@ -6,33 +6,26 @@
  * calls wait for one, and a client that stops reading loses its slot.
  */
 
-import { join } from 'node:path';
 import { realLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Method, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { apiError } from '../../api/errors.ts';
-import { snapshotMethod } from '../../api/maintenance.ts';
-import { stepByStep } from '../../mvcc/steps.ts';
-import { membersOf } from '../cluster/cluster-service.ts';
-import { stateDirectory } from '../directory/state-directory.ts';
+import { snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
-import { BackupContents } from './contents.ts';
-import { ExternalSort } from './external-sort.ts';
-import { backupsAtOnce, copiedBytes, sortBytesOf } from './limits.ts';
-import { freeBytes, memberScratch, reserveBytes, ScratchFault } from './scratch.ts';
-import { sendFile } from './send-file.ts';
+import { backupsAtOnce } from './limits.ts';
+import { storageVersion } from './schema.ts';
+import { ScratchFault } from './scratch.ts';
+import type { SendBlob } from './send-file.ts';
+import { type TakingOptions, takeBackup } from './take-backup.ts';
 
-export interface SnapshotOptions {
+export interface SnapshotOptions extends TakingOptions {
   readonly clock: Clock;
   readonly problems: Pick<Problems, 'note'>;
-  readonly dataDir: string;
-  /** The memory that the member may use. */
-  readonly budgetBytes: number;
 }
 
 /** The maximum number of backups that wait for a slot. */
@@ -105,38 +98,17 @@ class Backups {
   }
 
   async #send(call: StreamCall): Promise<void> {
-    const member = this.#member;
-    const { keyspace, access } = member.machine;
-    const { appliedIndex, currentTerm: term } = member.replica.status();
-    const directory = join(this.#options.dataDir, stateDirectory);
-    const contents = new BackupContents({
-      keyspace,
-      access: access.save(),
-      members: membersOf(member),
-      appliedIndex,
-      term,
-      createSort: () =>
-        new ExternalSort(memberScratch(directory), sortBytesOf(this.#options.budgetBytes)),
-    });
     const pause = sharedPauses(realLoop);
     const pauseOrEnd = (): Promise<void> | null => {
       if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
       return pause();
     };
-    try {
-      // Copies of pairs only save time, and only if the pairs are on disk.
-      const neededBytes = reserveBytes + 2 * keyspace.bytes;
-      const hasRoom =
-        keyspace.isOnDisk && (await freeBytes(directory).catch(() => 0)) > neededBytes;
-      await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pauseOrEnd);
-      const send = (message: Uint8Array): Promise<void> | null => {
-        call.send(message);
-        return call.waitingBytes > maxQueuedBytes ? this.#untilRead(call) : null;
-      };
-      await stepByStep(sendFile(contents, send), pauseOrEnd);
-    } finally {
-      await contents.close();
-    }
+    const send: SendBlob = (blob, remainingBytes) => {
+      const fields = { remainingBytes: BigInt(remainingBytes), blob: blob.toString('latin1') };
+      call.send(snapshotResponse.encode({ ...fields, version: storageVersion }));
+      return call.waitingBytes > maxQueuedBytes ? this.#untilRead(call) : null;
+    };
+    await takeBackup(this.#member, this.#options, send, pauseOrEnd);
   }
 
   /** @throws GrpcError when the client reads nothing for too long */

@@ -6,7 +6,9 @@ import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { createGunzip, createInflateRaw } from 'node:zlib';
 import { DataFault } from '../directory/data-fault.ts';
+import { BadBackup } from './bad-backup.ts';
 import type { OnProgress } from './restoring.ts';
+import { checkRoom } from './room.ts';
 import { openNameless } from './scratch.ts';
 
 /** Formats that Node.js 20 cannot read: where their mark is, its bytes in hexadecimal digits, and the remedy. */
@@ -39,6 +41,7 @@ export async function openUnpacked(
       await pipeline(input, decoder, async (parts: AsyncIterable<Buffer>) => {
         for await (const part of parts) {
           onProgress(step, 0, 0);
+          checkRoom(directory, part.length);
           writeFileSync(copy, part);
         }
       });
@@ -47,7 +50,7 @@ export async function openUnpacked(
       closeSync(copy);
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (!code.startsWith('Z_')) throw error;
-      throw new DataFault(`${path} is damaged or cut off: ${message}. Use another backup`);
+      throw new BadBackup(`${path} is damaged or cut off: ${message}`, 'Use another backup');
     }
   };
   let file: number;
@@ -65,8 +68,9 @@ export async function openUnpacked(
   const [format, , , command] = others.find(([, at, mark]) => head.startsWith(mark, 2 * at)) ?? [];
   if (format === undefined) return file;
   closeSync(file);
-  throw new DataFault(
-    `${path} is packed with ${format}. Unpack it first, or name - as the backup and pipe it in: ${command}`,
+  throw new BadBackup(
+    `${path} is packed with ${format}`,
+    `Unpack it first, or name - as the backup and pipe it in: ${command}`,
   );
 }
 

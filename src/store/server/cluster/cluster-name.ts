@@ -19,6 +19,9 @@ export function restoredCluster(token: string | null, origin: readonly unknown[]
   return (token === null ? continued : token + mark) + id;
 }
 
+/** Whether a restore or `--force-new-cluster` has made a cluster. */
+export const isRestored = (cluster: string): boolean => cluster.includes(mark);
+
 /** Whether a cluster has this token, restored or not. */
 export const hasToken = (cluster: string, token: string): boolean =>
   cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continued);

@@ -9,6 +9,10 @@ export const defaults = {
   'data-dir': 'raftwright.data',
   'wal-dir': '',
 
+  'backup-dir': '',
+  'backup-interval': '6h',
+  'backup-keep': '8',
+
   'listen-client-urls': 'http://127.0.0.1:2379',
   'listen-client-http-urls': '',
   'advertise-client-urls': '',
@@ -125,6 +129,9 @@ export const ownFlags: readonly string[] = [
   'rejoin',
   'preferred-leader',
   'audit-log',
+  'backup-dir',
+  'backup-interval',
+  'backup-keep',
   'memory-bytes',
   'keys-in-memory-bytes',
   'memtable-bytes',

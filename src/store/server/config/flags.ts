@@ -2,6 +2,7 @@
 
 import { type AddressFlags, addressesOf } from './address-flags.ts';
 import { type AuthFlags, authOf } from './auth-flags.ts';
+import { type BackupFlags, backupsOf } from './backup-flags.ts';
 import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
 import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
 import { FlagFault } from './flag-values.ts';
@@ -29,6 +30,8 @@ export interface MemberFlags
   readonly maxLearners: number;
   /** The file that gets a line for each change, or null. */
   readonly auditLog: string | null;
+  /** Null: the member takes no backups by itself. */
+  readonly backups: BackupFlags | null;
   /** The name of the member that leads whenever it can, or null. */
   readonly preferredLeader: string | null;
   readonly isWithoutSync: boolean;
@@ -72,6 +75,7 @@ function flagsOf(given: Given): MemberFlags {
     ...authOf(given),
     ...logFlagsOf(given),
     auditLog: given.text('audit-log') || null,
+    backups: backupsOf(given, directories),
     preferredLeader: given.text('preferred-leader') || null,
     hasCertificateUsers: given.isOn('client-cert-auth'),
     isWithoutSync: given.isOn('unsafe-no-fsync'),

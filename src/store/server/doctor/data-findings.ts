@@ -1,5 +1,6 @@
 /** Findings and facts on what members store: alarms, the quota, the history, and disks. */
 
+import { durationText } from '../../../common/duration-text.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
 import type { Picture, Seen } from './picture.ts';
@@ -148,6 +149,20 @@ export function diskFindings(picture: Picture, take: Take): Finding[] {
   return [{ severity: 'attention', what, ...reasonsOf(slow) }];
 }
 
+/** A member whose backup is overdue reports that as a problem. */
+function backupFacts(picture: Picture): string[] {
+  const [newest] = reporting(picture)
+    .flatMap(({ name, report }) => (report.backups ? { name, ...report.backups } : []))
+    .sort((a, b) => Number(a.ageMs < 0) - Number(b.ageMs < 0) || a.ageMs - b.ageMs);
+  if (newest === undefined) return [];
+  const { name, ageMs, intervalMs } = newest;
+  const last =
+    ageMs < 0
+      ? 'There is no good backup yet'
+      : `The last good backup, at ${name}, is ${durationText(ageMs)} old`;
+  return [`${last}, and the interval is ${durationText(intervalMs)}.`];
+}
+
 /** The facts that the doctor shows even if the cluster is healthy. */
 export function factsOf(picture: Picture): string[] {
   const { main } = picture;
@@ -165,6 +180,7 @@ export function factsOf(picture: Picture): string[] {
   return [
     size,
     `The history has ${counted(lengthOfHistory(main), 'revision')}, and ${compaction}.`,
+    ...backupFacts(picture),
     ...(first
       ? [`The certificate that expires first, of ${first.name}, is valid until ${day}.`]
       : []),

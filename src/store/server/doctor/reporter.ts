@@ -6,6 +6,7 @@ import type { Guard } from '../../../identity/index.ts';
 import { asNodeId, type RaftStatus } from '../../../raft/index.ts';
 import { type Clock, defaultTickMs, type LinkMeasures } from '../../../replica/index.ts';
 import type { KnownMember, Link, Report, ReportedProblem } from '../../api/doctor.ts';
+import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -35,6 +36,7 @@ export interface ReporterOptions {
   readonly levels: Pick<Levels, 'toldBy'>;
   readonly syncs: Pick<SyncTimes, 'summary'>;
   readonly isDrained: () => boolean;
+  readonly backups: Pick<BackupSchedule, 'ageMs' | 'intervalMs'> | null;
 }
 
 /** A member's progress is compared with that of some seconds ago: more, if an answer may take long. */
@@ -75,7 +77,7 @@ export class Reporter {
   }
 
   report(): Report {
-    const { member, flags, guard, clock, problems, syncs, isDrained } = this.#options;
+    const { member, flags, guard, clock, problems, syncs, isDrained, backups } = this.#options;
     const { keyspace, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
@@ -108,6 +110,10 @@ export class Reporter {
           (pair) => pair?.cert ?? [],
         ),
       ),
+      backups:
+        backups === null
+          ? undefined
+          : { intervalMs: Math.round(backups.intervalMs), ageMs: Math.round(backups.ageMs ?? -1) },
       members: this.#members(status),
       problems: reported(problems.open),
       links: this.#links(),

@@ -19,6 +19,7 @@ import {
   type Network,
   type NetworkPlace,
 } from '../../../transport/network.ts';
+import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { apiVersion } from '../config/version.ts';
 import type { LeaseClock } from '../leases/lease-clock.ts';
@@ -33,6 +34,7 @@ interface MeasuredServices {
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
   readonly leaseTimes: LeaseTimes;
+  readonly backups: BackupSchedule | null;
 }
 
 export interface MeasuredParts {
@@ -173,6 +175,7 @@ export function registerStoreMetrics(
       registerLinks(registry, member, peers);
       registerCoordination(registry, member, services);
       registerIdentity(registry, member);
+      if (services.backups !== null) registerBackups(registry, services.backups);
       for (const alias of aliases) registry.alias(...alias);
     },
   };
@@ -334,6 +337,23 @@ function registerIdentity(registry: Registry, member: Member): void {
     'The first two numbers of that version.',
     'cluster_version',
     `${major}.${minor}`,
+  );
+}
+
+function registerBackups(registry: Registry, backups: BackupSchedule): void {
+  const { gauge, counter } = collectorsOf(registry);
+  gauge('raftwright_backup_age_seconds', 'The age of the last good backup, if there is one.', () =>
+    backups.ageMs === null ? undefined : Math.round(backups.ageMs) / 1000,
+  );
+  gauge(
+    'raftwright_backup_interval_seconds',
+    'How often a backup is due.',
+    () => backups.intervalMs / 1000,
+  );
+  counter(
+    'raftwright_backup_failures_total',
+    'Attempts of the schedule that have failed.',
+    () => backups.failures,
   );
 }
 

@@ -4,18 +4,58 @@
  */
 
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import type { Clock } from '../../../replica/index.ts';
+import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
+import { whyClockIsBehind } from './late-clock.ts';
 import type { Answering, Member } from './member.ts';
+
+/** How long a member whose clock is behind waits for the command of another one, in milliseconds. */
+const deferredMs = 3000;
+
+const lookMs = 100;
 
 /** Like `Member.query`, but finishes a pending restore before it calls `read`. */
 export function queryAfterRestore(member: Member, read: () => void, call: Answering): void {
   // After a restart, the command may be in the log already.
   member.query(() => {
     if (!member.machine.isRestorePending) return read();
+    if (member.defersRestore)
+      return void member.loop.after(lookMs, () => queryAfterRestore(member, read, call));
     const request = restoreEnd.encode({ revision: revisionAt(timeOfDayMs()) });
     // It is the command of this member, and not of the client's user.
     const own: Answering = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
     member.command(commandKinds.finishRestore, request, own, () => member.query(read, call));
   }, call);
 }
+
+/** If this member's clock is behind, it lets the others choose the revision. If none does, it reports its clock. */
+export function watchRestoreClock(
+  member: Member,
+  clock: Clock,
+  problems: Pick<Problems, 'set'>,
+): void {
+  const { machine, replica } = member;
+  const { revision } = machine.keyspace;
+  const behind = (): string | null => whyClockIsBehind(timeOfDayMs(), revision);
+  if (!machine.isRaisePending || behind() === null) return;
+  member.defersRestore = true;
+  let waitsMs = replica.status().membership.voters.length > 1 ? deferredMs : 0;
+  const cancel = clock.every(lookMs, () => {
+    if (member.hasCaughtUp) waitsMs -= lookMs;
+    const cause = behind();
+    const isSettled = cause === null || (member.defersRestore && !machine.isRaisePending);
+    if (!isSettled && waitsMs >= 0) return;
+    member.defersRestore = false;
+    if (isSettled) cancel();
+    problems.set('restore-clock', isSettled ? null : lateClock(cause));
+  });
+}
+
+const lateClock = (cause: string): Problem => ({
+  what: 'the clock is behind, so the revisions of the restored cluster may have moved back',
+  cause,
+  remedy:
+    'set the clock. Then restart all clients, or take a backup and restore it, which raises the revision',
+});

@@ -106,6 +106,8 @@ export class Member {
   takesPart = true;
   /** The damage that this member or another one has met, or null. */
   damageOf: (node: string) => string | null = () => null;
+  /** While it is true, this member leaves the end of a restore to the others: see after-restore.ts. */
+  defersRestore = false;
   onCommand: OnCommand | null = null;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;

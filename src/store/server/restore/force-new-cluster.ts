@@ -58,7 +58,8 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       const { cluster, from } = await found(parts, state, state.isRaisePending ? null : 0, alone);
       replaceFile(join(parts, mark), '');
       advance(dataDir, 'writing', 'complete');
-      log('warn', 'this member is now a cluster of its own', { cluster, revision: from });
+      const remedy = 'restart all clients: if the other members had more writes, revisions repeat';
+      log('warn', 'this member is now a cluster of its own', { cluster, revision: from, remedy });
     } finally {
       removeAll(dataDir, [progressNames.writing]);
     }

@@ -2,27 +2,32 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { realLoop } from '../../../replica/event-loop.ts';
+import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
 import { sortBytesOf } from '../backup/limits.ts';
 import { loadBackup } from '../backup/load-backup.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
 import type { OnProgress, RestoredState } from '../backup/restoring.ts';
+import { checkRoom } from '../backup/room.ts';
 import { statedAddresses } from '../cluster/bootstrap.ts';
 import { restoredCluster } from '../cluster/cluster-name.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { isOfEtcd } from '../directory/etcd-files.ts';
-import { hasStore, isSameDirectory } from '../directory/files.ts';
+import { hasStore, isSameDirectory, storeFilesIn } from '../directory/files.ts';
+import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { canCheck } from '../passwords/passwords.ts';
 import { type EtcdDirectory, readEtcdDirectory } from '../takeover/etcd-directory.ts';
 import { continuedCluster } from '../takeover/etcd-members.ts';
+import { backupsIn, type Candidate, type OnSkipped, skipIfBad } from './choose-backup.ts';
 import { checkIsNew, writeBesideEtcd, writeLogStore, writeNewDirectory } from './new-directory.ts';
 
 export interface RestoreOptions {
-  /** A backup, `-` for one on the standard input, or the data directory of a stopped member or etcd. */
+  /** A backup, `-` for one on the standard input, a directory of backups, or the data directory of a stopped member or etcd. */
   readonly source: string;
   readonly skipHashCheck: boolean;
   /**
@@ -31,6 +36,8 @@ export interface RestoreOptions {
    */
   readonly bumpRevision: number | null | undefined;
   readonly onProgress: OnProgress;
+  /** For a directory of backups. */
+  readonly onSkipped?: OnSkipped;
 }
 
 export interface RestoreReport {
@@ -43,14 +50,21 @@ export interface RestoreReport {
   readonly members: readonly string[];
   /** Defined if the source was the directory of etcd. */
   readonly etcd?: Omit<EtcdDirectory, 'load'>;
+  /** Defined if the source was a directory of backups: the one that was used, and all of its cluster. */
+  readonly choice?: { readonly used: Candidate; readonly among: readonly Candidate[] };
   /** The users whose password has a hash that the store cannot check. */
   readonly lockedOut: readonly string[];
 }
 
 /** @throws DataFault, an error of the disk, or that of `onProgress`. Then nothing is left of the new directory */
-export async function restore(options: RestoreOptions, given: MemberFlags): Promise<RestoreReport> {
-  const { source, bumpRevision = null, onProgress } = options;
+export async function restore(asked: RestoreOptions, given: MemberFlags): Promise<RestoreReport> {
   const { dataDir } = given;
+  // The system's directory for temporary files may be in memory.
+  let scratchDirectory = resolve(dataDir);
+  while (!existsSync(scratchDirectory)) scratchDirectory = dirname(scratchDirectory);
+  const onProgress = watchingRoom(scratchDirectory, asked.onProgress);
+  const options = { ...asked, scratchDirectory, onProgress };
+  const { source, bumpRevision = null } = options;
   const flags = given.forcesNewCluster
     ? { ...given, initialCluster: clusterOfOne(given), discovery: null }
     : given;
@@ -65,18 +79,57 @@ export async function restore(options: RestoreOptions, given: MemberFlags): Prom
     );
   checkIsNew(dataDir);
   checkHasMembers(flags);
-  if (isDirectory) {
+  if (isDirectory) checkNotInterrupted(source);
+  if (isDirectory && storeFilesIn(source).some(isOfLog)) {
     await checkIsDataDirectory(source);
     return write((directory) => readDirectory(logStoreDisk(source), directory, onProgress));
   }
   const newestOnly = bumpRevision !== 0;
   const sortBytes = sortBytesOf(flags.thresholds.budgetBytes);
-  // The system's directory for temporary files may be in memory.
-  let scratchDirectory = resolve(dataDir);
-  while (!existsSync(scratchDirectory)) scratchDirectory = dirname(scratchDirectory);
-  return readBackup(source, { scratchDirectory, ...options }, (backup) =>
-    write((directory) => loadBackup(backup, { directory, newestOnly, sortBytes, onProgress })),
-  );
+  const restoreFile = (path: string): Promise<RestoreReport> =>
+    readBackup(path, options, (backup) =>
+      write((directory) => loadBackup(backup, { directory, newestOnly, sortBytes, onProgress })),
+    );
+  return isDirectory ? restoreNewest(options, restoreFile) : restoreFile(source);
+}
+
+/** People also give backups names that end like those of a member's snapshots. */
+const isOfLog = (name: string): boolean => !isSnapshotFile(name);
+
+/** How often a restore looks at the free space, in milliseconds. */
+const roomMs = 5;
+
+/** Ends the work before it fills the disk, on which the old member may still run. */
+function watchingRoom(directory: string, onProgress: OnProgress): OnProgress {
+  let checkedMs = Number.NEGATIVE_INFINITY;
+  return (...progress) => {
+    onProgress(...progress);
+    if (realLoop.now() - checkedMs < roomMs) return;
+    checkedMs = realLoop.now();
+    checkRoom(directory, 0);
+  };
+}
+
+/** Tries the backups of a directory, from the newest on. */
+async function restoreNewest(
+  options: RestoreOptions,
+  restoreFile: (path: string) => Promise<RestoreReport>,
+): Promise<RestoreReport> {
+  const { source, onSkipped = () => {} } = options;
+  const among = await backupsIn(source, options, onSkipped);
+  if (among === null) {
+    throw new DataFault(
+      `${source} has no backups, and is not the data directory of a member or of etcd`,
+    );
+  }
+  if (options.skipHashCheck) {
+    throw new DataFault('--skip-hash-check would hide which backups are damaged: name one file');
+  }
+  for (const used of among) {
+    const report = await restoreFile(used.path).catch(skipIfBad(onSkipped));
+    if (report !== null) return { ...report, choice: { used, among } };
+  }
+  throw new DataFault(`${source} has no good backup of its cluster`);
 }
 
 /** Otherwise each member would become a cluster of its own. */

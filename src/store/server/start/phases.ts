@@ -241,6 +241,7 @@ export function startServices(
     problems: life.problems,
     vitals: { version, levels: peers.levels, syncs: monitors.syncs, isDrained: () => isDrained },
     guard: peers.guard,
+    clusterName: bootstrap.cluster,
     tell: raft.tell,
     // A drained member still takes part in Raft.
     drain: async () => {
@@ -251,8 +252,9 @@ export function startServices(
       void front.close();
     },
   });
-  const { auditLog, leaseClock } = services;
+  const { auditLog, backups, leaseClock } = services;
   life.atEnd('services', services.stop);
+  if (backups !== null) life.atEnd('backups', () => backups.stop());
   if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
   life.stop = async () => {
     await handOver(member, services);

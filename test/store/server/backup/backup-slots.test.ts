@@ -12,6 +12,7 @@ import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { MemoryStore } from '../../../../src/storage/index.ts';
+import { spareOnDisk } from '../../../../src/store/server/backup/room.ts';
 import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
@@ -76,6 +77,7 @@ async function started() {
     clock,
     problems,
     dataDir: '',
+    spare: spareOnDisk,
     budgetBytes: 2 ** 28,
   });
   assert.ok(method.kind === 'stream');
@@ -151,9 +153,9 @@ test('eight backups wait, more are refused, and clients that leave make room', a
 test('a backup does not take the last room on the disk from the log', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-scratch-'));
   let bavail = 1000;
-  t.mock.method(promises, 'statfs', async () => ({ bavail, bsize: 2 ** 20 }));
+  t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 10_000, bsize: 2 ** 20 }));
   syncBuiltinESMExports();
-  const scratch = memberScratch(directory);
+  const scratch = memberScratch(directory, spareOnDisk);
   await scratch.write(Buffer.from('abc'), 0);
   assert.equal(`${await scratch.read(1, 2)}`, 'bc');
   bavail = 100;

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
-import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { type History, type KeyEvent, readHistory } from '../../../../src/store/mvcc/history.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
@@ -48,8 +47,8 @@ async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer>
     createSort: () => new ExternalSort(blockingScratch(directory), sortBytes),
   });
   const blobs: Buffer[] = [];
-  const send = (message: Uint8Array): null => {
-    blobs.push(Buffer.from(snapshotResponse.decode(Buffer.from(message)).blob, 'latin1'));
+  const send = (blob: Buffer): null => {
+    blobs.push(Buffer.from(blob));
     return null;
   };
   await stepByStep(contents.sort(copiedBytes), () => null);

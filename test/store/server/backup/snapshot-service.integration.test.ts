@@ -13,6 +13,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { snapshotResponse } from '../../../../src/store/api/maintenance.ts';
+import { spareOnDisk } from '../../../../src/store/server/backup/room.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
@@ -113,6 +114,7 @@ test('a member that is busy for too long sends its own copy, and only once', asy
     const [, method] = snapshotService(member, {
       clock: realClock,
       problems: { note() {} },
+      spare: spareOnDisk,
       dataDir: '',
       budgetBytes: 2 ** 28,
     });

@@ -1,0 +1,172 @@
+/**
+ * The directory of a schedule. It may be on a network, and hang. So no call blocks the event loop, each has a deadline,
+ * and none begins while an earlier one hangs: the log needs the threads of Node.js's pool.
+ */
+
+import { createHash } from 'node:crypto';
+import { constants } from 'node:fs';
+import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import { systemCodeOf } from '../log/failed-tasks.ts';
+
+/** A call of the file system has not returned in time. */
+export class Hanging extends Error {
+  override readonly name: string = 'Hanging';
+}
+
+/** How long a call may take, in milliseconds. */
+export const hangingMs = 30_000;
+
+const hashBytes = 32;
+const partBytes = 2 ** 20;
+
+/** A read with O_DIRECT needs memory at a multiple of the disk's block size, which Node.js does not offer. */
+const alignment = { step: 8, most: 4096 } as const;
+
+/** For `catch`: another member may have deleted the file. */
+export function nullIfGone(error: unknown): null {
+  if (systemCodeOf(error) === 'ENOENT') return null;
+  throw error;
+}
+
+export class BackupDirectory {
+  readonly path: string;
+  readonly #clock: Pick<Clock, 'after'>;
+  #hangingCalls = 0;
+
+  constructor(path: string, clock: Pick<Clock, 'after'>) {
+    this.path = path;
+    this.#clock = clock;
+  }
+
+  /** Makes a call of the file system. @throws Hanging */
+  async call<Result>(begin: () => Promise<Result>): Promise<Result> {
+    const hanging = (): Hanging =>
+      new Hanging(`${this.path} has not answered for more than ${hangingMs / 1000} seconds`);
+    if (this.#hangingCalls > 0) throw hanging();
+    const running = begin();
+    return new Promise((resolve, reject) => {
+      const cancel = this.#clock.after(hangingMs, () => {
+        this.#hangingCalls++;
+        void Promise.allSettled([running]).then(() => this.#hangingCalls--);
+        reject(hanging());
+      });
+      running.finally(cancel).then(resolve, reject);
+    });
+  }
+
+  /** The names of its plain files. It creates a missing directory. */
+  async list(): Promise<string[]> {
+    const read = () => readdir(this.path, { withFileTypes: true });
+    const entries = await this.call(read).catch(nullIfGone);
+    if (entries === null) await this.#create(this.path);
+    return (entries ?? []).filter((entry) => entry.isFile()).map(({ name }) => name);
+  }
+
+  /** Unlike a recursive `mkdir`, this makes each name durable, and keeps the cause of a failure. */
+  async #create(path: string): Promise<void> {
+    const parent = dirname(path);
+    if ((await this.call(() => stat(parent)).catch(nullIfGone)) === null)
+      await this.#create(parent);
+    await this.call(() => mkdir(path, 0o700)).catch((error: unknown) => {
+      if (systemCodeOf(error) !== 'EEXIST') throw error;
+    });
+    await this.#sync(parent);
+  }
+
+  /** A text that changes whenever the file does. Null if it is gone. */
+  async stamp(name: string): Promise<string | null> {
+    const found = await this.call(() => stat(join(this.path, name))).catch(nullIfGone);
+    return found && `${found.size} ${found.mtimeMs} ${found.ctimeMs}`;
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.call(() => unlink(join(this.path, name))).catch(nullIfGone);
+  }
+
+  syncNames(): Promise<void> {
+    return this.#sync(this.path);
+  }
+
+  async #sync(directory: string): Promise<void> {
+    await this.withFile(directory, 'r', (file) => this.call(() => file.sync())).catch(
+      (error: unknown) => {
+        // Some network file systems cannot sync a directory.
+        if (systemCodeOf(error) !== 'EINVAL') throw error;
+      },
+    );
+  }
+
+  /** A new file is only for its owner, because it has all keys and the hashes of passwords. */
+  async withFile<Result>(
+    path: string,
+    flags: string | number,
+    use: (file: FileHandle) => Promise<Result>,
+  ): Promise<Result> {
+    let opening: Promise<FileHandle> | undefined;
+    try {
+      const file = await this.call(() => {
+        opening = open(path, flags, 0o600);
+        return opening;
+      });
+      return await use(file);
+    } finally {
+      // A file is also closed if it opens after its deadline. What matters in it is synced.
+      const closing = Promise.allSettled([opening?.then((file) => file.close())]);
+      if (this.#hangingCalls === 0) await this.call(() => closing);
+    }
+  }
+
+  /**
+   * Whether a backup matches the SHA-256 at its end. It is read from the disk, and not from the system's cache, if the
+   * file system allows that.
+   *
+   * @param pause is called between steps, and may wait or throw
+   */
+  async isIntact(name: string, pause: () => Promise<void> | null): Promise<boolean> {
+    const { O_RDONLY, O_DIRECT = 0 } = constants;
+    const check = (flags: number): Promise<boolean> =>
+      this.withFile(join(this.path, name), flags, (file) => this.#matches(file, pause));
+    try {
+      return await check(O_RDONLY | O_DIRECT).catch((error: unknown) => {
+        if (systemCodeOf(error) !== 'EINVAL') throw error;
+        return check(O_RDONLY);
+      });
+    } catch (error) {
+      if (systemCodeOf(error) === 'EIO') return false;
+      throw error;
+    }
+  }
+
+  async #matches(file: FileHandle, pause: () => Promise<void> | null): Promise<boolean> {
+    const { size } = await this.call(() => file.stat());
+    const memory = await this.#memoryFor(file);
+    const hash = createHash('sha256');
+    const end: Buffer[] = [];
+    for (let at = 0; at < size; ) {
+      const { bytesRead } = await this.call(() => file.read(memory, 0, partBytes, at));
+      if (bytesRead === 0) return false;
+      const part = memory.subarray(0, bytesRead);
+      const hashed = Math.max(0, size - hashBytes - at);
+      hash.update(part.subarray(0, hashed));
+      if (hashed < bytesRead) end.push(Buffer.from(part.subarray(hashed)));
+      at += bytesRead;
+      await pause();
+    }
+    return hash.digest().equals(Buffer.concat(end));
+  }
+
+  /** Tries offsets in a buffer until the system accepts one. */
+  async #memoryFor(file: FileHandle): Promise<Buffer> {
+    const memory = Buffer.allocUnsafeSlow(partBytes + alignment.most);
+    for (let at = 0; ; at += alignment.step) {
+      try {
+        await this.call(() => file.read(memory, at, 2 * alignment.most, 0));
+        return memory.subarray(at, at + partBytes);
+      } catch (error) {
+        if (systemCodeOf(error) !== 'EINVAL' || at >= alignment.most) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** What a schedule tells the operator. */
+
+import { durationText } from '../../../common/duration-text.ts';
+import { messageOf } from '../../../common/message-of.ts';
+import { damageOf } from '../../../storage/file-damage.ts';
+import { NoRoom } from '../backup/room.ts';
+import { ScratchFault } from '../backup/scratch.ts';
+import { remedyFor, systemCodeOf } from '../log/failed-tasks.ts';
+import type { Problem } from '../log/problems.ts';
+import { Hanging } from './backup-directory.ts';
+
+/** A new backup was not read back as it was written. */
+export class Unverified extends Error {
+  override readonly name: string = 'Unverified';
+}
+
+export function failure(error: unknown, directory: string): Problem {
+  return {
+    what: 'a scheduled backup has failed',
+    cause: messageOf(error),
+    remedy: `${remedyOf(error, directory)}. The member tries again by itself`,
+  };
+}
+
+function remedyOf(error: unknown, directory: string): string {
+  const code = systemCodeOf(error);
+  if (error instanceof ScratchFault) return 'make room on the disk of the data directory';
+  if (error instanceof NoRoom || code === 'ENOSPC')
+    return `make room on the disk of ${directory}, or lower --backup-keep: it must hold one backup more than that`;
+  if (error instanceof Hanging || error instanceof Unverified)
+    return `check the disk or the file server of ${directory}, or choose another --backup-dir`;
+  if (damageOf(error) !== null) return 'replace this member, whose own files are damaged';
+  if (code === 'EROFS')
+    return `make ${directory} writable: mount it for writing, or add it to ReadWritePaths in systemd`;
+  if (code === 'ENOENT')
+    return `check that ${directory} is mounted, and that no program empties it`;
+  return remedyFor(error);
+}
+
+/** @param ageMs null if there is no good backup */
+export function overdue(ageMs: number | null, intervalMs: number, hindrance: string): Problem {
+  const last =
+    ageMs === null ? 'there is no good backup' : `the last good one is ${durationText(ageMs)} old`;
+  return {
+    what: 'a backup is overdue',
+    cause: `${last}, and the interval is ${durationText(intervalMs)}: ${hindrance}`,
+    remedy:
+      'follow the other warnings of this member. If backups take longer than --backup-interval, raise it',
+  };
+}
+
+export const damage = (paths: readonly string[]): Problem => ({
+  what: 'a backup is damaged',
+  cause: `the contents do not match the SHA-256 at the end: ${paths.join(', ')}`,
+  remedy: 'check that disk, and delete the file. It does not count among the backups that are kept',
+});

@@ -1,0 +1,131 @@
+/** What a member knows of its cluster's backups in the directory: which are good, how old they are, and which may go. */
+
+import { join } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import type { NamedBackup } from '../backup/names.ts';
+import { type BackupDirectory, nullIfGone } from './backup-directory.ts';
+
+/** A file that has not changed is read again after this time, in milliseconds. */
+const trustedMs = 24 * 3_600_000;
+
+/** A name may be this far ahead of this member's clock, in milliseconds. Beyond that, its age is unknown. */
+const aheadMs = 1000;
+
+interface Entry extends NamedBackup {
+  /** When it was taken, on the member's monotonic clock. Minus infinity if that is unknown. */
+  readonly takenMs: number;
+  /** Null until it is checked. Until then it counts as good, because its author has verified it. */
+  check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean } | null;
+}
+
+export interface CatalogOptions {
+  readonly directory: BackupDirectory;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly timeOfDayMs: () => number;
+  /** Is called between steps, and may wait or throw. */
+  readonly pause: () => Promise<void> | null;
+}
+
+const isDamaged = ({ check }: Entry): boolean => check?.isGood === false;
+
+export class Catalog {
+  readonly #options: CatalogOptions;
+  /** The newest first. */
+  #entries: Entry[] = [];
+  /** When the directory last had no draft. A backup that appears later was taken later. */
+  #quietMs: number | null = null;
+
+  constructor(options: CatalogOptions) {
+    this.#options = options;
+  }
+
+  /** Good or not. */
+  get newest(): NamedBackup | undefined {
+    return this.#entries[0];
+  }
+
+  /** The age of the newest good backup, in milliseconds. Infinite if there is none, or its age is unknown. */
+  get ageMs(): number {
+    const takenMs = this.#entries.find((entry) => !isDamaged(entry))?.takenMs;
+    return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** The paths of the backups that have failed their check. */
+  get damaged(): string[] {
+    const { path } = this.#options.directory;
+    return this.#entries.filter(isDamaged).map(({ name }) => join(path, name));
+  }
+
+  /**
+   * Notes what the directory has.
+   *
+   * @param backups the newest first
+   * @param isQuiet whether it has no draft of another member
+   */
+  update(backups: readonly NamedBackup[], isQuiet: boolean): void {
+    const known = new Map(this.#entries.map((entry) => [entry.name, entry]));
+    this.#entries = backups.map(
+      (backup) =>
+        known.get(backup.name) ?? { ...backup, takenMs: this.#takenMs(backup), check: null },
+    );
+    if (isQuiet) this.#quietMs = this.#options.clock.now();
+  }
+
+  /** The time in a name is read only once, so a clock that jumps later changes nothing. */
+  #takenMs({ timeMs, number }: NamedBackup): number {
+    const { clock, timeOfDayMs } = this.#options;
+    const nowMs = clock.now();
+    const ageMs = timeOfDayMs() - timeMs;
+    const namedMs = nowMs - Math.max(0, ageMs);
+    // This member has seen it appear, so it is recent, whatever the clock of its author says.
+    if (this.#quietMs !== null && number > (this.newest?.number ?? 0))
+      return Math.max(namedMs, this.#quietMs);
+    return ageMs < -aheadMs ? Number.NEGATIVE_INFINITY : namedMs;
+  }
+
+  /** Notes a backup that this member has just taken and verified. */
+  async add(backup: NamedBackup, takenMs: number): Promise<void> {
+    const { directory, clock } = this.#options;
+    const stamp = (await directory.stamp(backup.name)) ?? '';
+    this.#entries.unshift({
+      ...backup,
+      takenMs,
+      check: { stamp, atMs: clock.now(), isGood: true },
+    });
+  }
+
+  /** Checks backups, from the newest on, until one is good. */
+  async checkNewest(): Promise<void> {
+    for (const entry of this.#entries) if (await this.#isGood(entry)) return;
+  }
+
+  /** Deletes what is older than `keep` good backups. Resolves to the names. */
+  async prune(keep: number): Promise<string[]> {
+    const { directory } = this.#options;
+    if (this.#entries.length <= keep) return [];
+    const kept: Entry[] = [];
+    const old: Entry[] = [];
+    for (const entry of this.#entries) {
+      // After a member's directory was rolled back, an earlier backup may be the last copy of some writes.
+      if (entry.revision > (kept[0] ?? entry).revision) continue;
+      if (kept.length === keep) old.push(entry);
+      else if (await this.#isGood(entry)) kept.push(entry);
+    }
+    // Another member may not have made the name of its new backup durable yet.
+    if (old.length > 0) await directory.syncNames();
+    for (const { name } of old) await directory.remove(name);
+    this.#entries = this.#entries.filter((entry) => !old.includes(entry));
+    return old.map(({ name }) => name);
+  }
+
+  async #isGood(entry: Entry): Promise<boolean> {
+    const { directory, clock, pause } = this.#options;
+    const { name, check } = entry;
+    const stamp = await directory.stamp(name);
+    if (stamp === null) return false;
+    if (check?.stamp === stamp && clock.now() - check.atMs < trustedMs) return check.isGood;
+    const isGood = await directory.isIntact(name, pause).catch(nullIfGone);
+    if (isGood !== null) entry.check = { stamp, atMs: clock.now(), isGood };
+    return isGood === true;
+  }
+}

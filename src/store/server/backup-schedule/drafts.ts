@@ -1,0 +1,102 @@
+/**
+ * Backups that are being written. A draft is also a claim: a member first creates its draft, and then goes on only if
+ * the directory has no other. So of two members that begin together, at most one goes on, without a lock.
+ */
+
+import type { FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import type { Clock } from '../../../replica/index.ts';
+import { type Draft, newDraftName } from '../backup/names.ts';
+import { checkedBytes, checkFits, type Spare } from '../backup/room.ts';
+import type { SendBlob } from '../backup/send-file.ts';
+import type { BackupDirectory } from './backup-directory.ts';
+import type { Source } from './source.ts';
+
+/** An author touches its draft this often, in milliseconds. */
+const touchMs = 500;
+
+/** A draft is abandoned when it has not changed for this long, in milliseconds. It depends on its author. */
+const patienceMs = { connected: 120_000, away: 3000 } as const;
+
+export interface DraftsOptions {
+  readonly directory: BackupDirectory;
+  readonly source: Pick<Source, 'author' | 'isConnectedTo'>;
+  readonly clock: Clock;
+  readonly spare: Spare;
+}
+
+export class Drafts {
+  readonly #options: DraftsOptions;
+  /** The drafts of other members, and since when each is unchanged. No clock of another machine is trusted. */
+  #watched = new Map<string, { readonly stamp: string; readonly sinceMs: number }>();
+
+  constructor(options: DraftsOptions) {
+    this.#options = options;
+  }
+
+  /** Deletes the abandoned ones. Call it while this member writes none. Resolves to whether any is left. */
+  async sweep(drafts: readonly Draft[]): Promise<boolean> {
+    const { directory, source, clock } = this.#options;
+    const before = this.#watched;
+    this.#watched = new Map();
+    for (const { name, author } of drafts) {
+      const stamp = await directory.stamp(name);
+      if (stamp === null) continue;
+      const known = before.get(name);
+      const sinceMs = known?.stamp === stamp ? known.sinceMs : clock.now();
+      const limitMs = source.isConnectedTo(author) ? patienceMs.connected : patienceMs.away;
+      if (author === source.author || clock.now() - sinceMs >= limitMs)
+        await directory.remove(name);
+      else this.#watched.set(name, { stamp, sinceMs });
+    }
+    return this.#watched.size > 0;
+  }
+
+  /** Keeps a new draft while `use` runs, and then deletes it, unless `use` has renamed it. */
+  async withNew<Result>(
+    cluster: string,
+    use: (name: string, send: SendBlob) => Promise<Result>,
+  ): Promise<Result> {
+    const { directory, source } = this.#options;
+    const name = newDraftName(cluster, source.author);
+    try {
+      return await directory.withFile(join(directory.path, name), 'wx', (file) =>
+        use(name, this.#writerOf(file)).finally(this.#keepTouching(file)),
+      );
+    } finally {
+      // Otherwise the next sweep deletes it.
+      await directory.remove(name).catch(() => {});
+    }
+  }
+
+  /** Returns a function that ends it. */
+  #keepTouching(file: FileHandle): () => void {
+    let isTouching = false;
+    return this.#options.clock.every(touchMs, async () => {
+      if (isTouching) return;
+      isTouching = true;
+      const seconds = timeOfDayMs() / 1000;
+      await file.utimes(seconds, seconds).catch(() => {});
+      isTouching = false;
+    });
+  }
+
+  /** The file is durable when the last blob is written. */
+  #writerOf(file: FileHandle): SendBlob {
+    const { directory, spare } = this.#options;
+    let [writtenBytes, checkedUntil] = [0, 0];
+    return async (blob, remainingBytes) => {
+      if (writtenBytes >= checkedUntil) {
+        // One large sync at the end would hold up the syncs of a log on the same disk.
+        await directory.call(() => file.datasync());
+        const spareBytes = await directory.call(() => spare(directory.path));
+        checkFits(directory.path, blob.length + remainingBytes, spareBytes);
+        checkedUntil = writtenBytes + checkedBytes;
+      }
+      await directory.call(() => file.writeFile(blob));
+      writtenBytes += blob.length;
+      if (remainingBytes === 0) await directory.call(() => file.sync());
+    };
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * Takes backups at an interval, and deletes old ones.
+ *
+ * Every member runs its own schedule, and reads from the directory when the next backup is due. So restarts and
+ * elections change nothing, members that share the directory take turns, and each directory gets its backups.
+ */
+
+import { randomInt } from 'node:crypto';
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { EventLoop } from '../../../replica/event-loop.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import {
+  backupName,
+  type Draft,
+  newestFirst,
+  nextNumber,
+  parseBackupName,
+  parseDraftName,
+} from '../backup/names.ts';
+import type { Spare } from '../backup/room.ts';
+import type { SendBlob } from '../backup/send-file.ts';
+import type { BackupFlags } from '../config/backup-flags.ts';
+import type { Log } from '../log/logger.ts';
+import type { Problems } from '../log/problems.ts';
+import { type Pace, pauses } from '../pauses.ts';
+import { BackupDirectory } from './backup-directory.ts';
+import { damage, failure, overdue, Unverified } from './backup-problems.ts';
+import { Catalog } from './catalog.ts';
+import { Drafts } from './drafts.ts';
+import type { Source } from './source.ts';
+
+export interface ScheduleOptions {
+  readonly flags: BackupFlags;
+  readonly source: Source;
+  readonly spare: Spare;
+  readonly clock: Clock;
+  readonly loop: EventLoop;
+  readonly timeOfDayMs: () => number;
+  readonly log: Log;
+  readonly problems: Pick<Problems, 'set'>;
+}
+
+/** The longest time between two looks at the directory, and that while a backup is due. In milliseconds. */
+const lookMs = { idle: 10_000, due: 250 } as const;
+
+/** After a failure, the schedule rests this many times as long as the attempt took. */
+const restFactor = 10;
+
+/** A backup is overdue after two intervals. A member that starts has this long to take one, in milliseconds. */
+const graceMs = 5000;
+
+/** A member that stops waits this long for the removal of its draft, in milliseconds. */
+const stopMs = 1000;
+
+/** A backup takes at most half of the event loop. */
+const pace: Pace = { workMs: 4, restMs: 4 };
+
+export class BackupSchedule {
+  /** The attempts that have failed. */
+  failures = 0;
+  readonly #options: ScheduleOptions;
+  readonly #directory: BackupDirectory;
+  readonly #catalog: Catalog;
+  readonly #drafts: Drafts;
+  readonly #pause: () => Promise<void> | null;
+  readonly #cancelWatch: Cancel;
+  #cancelLook: Cancel = () => {};
+  #looking: Promise<void>;
+  #isStopped = false;
+  /** Why the backup that is due is not there yet. */
+  #hindrance = 'the directory has not answered yet';
+
+  constructor(options: ScheduleOptions) {
+    const { flags, clock, loop } = options;
+    const directory = new BackupDirectory(flags.directory, clock);
+    const paced = pauses(loop, () => pace);
+    this.#options = options;
+    this.#directory = directory;
+    this.#pause = () => {
+      if (this.#isStopped) throw new Error('the member stops');
+      return paced();
+    };
+    this.#catalog = new Catalog({ ...options, directory, pause: this.#pause });
+    this.#drafts = new Drafts({ ...options, directory });
+    const startMs = clock.now();
+    this.#cancelWatch = clock.every(1000, () => this.#report(clock.now() - startMs));
+    this.#looking = this.#lookAndPlan();
+  }
+
+  get intervalMs(): number {
+    return this.#options.flags.intervalMs;
+  }
+
+  /** The age of the last good backup in the directory, in milliseconds. Null if none is known. */
+  get ageMs(): number | null {
+    const { ageMs } = this.#catalog;
+    return Number.isFinite(ageMs) ? ageMs : null;
+  }
+
+  /** Ends a backup that is under way. It may be called more than once. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#cancelWatch();
+    this.#cancelLook();
+    return new Promise((resolve) => {
+      void this.#looking.then(this.#options.clock.after(stopMs, resolve)).then(resolve);
+    });
+  }
+
+  get #dueInMs(): number {
+    return this.intervalMs - this.#catalog.ageMs;
+  }
+
+  #report(runningMs: number): void {
+    const { ageMs, intervalMs } = this;
+    const isOverdue = runningMs > graceMs && (ageMs ?? runningMs) > 2 * intervalMs + graceMs;
+    const { problems } = this.#options;
+    problems.set('backup-overdue', isOverdue ? overdue(ageMs, intervalMs, this.#hindrance) : null);
+    const { damaged } = this.#catalog;
+    problems.set('backup-damaged', damaged.length > 0 ? damage(damaged) : null);
+  }
+
+  async #lookAndPlan(): Promise<void> {
+    const { clock, problems } = this.#options;
+    const startMs = clock.now();
+    const { newest } = this.#catalog;
+    let waitMs: number;
+    try {
+      await this.#look();
+      if (this.#dueInMs > 0 || this.#catalog.newest !== newest) problems.set('backup-failed', null);
+      waitMs = this.#dueInMs > 0 ? Math.min(this.#dueInMs, lookMs.idle) : lookMs.due;
+    } catch (error) {
+      if (this.#isStopped) return;
+      this.failures++;
+      this.#hindrance = 'the last attempt has failed';
+      problems.set('backup-failed', failure(error, this.#directory.path));
+      const restMs = Math.max(lookMs.idle, restFactor * (clock.now() - startMs));
+      waitMs = Math.min(this.intervalMs, restMs);
+    }
+    if (this.#isStopped) return;
+    // Members that have stood back for each other must not meet again.
+    const spreadMs = randomInt(Math.ceil(Math.min(lookMs.due, this.intervalMs / 10)));
+    this.#cancelLook = clock.after(waitMs + spreadMs, () => {
+      this.#looking = this.#lookAndPlan();
+    });
+  }
+
+  async #look(): Promise<void> {
+    const { source } = this.#options;
+    const cluster = source.cluster();
+    if (cluster === null) return this.#waitBecause('this member has no cluster yet');
+    const drafts = await this.#list(cluster);
+    const obstacle = source.obstacle();
+    if (obstacle !== null) return this.#waitBecause(obstacle);
+    if (await this.#drafts.sweep(drafts)) return this.#waitBecause('another member writes one');
+    // A backup that is due comes first, because to check old ones may take longer than this member runs.
+    if (this.#dueInMs > 0) await this.#catalog.checkNewest();
+    try {
+      if (this.#dueInMs <= 0) await this.#take(cluster);
+    } finally {
+      // Also after a failure, because a lower number to keep makes room.
+      await this.#prune();
+    }
+  }
+
+  #waitBecause(hindrance: string): void {
+    this.#hindrance = hindrance;
+  }
+
+  /** Updates the catalog, and resolves to the drafts of this cluster, apart from `ownDraft`. */
+  async #list(cluster: string, ownDraft?: string): Promise<Draft[]> {
+    const names = (await this.#directory.list()).filter((name) => name !== ownDraft);
+    const isOurs = (file: { readonly cluster: string }): boolean => file.cluster === cluster;
+    const backups = names.flatMap((name) => parseBackupName(name) ?? []).filter(isOurs);
+    const drafts = names.flatMap((name) => parseDraftName(name) ?? []).filter(isOurs);
+    this.#catalog.update(backups.sort(newestFirst), drafts.length === 0);
+    return drafts;
+  }
+
+  async #take(cluster: string): Promise<void> {
+    // It comes before the draft, so that a member that is cut off does not hold up the others.
+    const isCurrent = await this.#options.source.catchUp();
+    if (this.#isStopped) return;
+    if (!isCurrent) return this.#waitBecause('this member reaches no majority');
+    await this.#drafts.withNew(cluster, async (draft, send) => {
+      const others = await this.#list(cluster, draft);
+      if (others.length === 0 && this.#dueInMs <= 0) await this.#write(cluster, draft, send);
+    });
+  }
+
+  async #write(cluster: string, draft: string, send: SendBlob): Promise<void> {
+    const { source, clock, timeOfDayMs, log } = this.#options;
+    const directory = this.#directory;
+    this.#waitBecause('one is under way');
+    const [takenMs, timeMs] = [clock.now(), timeOfDayMs()];
+    const { revision, appliedIndex } = await source.take(send, this.#pause);
+    if (!(await directory.isIntact(draft, this.#pause))) {
+      throw new Unverified(`a new backup in ${directory.path} was not read back as it was written`);
+    }
+    const obstacle = source.obstacle();
+    if (obstacle !== null) return this.#waitBecause(obstacle);
+    const number = nextNumber(this.#catalog.newest, appliedIndex);
+    const backup = { timeMs, cluster, revision, number };
+    const name = backupName(backup);
+    const file = join(directory.path, name);
+    await directory.call(() => rename(join(directory.path, draft), file));
+    await directory.syncNames();
+    await this.#catalog.add({ ...backup, name }, takenMs);
+    const took = `${Math.round(clock.now() - takenMs)}ms`;
+    log('info', 'saved a backup', { file, revision, took });
+  }
+
+  async #prune(): Promise<void> {
+    const { flags, log } = this.#options;
+    for (const name of await this.#catalog.prune(flags.keep)) {
+      log('info', 'deleted an old backup', { file: join(flags.directory, name) });
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** The member, as its schedule of backups sees it. */
+
+import type { Guard } from '../../../identity/index.ts';
+import { authorTag, clusterTag } from '../backup/names.ts';
+import type { SendBlob } from '../backup/send-file.ts';
+import { type Taken, type TakingOptions, takeBackup } from '../backup/take-backup.ts';
+import { isRestored } from '../cluster/cluster-name.ts';
+import { nodesOf } from '../cluster/cluster-service.ts';
+import { idOf, type Member } from '../member/member.ts';
+
+export interface Source {
+  /** See `authorTag`. */
+  readonly author: string;
+  /** See `clusterTag`. Null while the member has no cluster. */
+  cluster(): string | null;
+  isConnectedTo(author: string): boolean;
+  /** Why the member's state must not be saved now, or null. */
+  obstacle(): string | null;
+  /** Waits until the member has every acknowledged write. Resolves to false if no majority confirms that. */
+  catchUp(): Promise<boolean>;
+  /** See `takeBackup`. */
+  take(send: SendBlob, pause: () => Promise<void> | null): Promise<Taken>;
+}
+
+export interface SourceOptions extends TakingOptions {
+  readonly member: Member;
+  /** The name that members exchange: see cluster/cluster-name.ts. */
+  readonly clusterName: string;
+  readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
+}
+
+export function sourceOf(options: SourceOptions): Source {
+  const { member, clusterName, guard } = options;
+  const { machine, node } = member;
+  return {
+    author: authorTag(node),
+    cluster: () => guard.cluster && clusterTag(idOf(guard.cluster.id), isRestored(clusterName)),
+    isConnectedTo: (author) =>
+      nodesOf(member).some((it) => authorTag(it) === author && guard.connectedMs(it) !== null),
+    obstacle() {
+      if (member.isCorrupt()) return 'this member is damaged';
+      if (!member.takesPart) return 'the cluster has not admitted this member';
+      if (!member.hasCaughtUp || machine.isRestorePending)
+        return 'this member has not caught up with a majority';
+      return null;
+    },
+    catchUp: () =>
+      new Promise((resolve) => {
+        const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
+        member.query(() => resolve(true), call);
+      }),
+    take: (send, pause) => takeBackup(member, options, send, pause),
+  };
+}

@@ -1,0 +1,12 @@
+import { DataFault } from '../directory/data-fault.ts';
+
+/** A file is damaged, or is not a backup. Another file may do. */
+export class BadBackup extends DataFault {
+  /** The message without its advice. It names the file. */
+  readonly finding: string;
+
+  constructor(finding: string, advice?: string) {
+    super(advice === undefined ? finding : `${finding}. ${advice}`);
+    this.finding = finding;
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The names of the files that a schedule makes. They are its whole state.
+ *
+ * ```text
+ * backup-20260301T120000.000Z-8e9e05c52164694d-r5120-n731.db    time, cluster, revision, number
+ * draft-8e9e05c52164694d-1a2b3c4d-5e6f7a8b.part                 cluster, member, a random part
+ * ```
+ */
+
+import { createHash, randomBytes } from 'node:crypto';
+
+export interface BackupName {
+  /** When its state was current, by the clock of its author. In milliseconds since 1970. */
+  readonly timeMs: number;
+  /** See `clusterTag`. */
+  readonly cluster: string;
+  readonly revision: number;
+  /** It orders the backups of a cluster without a clock: see `nextNumber`. */
+  readonly number: number;
+}
+
+export interface NamedBackup extends BackupName {
+  readonly name: string;
+}
+
+const restoredMark = '-restored';
+
+/** A cluster's id as etcdctl prints it, and whether a restore has made that cluster. */
+export const clusterTag = (id: bigint, isRestored: boolean): string =>
+  id.toString(16) + (isRestored ? restoredMark : '');
+
+export const isRestoredTag = (tag: string): boolean => tag.endsWith(restoredMark);
+
+export function backupName({ timeMs, cluster, revision, number }: BackupName): string {
+  const time = new Date(timeMs).toISOString().replace(/[-:]/g, '');
+  return `backup-${time}-${cluster}-r${revision}-n${number}.db`;
+}
+
+const backupPattern =
+  /^backup-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([\da-f]+(?:-restored)?)-r(\d{1,16})-n(\d{1,15})\.db$/;
+
+/** Null for any other name. */
+export function parseBackupName(name: string): NamedBackup | null {
+  const [, year, month, dayAndHour, minute, second, cluster, revision, number] =
+    backupPattern.exec(name) ?? [];
+  const timeMs = Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`);
+  if (cluster === undefined || Number.isNaN(timeMs)) return null;
+  return { name, timeMs, cluster, revision: Number(revision), number: Number(number) };
+}
+
+/** Sorts the backups of one cluster. */
+export const newestFirst = (a: BackupName, b: BackupName): number =>
+  b.number - a.number || b.timeMs - a.timeMs;
+
+/**
+ * The number of a new backup. It is above all numbers in the directory. It is also at least the index of the last
+ * applied entry, so that backups keep their order when they are collected from the directories of several members.
+ */
+export const nextNumber = (newest: BackupName | undefined, appliedIndex: number): number =>
+  Math.max((newest?.number ?? 0) + 1, appliedIndex);
+
+/** Stands for a node, whose own name may not fit into that of a file. */
+export const authorTag = (node: string): string =>
+  createHash('sha256').update(node).digest('hex').slice(0, 8);
+
+export const newDraftName = (cluster: string, author: string): string =>
+  `draft-${cluster}-${author}-${randomBytes(4).toString('hex')}.part`;
+
+export interface Draft {
+  readonly name: string;
+  readonly cluster: string;
+  /** See `authorTag`. */
+  readonly author: string;
+}
+
+/** Null for any other name. */
+export function parseDraftName(name: string): Draft | null {
+  const [, cluster, author = ''] = /^draft-(.+)-([\da-f]{8})-[\da-f]{8}\.part$/.exec(name) ?? [];
+  return cluster === undefined ? null : { name, cluster, author };
+}

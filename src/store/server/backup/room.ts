@@ -1,0 +1,42 @@
+/** Keeps backups, restores and their temporary files from filling a disk, on which a member may have its log. */
+
+import { statfsSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
+import { sizeText } from '../../../common/size-text.ts';
+import { DataFault } from '../directory/data-fault.ts';
+
+/** A file cannot be written, because its disk has too little room. */
+export class NoRoom extends DataFault {
+  override readonly name: string = 'NoRoom';
+}
+
+/** How many bytes may still be written to a directory. Negative if too few are free already. */
+export type Spare = (directory: string) => Promise<number>;
+
+/** This much of a file system stays free: a share of its size, and at most a number of bytes. */
+const left = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
+
+/** The free space is checked again after this many bytes, because others write too. */
+export const checkedBytes: number = 4 * 2 ** 20;
+
+function spareOf(found: { bsize: number; blocks: number; bavail: number }): number {
+  const { bsize, blocks, bavail } = found;
+  // Some mounted object stores report no size.
+  if (blocks === 0) return Number.POSITIVE_INFINITY;
+  return bavail * bsize - Math.min(left.bytes, left.share * blocks * bsize);
+}
+
+export const spareOnDisk: Spare = async (directory) => spareOf(await statfs(directory));
+
+/** @throws NoRoom */
+export function checkFits(directory: string, bytes: number, spareBytes: number): void {
+  if (bytes <= spareBytes) return;
+  throw new NoRoom(
+    `the disk of ${directory} is too full: it lacks at least ${sizeText(bytes - spareBytes)}, because a reserve must stay free`,
+  );
+}
+
+/** For a command, which may block. @throws NoRoom */
+export function checkRoom(directory: string, bytes: number): void {
+  checkFits(directory, bytes, spareOf(statfsSync(directory)));
+}

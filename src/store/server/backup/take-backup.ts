@@ -1,0 +1,62 @@
+/** Takes a backup of a running member, for a client or for the schedule. */
+
+import { join } from 'node:path';
+import { stepByStep } from '../../mvcc/steps.ts';
+import { membersOf } from '../cluster/cluster-service.ts';
+import { stateDirectory } from '../directory/state-directory.ts';
+import type { Member } from '../member/member.ts';
+import { BackupContents } from './contents.ts';
+import { ExternalSort } from './external-sort.ts';
+import { copiedBytes, sortBytesOf } from './limits.ts';
+import type { Spare } from './room.ts';
+import { memberScratch } from './scratch.ts';
+import { type SendBlob, sendFile } from './send-file.ts';
+
+export interface TakingOptions {
+  readonly dataDir: string;
+  /** The memory that the member may use. */
+  readonly budgetBytes: number;
+  readonly spare: Spare;
+}
+
+/** The moment that a backup shows. */
+export interface Taken {
+  readonly revision: number;
+  readonly appliedIndex: number;
+}
+
+/**
+ * Sends the state at the time of this call.
+ *
+ * @param pause is called between steps, and may wait or throw
+ * @throws ScratchFault, or the error of a read, of `send` or of `pause`
+ */
+export async function takeBackup(
+  member: Member,
+  { dataDir, budgetBytes, spare }: TakingOptions,
+  send: SendBlob,
+  pause: () => Promise<void> | null,
+): Promise<Taken> {
+  const { keyspace, access } = member.machine;
+  const { revision } = keyspace;
+  const { appliedIndex, currentTerm: term } = member.replica.status();
+  const directory = join(dataDir, stateDirectory);
+  const contents = new BackupContents({
+    keyspace,
+    access: access.save(),
+    members: membersOf(member),
+    appliedIndex,
+    term,
+    createSort: () => new ExternalSort(memberScratch(directory, spare), sortBytesOf(budgetBytes)),
+  });
+  try {
+    // Copies of pairs only save time, and only if the pairs are on disk. The backup itself may need the same disk.
+    const hasRoom =
+      keyspace.isOnDisk && (await spare(directory).catch(() => 0)) > 4 * keyspace.bytes;
+    await stepByStep(contents.sort(hasRoom ? copiedBytes : 0), pause);
+    await stepByStep(sendFile(contents, send), pause);
+    return { revision, appliedIndex };
+  } finally {
+    await contents.close();
+  }
+}

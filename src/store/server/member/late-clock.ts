@@ -1,0 +1,44 @@
+/** Finds out whether a clock is behind. The first revision of a restored cluster comes from it, and would be too low. */
+
+import { statSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { revisionAt } from '../machine/restored-revision.ts';
+
+/** A time that has passed already, in milliseconds since 1970. */
+export interface PastTime {
+  readonly timeMs: number;
+  /** Completes "the clock is before …". */
+  readonly what: string;
+}
+
+/** This code was written later. */
+const writtenMs = Date.UTC(2026, 0, 1);
+
+/** The clocks of other machines, and the time zones of file systems, may be ahead by this much. In milliseconds. */
+const toleranceMs = 24 * 3_600_000;
+
+const dayOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
+
+let programMs: number | undefined;
+
+function ofProgram(): PastTime {
+  programMs ??= statSync(fileURLToPath(import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return { timeMs: Math.max(writtenMs, programMs), what: 'the date of this program' };
+}
+
+/**
+ * Why the clock must be behind, or null if nothing shows that.
+ *
+ * @param revision the highest one that is known to have existed
+ */
+export function whyClockIsBehind(
+  nowMs: number,
+  revision: number,
+  past: readonly PastTime[] = [],
+): string | null {
+  const later = [...past, ofProgram()].find(({ timeMs }) => timeMs > nowMs + toleranceMs);
+  const shown = `it shows ${dayOf(nowMs)}`;
+  if (later !== undefined) return `${shown}, which is before ${later.what}, ${dayOf(later.timeMs)}`;
+  if (revisionAt(nowMs) > revision) return null;
+  return `${shown}, which gives a revision below ${revision}`;
+}

@@ -1,0 +1,132 @@
+/** Finds the backups in a directory, and the order in which a restore tries them. */
+
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { escapeControls } from '../../../common/escape-controls.ts';
+import { BadBackup } from '../backup/bad-backup.ts';
+import { isRestoredTag, type NamedBackup, newestFirst, parseBackupName } from '../backup/names.ts';
+import { type BackupReading, peekAtBackup } from '../backup/read-backup.ts';
+import { DataFault } from '../directory/data-fault.ts';
+
+export interface Candidate {
+  readonly path: string;
+  /** When it was taken, or else when its file was written. In milliseconds since 1970. */
+  readonly timeMs: number;
+  readonly revision: number;
+}
+
+/** Is told of each file that a restore does not use, although it may be newer. The reason names the file. */
+export type OnSkipped = (reason: string) => void;
+
+/** A file that no schedule has made. Only its members tell its cluster. */
+interface Other extends Candidate {
+  readonly members: readonly string[];
+}
+
+interface Cluster {
+  readonly isRestored: boolean;
+  /** The newest first. */
+  readonly backups: [Candidate, ...Candidate[]];
+  readonly members: Set<string>;
+}
+
+/** The revision of a store to which no key was ever written. */
+const emptyRevision = 1;
+
+/**
+ * The backups of one cluster, the newest first. Null if the directory has none.
+ *
+ * @throws DataFault when it has those of several clusters, and none has replaced the others
+ */
+export async function backupsIn(
+  directory: string,
+  reading: BackupReading,
+  onSkipped: OnSkipped,
+): Promise<Cluster['backups'] | null> {
+  const scheduled: (NamedBackup & Candidate)[] = [];
+  const others: Other[] = [];
+  for (const name of readdirSync(directory).sort()) {
+    const path = join(directory, name);
+    const file = statSync(path, { throwIfNoEntry: false });
+    if (file?.isFile() !== true) continue;
+    const named = parseBackupName(name);
+    if (named !== null) scheduled.push({ ...named, path });
+    else if (name.endsWith('.part')) onSkipped(`${path} is an unfinished backup`);
+    else {
+      const found = await peekAtBackup(path, reading).catch(skipIfBad(onSkipped));
+      if (found !== null) others.push({ path, timeMs: file.mtimeMs, ...found });
+    }
+  }
+  const clusters = new Map<string, Cluster>();
+  for (const backup of scheduled.sort(newestFirst)) {
+    const cluster = addTo(clusters, backup.cluster, backup);
+    if (others.length === 0) continue;
+    const found = await peekAtBackup(backup.path, reading).catch(skipIfBad(() => {}));
+    for (const member of found?.members ?? []) cluster.members.add(member);
+  }
+  for (const other of others.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs)) {
+    place(clusters, other);
+  }
+  return chosenOf([...clusters.values()], directory, onSkipped)?.backups ?? null;
+}
+
+/** For `catch`. Other errors, such as missing permissions, must not lead to an older backup. */
+export const skipIfBad =
+  (onSkipped: OnSkipped) =>
+  (error: unknown): null => {
+    if (!(error instanceof BadBackup)) throw error;
+    onSkipped(error.finding);
+    return null;
+  };
+
+function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): Cluster {
+  const known = clusters.get(tag);
+  known?.backups.push(backup);
+  const cluster = known ?? {
+    isRestored: isRestoredTag(tag),
+    backups: [backup],
+    members: new Set(),
+  };
+  clusters.set(tag, cluster);
+  return cluster;
+}
+
+/** Puts a file among the backups of the cluster that shares a member with it. A copy has a new time, so that counts last. */
+function place(clusters: Map<string, Cluster>, other: Other): void {
+  const { revision, timeMs, members } = other;
+  const known = [...clusters.values()].find((it) => members.some((id) => it.members.has(id)));
+  const cluster = known ?? addTo(clusters, `file ${clusters.size}`, other);
+  for (const member of members) cluster.members.add(member);
+  if (known === undefined) return;
+  const { backups } = cluster;
+  const at = backups.findIndex((it) => (revision - it.revision || timeMs - it.timeMs) > 0);
+  backups.splice(at < 0 ? backups.length : at, 0, other);
+}
+
+/** Whether a restore has made one cluster, and all its backups come after those of the other. */
+const hasReplaced = ({ isRestored, backups }: Cluster, { backups: [last] }: Cluster): boolean =>
+  isRestored && backups.every((it) => it.timeMs > last.timeMs && it.revision >= last.revision);
+
+function chosenOf(
+  clusters: readonly Cluster[],
+  directory: string,
+  onSkipped: OnSkipped,
+): Cluster | undefined {
+  const used = clusters.filter(({ backups }) => backups.some((it) => it.revision > emptyRevision));
+  const rivals = used.length > 0 ? used : clusters;
+  const current = rivals.filter((one) => !rivals.some((other) => hasReplaced(other, one)));
+  if (current.length > 1) {
+    const lines = current.map(({ backups: [newest] }) => `\n  ${described(newest)}`);
+    throw new DataFault(
+      `${directory} has backups of ${current.length} clusters. Name the file to restore. The newest of each are:${lines.join('')}`,
+    );
+  }
+  for (const cluster of clusters.filter((one) => !current.includes(one))) {
+    const which = rivals.includes(cluster) ? 'a restored one has replaced' : 'has never had a key';
+    onSkipped(`${cluster.backups[0].path} is the newest backup of another cluster, which ${which}`);
+  }
+  return current[0];
+}
+
+export const described = ({ path, revision, timeMs }: Candidate): string =>
+  `${escapeControls(path)} (revision ${revision}, of ${new Date(timeMs).toISOString()})`;

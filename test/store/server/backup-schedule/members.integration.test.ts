@@ -1,0 +1,109 @@
+/** Backups by schedule, with real members. */
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { startStore } from '../../../../src/store/embedded/index.ts';
+import { newestFirst, parseBackupName } from '../../../../src/store/server/backup/names.ts';
+import { run } from '../../../process.ts';
+import { changesIn, StoreClient, writtenTo } from '../backups.ts';
+import { Members, post, program } from '../members.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'raftwright-scheduled-'));
+after(() => rmSync(root, { recursive: true, maxRetries: 5 }));
+
+const backupsIn = (directory: string) =>
+  (existsSync(directory) ? readdirSync(directory) : [])
+    .flatMap((name) => parseBackupName(name) ?? [])
+    .sort(newestFirst);
+
+async function untilBackup(directory: string, revision: number): Promise<void> {
+  while ((backupsIn(directory)[0]?.revision ?? 0) < revision) await setTimeout(20);
+}
+
+const doctor = async ({ ports }: Members, at = 0): Promise<string> =>
+  JSON.stringify((await post(ports[at], 'maintenance/doctor', {})).body);
+
+test('a scheduled backup is the file that a client gets, and its age is known after a restart', async () => {
+  const directory = join(root, 'one');
+  const members = await Members.start(1);
+  const first = await StoreClient.of(members);
+  await writtenTo(first);
+  first.close();
+  members.setFlags(0, '--backup-dir', directory);
+  await members.kill(0);
+  await members.restart(0, /saved a backup/);
+  await members.kill(0);
+  await members.restart(0);
+  const age = /^raftwright_backup_age_seconds \d/m;
+  const metrics = async () => (await fetch(`http://127.0.0.1:${members.ports[0]}/metrics`)).text();
+  while (!age.test(await metrics())) await setTimeout(20);
+  assert.match(await metrics(), /^raftwright_backup_interval_seconds 21600$/m);
+  assert.match(await doctor(members), /last good backup, at n0, is .* old, .* is 6 hours/);
+  const [backup, ...others] = backupsIn(directory);
+  assert.deepEqual([backup?.revision, others], [24, []]);
+  const path = join(directory, backup?.name ?? '');
+  const client = await StoreClient.of(members);
+  assert.deepEqual(changesIn(readFileSync(path)), changesIn(await client.backup()));
+  client.close();
+  if (spawnSync('etcdutl', ['version']).status !== 0) return;
+  const args = ['snapshot', 'restore', path, '--data-dir', join(root, 'etcd')];
+  const { status, stderr } = await run('etcdutl', args);
+  assert.equal(status, 0, stderr);
+});
+
+test('backups outlive the leader, end without a majority, and restore a cluster', async () => {
+  const directory = join(root, 'three');
+  const members = await Members.start(3, [`--backup-dir=${directory}`, '--backup-interval=200ms']);
+  const statuses = await Promise.all(
+    members.ports.map((port) => post(port, 'maintenance/status', {})),
+  );
+  const leader = statuses.findIndex(({ body }) =>
+    JSON.stringify(body['header']).includes(`"member_id":"${body['leader']}"`),
+  );
+  const [last, other] = [(leader + 1) % 3, (leader + 2) % 3];
+  await members.kill((leader + 3) % 3);
+  const put = () => post(members.ports[last], 'kv/put', { key: btoa('a'), value: btoa('1') });
+  while ((await put()).status !== 200);
+  await untilBackup(directory, 2);
+  await members.kill(other);
+  await members.untilLogged(last, /a backup is overdue/);
+  assert.match(await doctor(members, last), /"attention","what":"n\d: a backup is overdue"/);
+  await members.kill(last);
+  const restored = await Members.restored(2, directory);
+  const client = await StoreClient.of(restored);
+  assert.equal((await client.all()).kvs[0]?.value, '1');
+  client.close();
+});
+
+test('startStore takes backups, and starts from a directory that restore has made of them', async () => {
+  const [directory, data] = [join(root, 'embedded'), join(root, 'embedded.data')];
+  const store = await startStore({ backups: { directory, intervalMs: 100, keep: 1 } });
+  await store.client.put('a', '1');
+  await untilBackup(directory, 2).finally(() => store.stop());
+  const { status, stderr } = await run(program, ['restore', directory, '--data-dir', data]);
+  assert.equal(status, 0, stderr);
+  const restored = await startStore({ directory: data });
+  assert.equal(await restored.client.get('a').finally(() => restored.stop()), '1');
+});
+
+test('startStore names a wrong option of its backups', async () => {
+  const directory = join(root, 'never');
+  for (const [backups, message] of [
+    [directory, /backups must be an object/],
+    [{ keep: 2 }, /backups.directory must be a path, and not undefined/],
+    [{ directory, interval: 5 }, /did you mean intervalMs/],
+    [{ directory, intervalMs: '1h' }, /intervalMs must be a number/],
+    [{ directory, intervalMs: Number.NaN }, /backups.intervalMs must be at least 100/],
+    [{ directory, keep: 0 }, /backups.keep must be a whole number from 1, and not 0/],
+  ] as const) {
+    await assert.rejects(startStore({ backups: backups as never }), { name: 'TypeError', message });
+  }
+  await assert.rejects(startStore({ directory, backups: { directory } }), {
+    message: /backups.directory needs a directory of its own/,
+  });
+});

@@ -1,0 +1,261 @@
+/** The rules of the schedule: when it takes a backup, and what it deletes. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import {
+  authorTag,
+  backupName,
+  newDraftName,
+  parseBackupName,
+} from '../../../../src/store/server/backup/names.ts';
+import { minute, Schedules } from './scheduled.ts';
+
+const year = 365 * 24 * 60 * minute;
+
+test('the names of backups keep their form', () => {
+  const name = 'backup-20260301T120000.250Z-8e9e05c52164694d-restored-r5120-n731.db';
+  const timeMs = Date.UTC(2026, 2, 1, 12, 0, 0, 250);
+  const parts = { timeMs, cluster: '8e9e05c52164694d-restored', revision: 5120, number: 731 };
+  assert.deepEqual(parseBackupName(name), { name, ...parts });
+  assert.equal(backupName(parts), name);
+  for (const other of [`${name}.gz`, `old-${name}`, name.replace('0301', '1399')])
+    assert.equal(parseBackupName(other), null);
+});
+
+test('a backup is taken at once and at each interval, only for its owner, and the newest stay', async (t) => {
+  const all = new Schedules(t);
+  const { schedule, problems } = all.start();
+  await all.pass(45 * minute);
+  assert.deepEqual(all.numbers, [5, 4, 3]);
+  assert.equal(all.names().length, 3);
+  assert.equal(Math.round((schedule.ageMs ?? 0) / minute), 5);
+  assert.equal(statSync(all.directory).mode & 0o777, 0o700);
+  assert.equal(statSync(join(all.directory, all.names()[0] ?? '')).mode & 0o777, 0o600);
+  assert.deepEqual([...problems], []);
+});
+
+test('restarts neither repeat a backup nor put it off, and the age is known at once', async (t) => {
+  const all = new Schedules(t);
+  for (let start = 0; start < 8; start++) {
+    const { schedule } = all.start();
+    await all.pass(0);
+    assert.equal(Math.round((schedule.ageMs ?? -minute) / minute), (3 * start) % 10);
+    await all.pass(3 * minute);
+    await schedule.stop();
+  }
+  assert.deepEqual(all.numbers, [3, 2, 1]);
+});
+
+for (const [clocks, aheadMs] of [
+  ['agree', 0],
+  ['differ by years', year],
+] as const) {
+  test(`members that start together and share the directory take turns, if their clocks ${clocks}`, async (t) => {
+    const all = new Schedules(t);
+    const members = ['a', 'b', 'c'].map((node, at) =>
+      all.start({ node, aheadMs: (at - 1) * aheadMs, takesMs: 20_000 }),
+    );
+    await all.pass(35 * minute);
+    assert.equal(all.authors.length, 4);
+    assert.deepEqual(all.numbers, [4, 3, 2]);
+    for (const { problems } of members) assert.deepEqual([...problems], []);
+  });
+}
+
+test('members with directories of their own each have backups', async (t) => {
+  const all = new Schedules(t);
+  const directories = ['a', 'b'].map((node) => join(all.root, node));
+  for (const directory of directories) all.start({ node: directory, directory });
+  await all.pass(15 * minute);
+  for (const directory of directories) assert.equal(all.backups(directory).length, 2);
+});
+
+test('a clock that jumps changes nothing', async (t) => {
+  const all = new Schedules(t);
+  const { traits } = all.start();
+  for (const aheadMs of [0, year, -year, 0, 0]) {
+    traits.aheadMs = aheadMs;
+    await all.pass(7 * minute);
+  }
+  assert.deepEqual(all.numbers, [4, 3, 2]);
+});
+
+test('a name from the future neither stops the schedule nor stays for ever', async (t) => {
+  const all = new Schedules(t);
+  const early = all.start({ aheadMs: year });
+  await all.pass(minute);
+  await early.schedule.stop();
+  all.start();
+  await all.pass(25 * minute);
+  assert.deepEqual(all.numbers, [4, 3, 2]);
+});
+
+test('only the files of this cluster are deleted, so a new empty one pushes nothing out', async (t) => {
+  const all = new Schedules(t);
+  const old = all.start();
+  await all.pass(25 * minute);
+  await old.schedule.stop();
+  for (const name of ['backup.db', `${all.names()[0]}.gz`, newDraftName('c1', authorTag('a'))])
+    writeFileSync(join(all.directory, name), '');
+  const before = all.names();
+  all.start({ cluster: 'c2', revision: 1, keep: 1 });
+  await all.pass(25 * minute);
+  assert.deepEqual(
+    all.names().filter((name) => !name.includes('-c2-')),
+    before,
+  );
+  assert.equal(all.names().length, before.length + 1);
+});
+
+test('a store that was rolled back keeps the backups of later revisions', async (t) => {
+  const all = new Schedules(t);
+  const { traits } = all.start({ keep: 1, revision: 100 });
+  await all.pass(minute);
+  traits.revision = 50;
+  await all.pass(24 * minute);
+  assert.deepEqual(all.numbers, [3, 1]);
+  traits.revision = 101;
+  await all.pass(10 * minute);
+  assert.deepEqual(all.numbers, [4]);
+});
+
+test('a damaged backup is reported and replaced, and does not count among those that stay', async (t) => {
+  const all = new Schedules(t);
+  const { problems } = all.start({ keep: 2 });
+  await all.pass(11 * minute);
+  const damaged = join(all.directory, all.backups()[0]?.name ?? '');
+  writeFileSync(damaged, 'x', { flag: 'r+' });
+  await all.pass(minute);
+  assert.ok(problems.get('backup-damaged')?.cause.includes(damaged));
+  assert.deepEqual(all.numbers, [3, 2, 1]);
+  rmSync(damaged);
+  await all.pass(minute);
+  assert.deepEqual([...problems], []);
+});
+
+test('a start takes a backup at once if all are damaged', async (t) => {
+  const all = new Schedules(t);
+  const first = all.start();
+  await all.pass(minute);
+  await first.schedule.stop();
+  truncateSync(join(all.directory, all.names()[0] ?? ''), 0);
+  all.start();
+  await all.pass(0);
+  assert.deepEqual(all.numbers, [2, 1]);
+});
+
+test('a backup that is not read back as it was written gets no name, and nothing is deleted', async (t) => {
+  const all = new Schedules(t);
+  const { traits, problems, schedule } = all.start({ keep: 1 });
+  await all.pass(minute);
+  const before = all.names();
+  traits.writesWrong = true;
+  await all.pass(10 * minute);
+  assert.deepEqual(all.names(), before);
+  assert.match(`${problems.get('backup-failed')?.cause}`, /not read back as it was written/);
+  assert.ok(schedule.failures > 1);
+  traits.writesWrong = false;
+  await all.pass(minute);
+  assert.deepEqual([all.numbers, [...problems]], [[2], []]);
+});
+
+for (const [cause, change] of [
+  ['this member is damaged', { obstacle: 'this member is damaged' }],
+  ['this member reaches no majority', { hasMajority: false }],
+] as const) {
+  test(`no backup is taken, and one becomes overdue, while ${cause}`, async (t) => {
+    const all = new Schedules(t);
+    const { traits, problems } = all.start();
+    await all.pass(minute);
+    Object.assign(traits, change);
+    await all.pass(18 * minute);
+    assert.deepEqual([...problems], []);
+    await all.pass(2 * minute);
+    assert.match(`${problems.get('backup-overdue')?.cause}`, new RegExp(`2\\d minutes.*${cause}`));
+    Object.assign(traits, { obstacle: null, hasMajority: true });
+    await all.pass(minute);
+    assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
+  });
+}
+
+test('a backup is dropped if its member meets damage meanwhile, or stops', async (t) => {
+  const all = new Schedules(t);
+  const { traits, schedule } = all.start({ takesMs: 500 });
+  await all.pass(100);
+  traits.obstacle = 'this member is damaged';
+  await all.pass(1000);
+  assert.deepEqual(all.names(), []);
+  traits.obstacle = null;
+  while (all.names().length === 0) await all.pass(100);
+  await Promise.all([schedule.stop(), all.pass(1000)]);
+  assert.deepEqual([all.names(), schedule.failures], [[], 0]);
+});
+
+for (const [whose, author, isConnected, withinMs] of [
+  ['this member before its crash', 'a', true, 0],
+  ['a member that is away', 'b', false, 5000],
+  ['a member that has stopped writing it', 'b', true, 3 * minute],
+] as const) {
+  test(`a draft of ${whose} is deleted`, async (t) => {
+    const all = new Schedules(t);
+    mkdirSync(all.directory, { recursive: true });
+    writeFileSync(join(all.directory, newDraftName('c1', authorTag(author))), 'half');
+    all.start({ isConnected });
+    await all.pass(withinMs);
+    assert.deepEqual([all.numbers, all.names().length], [[1], 1]);
+  });
+}
+
+test('a slow member keeps its draft, also if the others cannot reach it', async (t) => {
+  const all = new Schedules(t);
+  all.start({ takesMs: minute });
+  await all.pass(0);
+  all.start({ node: 'b', isConnected: false });
+  await all.pass(2 * minute);
+  assert.deepEqual([all.authors, all.numbers], [['a'], [1]]);
+});
+
+test('on a full disk, a lower number to keep lets backups go on, as the remedy says', async (t) => {
+  const all = new Schedules(t);
+  const spare = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
+  const full = all.start({ spare });
+  await all.pass(31 * minute);
+  assert.deepEqual(all.numbers, [3, 2, 1]);
+  assert.match(`${full.problems.get('backup-failed')?.remedy}`, /lower --backup-keep/);
+  await full.schedule.stop();
+  const { problems } = all.start({ spare, keep: 2 });
+  await all.pass(minute);
+  assert.deepEqual([all.numbers, [...problems]], [[4, 3], []]);
+});
+
+test('a path that is not a directory is a problem until it is corrected', async (t) => {
+  const all = new Schedules(t);
+  writeFileSync(join(all.root, 'some'), '');
+  const { problems } = all.start();
+  await all.pass(minute);
+  assert.match(`${problems.get('backup-failed')?.remedy}`, /correct the path/);
+  rmSync(join(all.root, 'some'));
+  await all.pass(minute);
+  assert.deepEqual([all.numbers, [...problems]], [[1], []]);
+});
+
+test('a directory that hangs ends the backup, and gets no more calls until it answers', async (t) => {
+  const all = new Schedules(t);
+  const answers: ((bytes: number) => void)[] = [];
+  const { traits, problems } = all.start({
+    spare: () =>
+      new Promise((resolve) => {
+        answers.push(resolve);
+        setImmediate(() => all.leaveCallsHanging());
+      }),
+  });
+  await all.pass(8 * minute);
+  assert.match(`${problems.get('backup-failed')?.cause}`, /has not answered for more than 30/);
+  assert.equal(answers.length, 1);
+  traits.spare = async () => 1e9;
+  answers[0]?.(1e9);
+  await all.pass(minute);
+  assert.deepEqual([all.numbers, all.names().length, [...problems]], [[1], 1, []]);
+});

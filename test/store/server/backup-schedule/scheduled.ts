@@ -1,0 +1,154 @@
+/** Schedules on virtual time, with real files, for members that are stand-ins. */
+
+import { createHash } from 'node:crypto';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
+import type { Clock } from '../../../../src/replica/index.ts';
+import {
+  authorTag,
+  type NamedBackup,
+  newestFirst,
+  parseBackupName,
+} from '../../../../src/store/server/backup/names.ts';
+import { hangingMs } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
+import { BackupSchedule } from '../../../../src/store/server/backup-schedule/schedule.ts';
+import type { Source } from '../../../../src/store/server/backup-schedule/source.ts';
+import type { Problem } from '../../../../src/store/server/log/problems.ts';
+import { wait } from '../../../../src/store/server/pauses.ts';
+
+export const minute = 60_000;
+
+/** What a test can change about a member, also while it runs. */
+export interface Traits {
+  node: string;
+  directory: string;
+  cluster: string;
+  keep: number;
+  revision: number;
+  /** How far its clock is ahead. */
+  aheadMs: number;
+  /** How long a backup takes. */
+  takesMs: number;
+  obstacle: string | null;
+  hasMajority: boolean;
+  isConnected: boolean;
+  /** Whether its disk changes what it writes. */
+  writesWrong: boolean;
+  spare: () => Promise<number>;
+}
+
+export interface Scheduled {
+  readonly traits: Traits;
+  readonly schedule: BackupSchedule;
+  readonly problems: ReadonlyMap<string, Problem>;
+}
+
+/** Each schedule has an interval of ten minutes. */
+export class Schedules {
+  readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-schedule-'));
+  readonly directory: string = join(this.root, 'some', 'backups');
+  /** The node of each backup that was begun. */
+  readonly authors: string[] = [];
+  readonly #clock = new VirtualClock();
+  /** The deadlines of the open calls of the file system. Time stands still meanwhile. */
+  readonly #calls = new Set<object>();
+
+  constructor(t: TestContext) {
+    t.after(() => rmSync(this.root, { recursive: true }));
+  }
+
+  /** Lets time pass, although the calls that are open have not returned. */
+  leaveCallsHanging(): void {
+    this.#calls.clear();
+  }
+
+  start(changes: Partial<Traits> = {}): Scheduled {
+    const traits: Traits = {
+      ...{ node: 'a', directory: this.directory, cluster: 'c1', keep: 3, revision: 5 },
+      ...{ aheadMs: 0, takesMs: 0, obstacle: null, hasMajority: true, isConnected: true },
+      ...{ writesWrong: false, spare: async () => 1e9 },
+      ...changes,
+    };
+    const problems = new Map<string, Problem>();
+    const schedule = new BackupSchedule({
+      flags: { directory: traits.directory, intervalMs: 10 * minute, keep: traits.keep },
+      source: this.#sourceOf(traits),
+      spare: () => traits.spare(),
+      clock: this.#watchingClock(),
+      loop: { ...realLoop, now: () => 0 },
+      timeOfDayMs: () => Date.UTC(2030, 0, 1) + this.#clock.now() + traits.aheadMs,
+      log: () => {},
+      problems: { set: (key, it) => void (it ? problems.set(key, it) : problems.delete(key)) },
+    });
+    return { traits, schedule, problems };
+  }
+
+  #sourceOf(traits: Traits): Source {
+    return {
+      author: authorTag(traits.node),
+      cluster: () => traits.cluster,
+      isConnectedTo: () => traits.isConnected,
+      obstacle: () => traits.obstacle,
+      catchUp: async () => traits.hasMajority,
+      take: async (send, pause) => {
+        this.authors.push(traits.node);
+        const contents = Buffer.alloc(8192, traits.node);
+        await send(traits.writesWrong ? Buffer.alloc(8192) : contents, 0);
+        if (traits.takesMs > 0) await wait(this.#clock, traits.takesMs);
+        await pause();
+        await send(createHash('sha256').update(contents).digest(), 0);
+        return { revision: traits.revision, appliedIndex: 1 };
+      },
+    };
+  }
+
+  #watchingClock(): Clock {
+    const clock = this.#clock;
+    const during = (work: unknown): void => {
+      if (!(work instanceof Promise)) return;
+      this.#calls.add(work);
+      void work.finally(() => this.#calls.delete(work));
+    };
+    return {
+      now: () => clock.now(),
+      defer: (action) => clock.defer(action),
+      every: (ms, action) => clock.every(ms, () => during(action())),
+      after: (ms, action) => {
+        const cancel = clock.after(ms, action);
+        if (ms === hangingMs) this.#calls.add(cancel);
+        return () => {
+          this.#calls.delete(cancel);
+          cancel();
+        };
+      },
+    };
+  }
+
+  async pass(ms: number): Promise<void> {
+    const endMs = this.#clock.now() + ms;
+    do {
+      do await nextTurn();
+      while (this.#calls.size > 0);
+    } while (this.#clock.runNext(endMs));
+  }
+
+  names(directory: string = this.directory): string[] {
+    return existsSync(directory) ? readdirSync(directory).sort() : [];
+  }
+
+  /** The newest first. */
+  backups(directory: string = this.directory): NamedBackup[] {
+    return this.names(directory)
+      .flatMap((name) => parseBackupName(name) ?? [])
+      .sort(newestFirst);
+  }
+
+  get numbers(): number[] {
+    return this.backups().map(({ number }) => number);
+  }
+}

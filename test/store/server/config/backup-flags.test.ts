@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
+import { test } from 'node:test';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+
+const parsed = (line: string, env = {}) => parseMemberFlags(line.split(' '), env);
+
+test('a directory turns backups on, and variables work like flags', () => {
+  assert.equal(parsed('--name a').backups, null);
+  assert.deepEqual(parsed('--backup-dir b').backups, {
+    directory: resolve('b'),
+    intervalMs: 6 * 3_600_000,
+    keep: 8,
+  });
+  const env = { ETCD_BACKUP_DIR: '/b', ETCD_BACKUP_INTERVAL: '1m', ETCD_BACKUP_KEEP: '2' };
+  assert.deepEqual(parsed('--name a', env).backups, {
+    directory: '/b',
+    intervalMs: 60_000,
+    keep: 2,
+  });
+});
+
+test('a wrong or partial schedule is refused with its cause', () => {
+  for (const [line, message] of [
+    ['--backup-interval 1h', /--backup-interval needs --backup-dir/],
+    ['--backup-keep 3 --backup-dir=', /--backup-keep needs --backup-dir/],
+    ['--backup-dir b --backup-interval 60', /--backup-interval is a duration .* and not 60/],
+    ['--backup-dir b --backup-interval 0', /of at least 100ms/],
+    ['--backup-dir b --backup-keep 0', /--backup-keep is a whole number from 1, and not 0/],
+    ['--backup-dir s3://bucket', /not the URL s3:\/\/bucket/],
+    ['--backup-dir ./d/ --data-dir d', /needs a directory of its own/],
+    ['--backup-dir d/state/b --data-dir d', /needs a directory of its own/],
+    ['--backup-dir w --wal-dir w', /needs a directory of its own/],
+  ] as const) {
+    assert.throws(() => parsed(line), message);
+  }
+  assert.throws(() => parsed('--name a', { ETCD_BACKUP_KEEP: '3' }), /ETCD_BACKUP_KEEP: --backup/);
+});
+
+test('backups inside the data directory get a warning', () => {
+  assert.match(`${parsed('--data-dir d --backup-dir d/b').remarks[0]?.msg}`, /backups are inside/);
+  assert.deepEqual(parsed('--data-dir d --backup-dir d2').remarks, []);
+});

@@ -1,0 +1,159 @@
+/** A restore from a directory of backups. */
+
+import assert from 'node:assert/strict';
+import fs, { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { after, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { member } from '../../../../src/store/api/maintenance.ts';
+import { AccessControl } from '../../../../src/store/mvcc/access.ts';
+import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
+import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
+import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
+import { backupName } from '../../../../src/store/server/backup/names.ts';
+import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
+import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { restore } from '../../../../src/store/server/restore/restore.ts';
+import { run } from '../../../process.ts';
+import { putOf } from '../../mvcc/requests.ts';
+import { program } from '../members.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'raftwright-backups-'));
+after(() => rmSync(root, { recursive: true }));
+
+/** A backup of a cluster whose only member has this id. */
+async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
+  const keyspace = new Keyspace();
+  while (keyspace.revision < revision) keyspace.put(putOf('a', 'x'.repeat(1000)));
+  const contents = new BackupContents({
+    ...{ keyspace, access: new AccessControl().save(), members: [member.create({ ID })] },
+    ...{ appliedIndex: 1, term: 1, createSort: () => new ExternalSort(blockingScratch(root), 1e6) },
+  });
+  const blobs: Buffer[] = [];
+  const send = (blob: Buffer): null => {
+    blobs.push(Buffer.from(blob));
+    return null;
+  };
+  await stepByStep(contents.sort(0), () => null);
+  await stepByStep(sendFile(contents, send), () => null);
+  return Buffer.concat(blobs);
+}
+
+const timeOf = (day: number): number => Date.UTC(2026, 0, day);
+
+class Directory {
+  readonly path = mkdtempSync(join(root, 'backups-'));
+  readonly target = `${this.path}.data`;
+  readonly skipped: string[] = [];
+  #number = 0;
+
+  /** Adds a file as a schedule names it. Resolves to its name. */
+  async scheduled(cluster: string, day: number, revision: number): Promise<string> {
+    const name = backupName({ cluster, timeMs: timeOf(day), revision, number: ++this.#number });
+    this.write(name, await backupAt(revision, BigInt(`0x${cluster[0]}`)), day);
+    return name;
+  }
+
+  write(name: string, contents: Buffer | string, day = 1): void {
+    writeFileSync(join(this.path, name), contents);
+    utimesSync(join(this.path, name), new Date(timeOf(day)), new Date(timeOf(day)));
+  }
+
+  damage(name: string): void {
+    writeFileSync(join(this.path, name), 'x', { flag: 'r+' });
+  }
+
+  /** Resolves to the name of the file that is used. */
+  async restore(skipHashCheck = false): Promise<string> {
+    const onSkipped = (reason: string): void => void this.skipped.push(reason);
+    const { choice } = await restore(
+      { source: this.path, skipHashCheck, bumpRevision: null, onProgress() {}, onSkipped },
+      parseMemberFlags(['--data-dir', this.target], {}),
+    );
+    rmSync(this.target, { recursive: true });
+    return basename(choice?.used.path ?? '');
+  }
+}
+
+test('the newest good backup is used, whatever the clocks said, and the command says what it skips', async () => {
+  const directory = new Directory();
+  await directory.scheduled('a', 9, 2);
+  const good = await directory.scheduled('a', 1, 3);
+  const damaged = await directory.scheduled('a', 2, 4);
+  directory.damage(damaged);
+  directory.write('draft.part', await backupAt(9, 10n));
+  directory.write('notes.txt', 'text');
+  mkdirSync(join(directory.path, 'lost+found'));
+  const members = '--initial-cluster=default=http://a:1,b=http://b:1';
+  const args = ['restore', directory.path, '--data-dir', directory.target, members];
+  const { status, stdout, stderr } = await run(program, args);
+  assert.deepEqual([status, stderr], [0, '']);
+  for (const line of [
+    `Skipped: .*${damaged} is damaged`,
+    'Skipped: .*draft.part is an unfinished backup',
+    'Skipped: .*notes.txt cannot be restored',
+    `Used: .*${good} \\(revision 3, of 2026-01-01`,
+    'Every member must print this name',
+  ]) {
+    assert.match(stdout, new RegExp(`^${line}`, 'm'));
+  }
+});
+
+test('a directory without a good backup is refused, and leaves nothing behind', async () => {
+  const directory = new Directory();
+  await assert.rejects(directory.restore(), /has no backups, and is not the data directory/);
+  directory.damage(await directory.scheduled('a', 1, 2));
+  await assert.rejects(directory.restore(), /has no good backup/);
+  await assert.rejects(directory.restore(true), /--skip-hash-check would hide/);
+  assert.ok(!existsSync(directory.target));
+  directory.write('0000000001.wal', '');
+  await assert.rejects(directory.restore(), /it has no store.json/);
+});
+
+test('a cluster that was founded by accident is never chosen', async () => {
+  const directory = new Directory();
+  const real = await directory.scheduled('a', 1, 5);
+  await directory.scheduled('b', 2, 1);
+  assert.equal(await directory.restore(), real);
+  assert.match(`${directory.skipped}`, /another cluster, which has never had a key/);
+  const other = await directory.scheduled('b', 3, 9);
+  await assert.rejects(directory.restore(), new RegExp(`2 clusters.*${other}.*${real}`, 's'));
+});
+
+test('a restored cluster replaces the earlier one, unless that has gone on', async () => {
+  const directory = new Directory();
+  await directory.scheduled('a', 1, 5);
+  const successor = await directory.scheduled('b-restored', 2, 50);
+  assert.equal(await directory.restore(), successor);
+  assert.match(`${directory.skipped}`, /which a restored one has replaced/);
+  await directory.scheduled('a', 3, 6);
+  await assert.rejects(directory.restore(), /has backups of 2 clusters/);
+});
+
+test('files that clients have saved count by their revisions, and belong to the cluster of their members', async () => {
+  const directory = new Directory();
+  directory.write('copied-last.snapshot', await backupAt(20, 10n), 9);
+  directory.write('monday.db.gz', gzipSync(await backupAt(30, 10n)), 1);
+  assert.equal(await directory.restore(), 'monday.db.gz');
+  const scheduled = await directory.scheduled('a', 2, 40);
+  assert.equal(await directory.restore(), scheduled);
+  directory.write('last.db', await backupAt(41, 10n), 3);
+  assert.equal(await directory.restore(), 'last.db');
+  directory.write('other.db', await backupAt(99, 11n), 4);
+  await assert.rejects(directory.restore(), /has backups of 2 clusters/);
+});
+
+test('a restore ends before it fills the disk, and does not try an older backup', async (t) => {
+  const directory = new Directory();
+  await directory.scheduled('a', 1, 2);
+  t.mock.method(fs, 'statfsSync', () => ({ bsize: 2 ** 20, blocks: 1000, bavail: 10 }));
+  syncBuiltinESMExports();
+  await assert.rejects(directory.restore(), /is too full: it lacks at least 42 MB/);
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  assert.deepEqual([directory.skipped, existsSync(directory.target)], [[], false]);
+});

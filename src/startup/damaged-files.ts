@@ -4,11 +4,9 @@
  * often the node has healed.
  */
 
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { timeOfDayMs } from '../common/time-of-day.ts';
 import { type Consent, stateFile, writeState } from '../identity/index.ts';
-import { nodeDisk } from '../storage/node-disk.ts';
+import { type Folders, realFolders } from './folders.ts';
 
 /** In each directory of a node. */
 export const damagedFolder = 'damaged';
@@ -28,25 +26,17 @@ interface Healing {
   readonly isFinished: boolean;
 }
 
-const namesIn = (directory: string): Promise<string[]> =>
-  readdir(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-
-const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
-
-const syncNames = (directory: string): Promise<void> => nodeDisk(directory).syncNames();
-
 export class DamagedFiles {
   readonly #home: string;
   readonly #directories: readonly string[];
+  readonly #folders: Folders;
 
   /**
    * @param home the directory with the node's cluster.json
    * @param others more directories with files of the node. They may be on other file systems
    */
-  constructor(home: string, others: readonly string[] = []) {
+  constructor(home: string, others: readonly string[] = [], folders: Folders = realFolders) {
+    this.#folders = folders;
     this.#home = home;
     this.#directories = [home, ...others];
   }
@@ -54,12 +44,12 @@ export class DamagedFiles {
   /** Oldest first. */
   async #healings(): Promise<Healing[]> {
     const healings: Healing[] = [];
-    for (const name of await namesIn(join(this.#home, damagedFolder))) {
+    for (const name of await this.#folders.namesIn(join(this.#home, damagedFolder))) {
       const [, number, day, ...time] = /^(\d+)-([\d-]{10})T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
       if (number === undefined) continue;
       // The clock may have been set back.
-      const ageMs = Math.abs(timeOfDayMs() - Date.parse(`${day}T${time.join(':')}Z`));
-      const names = await namesIn(join(this.#home, damagedFolder, name));
+      const ageMs = Math.abs(this.#folders.timeOfDayMs() - Date.parse(`${day}T${time.join(':')}Z`));
+      const names = await this.#folders.namesIn(join(this.#home, damagedFolder, name));
       const isFinished = names.includes(noteFile);
       healings.push({ name, number: Number(number), isRecent: ageMs < dayMs, isFinished });
     }
@@ -83,21 +73,21 @@ export class DamagedFiles {
    */
   async setAside(paths: readonly string[], { damage, cluster }: Consent): Promise<string> {
     const last = (await this.#healings()).at(-1);
-    const time = new Date(timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
+    const time = new Date(this.#folders.timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
     const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;
     const folder = join(this.#home, damagedFolder, name);
-    await mkdir(folder, { recursive: true });
-    await moveAside(join(this.#home, stateFile), name);
-    await writeState(nodeDisk(this.#home), { cluster, pledge: null, isRejoining: true });
-    for (const path of paths) await moveAside(path, name);
-    const note = await open(join(folder, noteFile), 'w');
+    await this.#folders.create(folder);
+    await this.#moveAside(join(this.#home, stateFile), name);
+    await writeState(this.#folders.disk(this.#home), { cluster, pledge: null, isRejoining: true });
+    for (const path of paths) await this.#moveAside(path, name);
+    const note = await this.#folders.disk(folder).open(noteFile);
     try {
-      await note.writeFile(`${damage}\n`);
+      await note.write(Buffer.from(`${damage}\n`), 0);
       await note.sync();
     } finally {
       await note.close();
     }
-    await syncNames(folder);
+    await this.#folders.disk(folder).syncNames();
     return folder;
   }
 
@@ -113,27 +103,28 @@ export class DamagedFiles {
     for (const { name, isRecent } of healings.slice(0, healings.length - kept)) {
       for (const directory of this.#directories) {
         const folder = join(directory, damagedFolder, name);
-        const files = (await namesIn(folder)).filter((file) => file !== noteFile);
-        for (const file of files) await remove(join(folder, file));
+        const files = (await this.#folders.namesIn(folder)).filter((file) => file !== noteFile);
+        for (const file of files) await this.#folders.remove(join(folder, file));
         hasDeleted ||= files.length > 0;
         // The note of a recent healing stays, because it counts.
-        if (!isRecent || directory !== this.#home) await remove(folder);
+        if (!isRecent || directory !== this.#home) await this.#folders.remove(folder);
       }
     }
     return hasDeleted;
   }
-}
 
-/** Does nothing if there is no such file. */
-async function moveAside(path: string, healing: string): Promise<void> {
-  const [directory, file] = [dirname(path), basename(path)];
-  if (!(await namesIn(directory)).includes(file)) return;
-  const folder = join(directory, damagedFolder, healing);
-  await mkdir(folder, { recursive: true });
-  // A start after an interrupted attempt may have created the file again.
-  const taken = await namesIn(folder);
-  let name = file;
-  while (taken.includes(name)) name += '.later';
-  await rename(path, join(folder, name));
-  for (const changed of [folder, dirname(folder), directory]) await syncNames(changed);
+  /** Does nothing if there is no such file. */
+  async #moveAside(path: string, healing: string): Promise<void> {
+    const [directory, file] = [dirname(path), basename(path)];
+    if (!(await this.#folders.namesIn(directory)).includes(file)) return;
+    const folder = join(directory, damagedFolder, healing);
+    await this.#folders.create(folder);
+    // A start after an interrupted attempt may have created the file again.
+    const taken = await this.#folders.namesIn(folder);
+    let name = file;
+    while (taken.includes(name)) name += '.later';
+    await this.#folders.rename(path, join(folder, name));
+    for (const changed of [folder, dirname(folder), directory])
+      await this.#folders.disk(changed).syncNames();
+  }
 }

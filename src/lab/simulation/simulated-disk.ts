@@ -22,6 +22,8 @@ export interface SimulatedDiskOptions {
   readonly clock: Pick<Clock, 'after'>;
   readonly random: Random;
   readonly faults: SimulatedDiskFaults;
+  /** How much its files may still grow, if it shares a capacity with others. */
+  readonly roomBytes?: () => number;
   /** Called after a promise was settled, so that its reactions can run. */
   readonly onTurn?: () => void;
 }
@@ -221,13 +223,18 @@ export class SimulatedDisk {
     if (this.#draws(this.faults.diskFailure)) {
       return { bytes: nextInteger(random, 0, bytes), failure: this.#fail('EIO', 'write failed') };
     }
-    if (this.capacityBytes === Number.POSITIVE_INFINITY) return { bytes, failure: null };
     const growth = Math.max(0, position + bytes - file.length);
-    const room = Math.max(0, this.capacityBytes - this.usedBytes);
+    const room = growth === 0 ? 0 : this.#roomBytes;
     if (growth <= room) return { bytes, failure: null };
     const fits = Math.max(0, bytes - (growth - room));
     const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
     return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };
+  }
+
+  get #roomBytes(): number {
+    if (Number.isFinite(this.capacityBytes))
+      return Math.max(0, this.capacityBytes - this.usedBytes);
+    return this.#options.roomBytes?.() ?? Number.POSITIVE_INFINITY;
   }
 
   /** The error of a sync, or null when it succeeds. */

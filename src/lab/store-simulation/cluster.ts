@@ -157,14 +157,14 @@ export class Cluster {
     const machine = dice.one(this.machines);
     const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
     const part = fault === 'readFailure' || dice.chance(0.7) ? 'tables' : 'log';
-    const disk = machine.directory[part];
+    const disk = machine.volume[part];
     this.#world.tell(`the disk with the ${part} of ${machine.name} has a fault: ${fault}`);
     if (fault === 'full') disk.makeRoom(20_000);
-    else if (fault === 'readFailure') machine.directory.reads.chance = dice.one([0.02, 0.2]);
+    else if (fault === 'readFailure') machine.volume.reads.chance = dice.one([0.02, 0.2]);
     else disk.faults = { ...disk.faults, [fault]: 0.2 };
     const endTrouble = this.#troubles.begin(machine.name);
     this.#afterAWhile(dice, () => {
-      machine.repairDisks();
+      machine.volume.repair();
       endTrouble();
     });
   }

@@ -3,44 +3,39 @@
 import { dirname } from 'node:path';
 import { addressText } from '../../common/socket-address.ts';
 import type { Clock } from '../../replica/index.ts';
+import type { Folders } from '../../startup/folders.ts';
+import type { Disk } from '../../storage/index.ts';
 import { dialled } from '../../store/server/config/urls.ts';
+import { damagedFilesOf } from '../../store/server/directory/damaged-files.ts';
+import type { TextFiles } from '../../store/server/directory/text-files.ts';
 import type { Host } from '../../store/server/host.ts';
 import type { Hosts } from '../simulation/hosts.ts';
 import { mountDisk } from '../simulation/mounted-disk.ts';
-import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import type { Dice } from './dice.ts';
-import { mountTableDisk, type ReadFaults } from './table-disk.ts';
-
-/** What outlives a process. */
-export interface Directory {
-  readonly path: string;
-  readonly log: SimulatedDisk;
-  readonly tables: SimulatedDisk;
-  readonly reads: ReadFaults;
-  /** The small files, by their paths. */
-  readonly texts: Map<string, string>;
-}
+import { mountTableDisk } from './table-disk.ts';
+import type { Volume } from './volume.ts';
 
 export interface HostOptions {
   readonly address: string;
-  readonly directory: Directory;
+  readonly volume: Volume;
   readonly hosts: Hosts;
   /** Of the process. */
   readonly clock: Clock;
   readonly dice: Dice;
   /** False once the faults have ended. */
   readonly isBusy: () => boolean;
+  readonly timeOfDayMs: () => number;
 }
 
 export function simulatedHost({
   address,
-  directory,
+  volume,
   hosts,
   clock,
   dice,
   isBusy,
+  timeOfDayMs,
 }: HostOptions): Host {
-  const { log, tables, reads, texts } = directory;
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
   // Work takes no virtual time, so long work would never pause. Each look at this clock finds that some has passed.
@@ -49,6 +44,24 @@ export function simulatedHost({
   const busyTurnMs = lookMs === 5 ? dice.one([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
+  const disk = (path: string): Disk => {
+    const folder = volume.folder(path);
+    const hasTables = dirname(path) === volume.dataDir;
+    const mounted = hasTables
+      ? mountTableDisk(folder, volume.reads, clock, dice, turnMs)
+      : mountDisk(folder);
+    return Object.assign(mounted, { path });
+  };
+  // A crash can come between any two of these.
+  const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
+  const folders: Folders = {
+    namesIn: async (folder) => volume.namesIn(folder),
+    create: (folder) => turn().then(() => volume.folder(folder)),
+    rename: (from, to) => turn().then(() => volume.rename(from, to)),
+    remove: (path) => turn().then(() => volume.remove(path)),
+    disk: (folder) => mountDisk(volume.folder(folder)),
+    timeOfDayMs,
+  };
   return {
     clock,
     loop: {
@@ -63,24 +76,9 @@ export function simulatedHost({
     randomBytes: (length) => dice.bytes(length),
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),
-    files: {
-      read(path) {
-        const file = log.files.get(path.slice(directory.path.length + 1));
-        return texts.get(path) ?? (file ? Buffer.from(file.read(0, file.length)).toString() : null);
-      },
-      replace: (path, text) => void texts.set(path, text),
-      replaceSoon: async (path, text) => void texts.set(path, text),
-      createDirectory: async () => {},
-    },
-    damagedFiles: () => ({
-      mayHeal: async () => false,
-      deleteBut: async () => false,
-      setAside: () => Promise.reject(new Error('this host sets no files aside')),
-    }),
-    disk: (path) =>
-      dirname(path) === directory.path
-        ? mountTableDisk(tables, reads, clock, dice, turnMs)
-        : mountDisk(log),
+    files: textFiles(volume),
+    damagedFiles: (flags) => damagedFilesOf(flags, folders),
+    disk,
     statfs: async () => ({ bsize: 4096, blocks: 2 ** 30, bavail: 2 ** 29 }),
     network: (options) => ({
       ...hosts.networkAt(address, new Map(Object.entries(options.addresses)), options),
@@ -93,5 +91,18 @@ export function simulatedHost({
         clock,
         question.timeoutMs,
       ),
+  };
+}
+
+function textFiles(volume: Volume): TextFiles {
+  const replace = (path: string, text: string): void => volume.replace(path, Buffer.from(text));
+  return {
+    read(path) {
+      const file = volume.file(path);
+      return file ? Buffer.from(file.read(0, file.length)).toString() : null;
+    },
+    replace,
+    replaceSoon: async (path, text) => replace(path, text),
+    createDirectory: async () => {},
   };
 }

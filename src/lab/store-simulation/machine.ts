@@ -1,22 +1,25 @@
 /** The machine of a member: its directory, and the process that runs on it. That process is the code of `serve`. */
 
+import { join } from 'node:path';
 import { messageOf } from '../../common/message-of.ts';
 import { Registry } from '../../observe/metrics/index.ts';
 import type { Effect } from '../../raft/index.ts';
 import { findBootstrap } from '../../store/server/cluster/bootstrap.ts';
 import { parseMemberFlags } from '../../store/server/config/flags.ts';
 import { dialled } from '../../store/server/config/urls.ts';
+import { storeFilesAmong } from '../../store/server/directory/files.ts';
 import type { Log } from '../../store/server/log/logger.ts';
+import { type Incarnations, startIncarnations } from '../../store/server/start/incarnations.ts';
 import { type Running, startMember } from '../../store/server/start/running.ts';
-import type { Offer } from '../../store/server/start/setup.ts';
+import type { Offer, Setup } from '../../store/server/start/setup.ts';
 import { defaultThresholds, type Thresholds } from '../../store/tuning/thresholds.ts';
 import type { Hosts } from '../simulation/hosts.ts';
 import { NodeClock } from '../simulation/node-clock.ts';
-import { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import { Dice } from './dice.ts';
-import { type Directory, simulatedHost } from './host.ts';
+import { simulatedHost } from './host.ts';
 import type { DrawnThresholds } from './thresholds.ts';
 import type { Troubles } from './troubles.ts';
+import { Volume } from './volume.ts';
 import { show, type World } from './world.ts';
 
 export interface MachineOptions {
@@ -37,7 +40,7 @@ export interface Life {
   readonly name: string;
   readonly clock: NodeClock;
   readonly thresholds: Thresholds;
-  running: Running | null;
+  running: Incarnations | null;
   /** Null unless it takes calls. */
   offer: Offer | null;
   /** Whether it has joined its cluster. */
@@ -61,7 +64,7 @@ export class Machine {
   readonly address: string;
   readonly #options: MachineOptions;
   readonly #dice: Dice;
-  directory: Directory;
+  readonly volume: Volume;
   /** More flags for its next starts. */
   ownFlags: readonly string[] = [];
   life: Life | null = null;
@@ -75,28 +78,12 @@ export class Machine {
     this.name = options.name;
     this.#endTrouble = options.troubles.begin(options.name);
     this.address = dialled(peerUrlOf(options.name));
-    this.directory = this.#newDirectory();
-  }
-
-  #newDirectory(): Directory {
-    const { world, diskMs } = this.#options;
-    const faults = { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 };
-    const disk = () => new SimulatedDisk({ clock: world.clock, random: this.#dice.random, faults });
-    return {
-      path: `/nonexistent/${this.name}`,
-      log: disk(),
-      tables: disk(),
-      reads: { chance: 0, hasFailed: false },
-      texts: new Map(),
-    };
-  }
-
-  get #disks(): readonly SimulatedDisk[] {
-    return [this.directory.log, this.directory.tables];
-  }
-
-  get #hasDiskFailed(): boolean {
-    return this.directory.reads.hasFailed || this.#disks.some(({ hasFailed }) => hasFailed);
+    const { name, world, diskMs } = options;
+    this.volume = new Volume(`/nonexistent/${name}`, {
+      clock: world.clock,
+      random: this.#dice.random,
+      faults: { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 },
+    });
   }
 
   start(): void {
@@ -119,7 +106,7 @@ export class Machine {
       isReady: false,
       isStopping: false,
       closers: new Set(),
-      isTroubled: () => this.life !== life || life.isStopping || this.#hasDiskFailed,
+      isTroubled: () => this.life !== life || life.isStopping || this.volume.hasFailed,
       counts: { snapshots: 0, largeRevisions: 0 },
     };
     this.life = life;
@@ -131,31 +118,53 @@ export class Machine {
 
   /** Resolves when the member has ended, with the reason if it was a failure. */
   async #run(life: Life): Promise<string | null> {
-    const { name, world, hosts, onEffects } = this.#options;
-    const { address, directory } = this;
+    const { name, world, hosts } = this.#options;
+    const { address, volume } = this;
     const dice = new Dice(this.#dice.seed());
     const host = simulatedHost({
       address,
-      directory,
+      volume,
       hosts,
       clock: life.clock,
       dice,
       isBusy: () => this.isBusy,
+      timeOfDayMs: () => world.timeOfDayMs,
     });
     const args = [
       `--name=${name}`,
-      `--data-dir=${directory.path}`,
+      `--data-dir=${volume.dataDir}`,
       `--initial-advertise-peer-urls=${peerUrlOf(name)}`,
       `--listen-peer-urls=${peerUrlOf(name)}`,
     ];
     const parsed = parseMemberFlags([...args, ...this.#options.flags, ...this.ownFlags], {});
     const flags = { ...parsed, thresholds: life.thresholds };
     const log: Log = (...line) => this.#noteLine(life, ...line);
-    const running = await startMember({
+    life.running = await startIncarnations({
       flags,
       host,
       log,
-      bootstrap: await findBootstrap(flags, null, host, log),
+      start: (callers) => this.#incarnate(life, { flags, host, log }, callers),
+      readPeerTls: async () => null,
+      discard: () => {
+        for (const file of storeFilesAmong(volume.namesIn(volume.dataDir)))
+          volume.remove(join(volume.dataDir, file));
+      },
+    });
+    return await life.running.ended;
+  }
+
+  async #incarnate(
+    life: Life,
+    { flags, host, log }: Pick<Setup, 'flags' | 'host' | 'log'>,
+    callers: readonly string[],
+  ): Promise<Running> {
+    const { name, world, onEffects } = this.#options;
+    let isOpen = true;
+    return await startMember({
+      flags,
+      host,
+      log,
+      bootstrap: await findBootstrap(flags, null, host, log, callers),
       registry: new Registry(),
       maxFiles: 10_000,
       peerTls: null,
@@ -176,15 +185,16 @@ export class Machine {
       front: {
         open: async (offer) => {
           void offer.ready.then(() => {
-            if (this.life === life && !life.isStopping) life.offer = offer;
+            if (this.life === life && isOpen && !life.isStopping) life.offer = offer;
           });
           return [`http://${name}:2379`];
         },
-        close: async () => closeFront(life),
+        close: async () => {
+          isOpen = false;
+          closeFront(life);
+        },
       },
     });
-    life.running = running;
-    return await running.ended;
   }
 
   #noteLine(life: Life, ...[level, message, fields]: Parameters<Log>): void {
@@ -202,13 +212,12 @@ export class Machine {
   #noteEnd(life: Life, failure: string | null): void {
     const { name, world } = this.#options;
     if (this.life !== life) return;
-    if (failure !== null && !this.#hasDiskFailed)
+    if (failure !== null && !this.volume.hasFailed)
       world.break('only its disk ends a member', `${name}: ${failure}`);
     if (failure !== null) world.reach('a failing disk ends a member');
     // After a failed sync, the system's cache may have data that the disk lacks, until the machine restarts.
     this.kill(failure !== null);
-    if (life.running?.wrongCluster) this.directory = this.#newDirectory();
-    this.repairDisks();
+    this.volume.repair();
     world.clock.after(restartMs, () => this.start());
   }
 
@@ -224,24 +233,12 @@ export class Machine {
     life.offer = null;
     for (const close of life.closers) close();
     hosts.leave(this.address, isPowerCut);
-    this.directory.reads.hasFailed = false;
-    for (const disk of this.#disks) {
-      if (isPowerCut) disk.crash();
-      else disk.kill();
-    }
+    this.volume.kill(isPowerCut);
   }
 
   wipe(): void {
     this.kill(false);
-    this.directory = this.#newDirectory();
-  }
-
-  repairDisks(): void {
-    this.directory.reads.chance = 0;
-    for (const disk of this.#disks) {
-      disk.faults = { ...disk.faults, diskFailure: 0, syncFailure: 0 };
-      disk.capacityBytes = Number.POSITIVE_INFINITY;
-    }
+    this.volume.remove(this.volume.dataDir);
   }
 }
 

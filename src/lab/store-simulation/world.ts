@@ -49,8 +49,14 @@ export class World {
   /** The first rule that was broken. */
   violation: Violation | null = null;
 
+  readonly #firstDayMs = Date.UTC(2026, 0);
   /** What waits for the next time that a mode is reached. */
   readonly #lurking = new Map<Reached, () => void>();
+
+  /** In milliseconds since 1970. */
+  get timeOfDayMs(): number {
+    return this.#firstDayMs + this.clock.now();
+  }
 
   /** Calls `action` right after a mode is next reached. It replaces an earlier one for that mode. */
   lurk(mode: Reached, action: () => void): void {

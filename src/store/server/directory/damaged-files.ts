@@ -3,13 +3,14 @@
 import { basename, join } from 'node:path';
 import { type Consent, stateFile } from '../../../identity/index.ts';
 import { DamagedFiles, damagedFolder } from '../../../startup/damaged-files.ts';
+import { type Folders, realFolders } from '../../../startup/folders.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import {
   isSameDirectory,
   type membersFile,
   segmentsIn,
-  storeFilesIn,
+  storeFilesAmong,
   whileLocked,
 } from './files.ts';
 import { dataPointer, logPointer, writePointers } from './log-directory.ts';
@@ -23,14 +24,18 @@ export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'dele
   setAside(consent: Consent, kept: readonly (typeof membersFile)[]): Promise<string>;
 }
 
-export function damagedFilesOf(flags: Pick<MemberFlags, 'dataDir' | 'walDir'>): MemberDamagedFiles {
+export function damagedFilesOf(
+  flags: Pick<MemberFlags, 'dataDir' | 'walDir'>,
+  folders: Folders = realFolders,
+): MemberDamagedFiles {
   const { dataDir } = flags;
   const walDir =
     flags.walDir === null || isSameDirectory(flags.walDir, dataDir) ? null : flags.walDir;
-  const files = new DamagedFiles(dataDir, walDir === null ? [] : [walDir]);
+  const files = new DamagedFiles(dataDir, walDir === null ? [] : [walDir], folders);
   const setAside: MemberDamagedFiles['setAside'] = async (consent, kept) => {
     const others: readonly string[] = [identityFile, stateFile, ...kept];
-    const names = [identityFile, ...storeFilesIn(dataDir).filter((name) => !others.includes(name))];
+    const found = storeFilesAmong(await folders.namesIn(dataDir));
+    const names = [identityFile, ...found.filter((name) => !others.includes(name))];
     const paths = names.map((name) => join(dataDir, name));
     if (walDir === null)
       return await files.setAside([...paths, join(dataDir, logPointer)], consent);
@@ -45,6 +50,6 @@ export function damagedFilesOf(flags: Pick<MemberFlags, 'dataDir' | 'walDir'>): 
   return {
     mayHeal: () => files.mayHeal(),
     deleteBut: (kept) => files.deleteBut(kept),
-    setAside: (...parts) => whileLocked(dataDir, () => setAside(...parts)),
+    setAside: (...parts) => whileLocked(dataDir, () => setAside(...parts), folders.disk(dataDir)),
   };
 }

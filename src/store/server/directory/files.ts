@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
+import type { Disk } from '../../../storage/disk.ts';
 import { identityFile } from '../../../storage/identity.ts';
 import { nodeDisk } from '../../../storage/node-disk.ts';
 import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
@@ -41,10 +42,12 @@ export const segmentsIn = (directory: string): string[] =>
 const fixedNames: readonly string[] = [identityFile, stateFile, membersFile, stateDirectory];
 
 /** The names of the files that hold a member's state. Certificates and the files of etcd are not among them. */
-export const storeFilesIn = (directory: string): string[] => [
-  ...segmentsIn(directory),
-  ...namesIn(directory).filter((name) => fixedNames.includes(name) || isSnapshotFile(name)),
+export const storeFilesAmong = (names: readonly string[]): string[] => [
+  ...segmentNumbers(names).map(segmentName),
+  ...names.filter((name) => fixedNames.includes(name) || isSnapshotFile(name)),
 ];
+
+export const storeFilesIn = (directory: string): string[] => storeFilesAmong(namesIn(directory));
 
 export function removeAll(directory: string, names: readonly string[]): void {
   for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });
@@ -84,8 +87,8 @@ export function isSameDirectory(...paths: readonly [string, string]): boolean {
 export async function whileLocked<Result>(
   directory: string,
   work: () => Result | Promise<Result>,
+  disk: Disk = nodeDisk(directory),
 ): Promise<Result> {
-  const disk = nodeDisk(directory);
   await disk.acquire();
   try {
     return await work();

@@ -1,0 +1,123 @@
+/**
+ * The file system of a machine, which outlives its processes. Each folder is a simulated disk of its own, so that a
+ * sync of one makes nothing durable in another. All share one capacity.
+ */
+
+import { basename, dirname, join } from 'node:path';
+import { stateDirectory } from '../../store/server/directory/state-directory.ts';
+import { SimulatedDisk, type SimulatedDiskOptions } from '../simulation/simulated-disk.ts';
+import { SimulatedFile } from '../simulation/simulated-file.ts';
+import type { ReadFaults } from './table-disk.ts';
+
+const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWith(`${folder}/`);
+
+export class Volume {
+  readonly dataDir: string;
+  readonly reads: ReadFaults = { chance: 0, hasFailed: false };
+  capacityBytes: number = Number.POSITIVE_INFINITY;
+  readonly #options: SimulatedDiskOptions;
+  /** By their paths. */
+  readonly #folders = new Map<string, SimulatedDisk>();
+
+  constructor(dataDir: string, options: SimulatedDiskOptions) {
+    this.dataDir = dataDir;
+    this.#options = { ...options, roomBytes: () => this.freeBytes };
+  }
+
+  get log(): SimulatedDisk {
+    return this.folder(this.dataDir);
+  }
+
+  get tables(): SimulatedDisk {
+    return this.folder(join(this.dataDir, stateDirectory));
+  }
+
+  /** A file with two names counts once. */
+  get usedBytes(): number {
+    const files = new Set([...this.#folders.values()].flatMap(({ files }) => [...files.values()]));
+    return [...files].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  get freeBytes(): number {
+    const isLimited = Number.isFinite(this.capacityBytes);
+    return isLimited ? Math.max(0, this.capacityBytes - this.usedBytes) : this.capacityBytes;
+  }
+
+  /** Whether an operation has failed in the present life of the process. */
+  get hasFailed(): boolean {
+    return this.reads.hasFailed || [...this.#folders.values()].some(({ hasFailed }) => hasFailed);
+  }
+
+  /** Creates it if necessary. */
+  folder(path: string): SimulatedDisk {
+    const disk = this.#folders.get(path) ?? new SimulatedDisk(this.#options);
+    this.#folders.set(path, disk);
+    return disk;
+  }
+
+  file(path: string): SimulatedFile | undefined {
+    return this.#folders.get(dirname(path))?.files.get(basename(path));
+  }
+
+  /** Of files and folders. */
+  namesIn(folder: string): string[] {
+    const below = this.#within(folder).map((path) => path.slice(folder.length + 1).split('/')[0]);
+    const names = [...(this.#folders.get(folder)?.files.keys() ?? []), ...below];
+    return [...new Set(names.flatMap((name) => name || []))];
+  }
+
+  #within(folder: string): string[] {
+    return [...this.#folders.keys()].filter((path) => isWithin(path, folder));
+  }
+
+  // The next three are durable at once. A crash that undoes one of them is like a crash before it.
+
+  /** @throws Error when the disk is full or fails */
+  replace(path: string, data: Uint8Array): void {
+    const file = new SimulatedFile();
+    const { failure } = this.folder(dirname(path)).admit(file, data.length, 0);
+    if (failure !== null) throw failure;
+    file.write(data, 0);
+    file.sync(file.writes);
+    this.#name(path, file);
+  }
+
+  /** Moves a file or a folder. */
+  rename(from: string, to: string): void {
+    const file = this.file(from);
+    if (file !== undefined) this.#name(to, file);
+    for (const path of this.#within(from))
+      this.#folders.set(to + path.slice(from.length), this.folder(path));
+    this.remove(from);
+  }
+
+  /** Removes a file or a folder. */
+  remove(path: string): void {
+    if (this.file(path) !== undefined) this.#name(path, null);
+    for (const folder of this.#within(path)) this.#folders.delete(folder);
+  }
+
+  #name(path: string, file: SimulatedFile | null): void {
+    const disk = this.folder(dirname(path));
+    disk.changeNames([basename(path), file]);
+    disk.syncNames(disk.nameChanges);
+  }
+
+  /** The process has ended. */
+  kill(isPowerCut: boolean): void {
+    this.reads.hasFailed = false;
+    for (const disk of this.#folders.values()) {
+      if (isPowerCut) disk.crash();
+      else disk.kill();
+    }
+  }
+
+  /** Ends the faults of the disk. */
+  repair(): void {
+    this.reads.chance = 0;
+    for (const disk of this.#folders.values()) {
+      disk.faults = this.#options.faults;
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** What a healing needs from its machine: folders, and the time of day for their names. The simulator has its own. */
+
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { timeOfDayMs } from '../common/time-of-day.ts';
+import type { Disk } from '../storage/disk.ts';
+import { nodeDisk } from '../storage/node-disk.ts';
+
+export interface Folders {
+  /** A folder that does not exist has no names. */
+  namesIn(folder: string): Promise<string[]>;
+  /** Creates a folder and its parents, unless they exist. */
+  create(folder: string): Promise<unknown>;
+  /** Moves a file or a folder in one step. */
+  rename(from: string, to: string): Promise<void>;
+  /** Removes a file, or a folder with all that is in it. Does nothing if there is none. */
+  remove(path: string): Promise<void>;
+  /** The files of a folder. */
+  disk(folder: string): Disk;
+  timeOfDayMs(): number;
+}
+
+export const realFolders: Folders = {
+  namesIn: (folder) =>
+    readdir(folder).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return [];
+      throw error;
+    }),
+  create: (folder) => mkdir(folder, { recursive: true }),
+  rename: (from, to) => rename(from, to),
+  remove: (path) => rm(path, { recursive: true, force: true }),
+  disk: (folder) => nodeDisk(folder),
+  timeOfDayMs,
+};

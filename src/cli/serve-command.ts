@@ -42,7 +42,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --discovery-srv DOMAIN         find the members in the SRV records _etcd-server[-ssl]._tcp.DOMAIN
   --discovery-endpoints LIST, --discovery-token TEXT
                                  find the members at another store, where each one registers
-  --rejoin                       return to the cluster after its data was lost or rolled back
+  --rejoin                       return to the cluster after its data was lost, rolled back or damaged
   --force-new-cluster            become the only member, with its data, after a majority is lost
   --strict-reconfig-check=false  allow changes of members that leave no working majority
   --max-learners N               the most members that are added with --learner (no limit)

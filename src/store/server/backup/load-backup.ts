@@ -34,6 +34,7 @@ import { ExternalSort } from './external-sort.ts';
 import { copiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
+import { checkRoom } from './room.ts';
 import { number64 } from './schema.ts';
 import { blockingScratch } from './scratch.ts';
 
@@ -92,6 +93,9 @@ const nothing = new Uint8Array(0);
 
 /** A table ends after this many bytes. */
 const tableBytes = 8 * 2 ** 20;
+
+/** The free space is checked again after this many bytes of a table. */
+const roomBytes = 64 * 1024;
 
 /** The length of the mark, the offset and the size of a large pair. */
 const placeLength = 17;
@@ -288,11 +292,18 @@ class Loader {
     const iterator = entries[Symbol.iterator]();
     let step = iterator.next();
     let failure: unknown;
+    const { directory } = this.#loading;
     function* table(): Iterable<Change> {
+      let checkedUntil = 0;
       try {
         for (let bytes = 0; bytes < tableBytes && step.done !== true; step = iterator.next()) {
           const [key, value] = step.value;
           bytes += key.length + value.length;
+          if (bytes > checkedUntil) {
+            checkedUntil = bytes + roomBytes;
+            // The engine may not have written any of this table yet.
+            checkRoom(directory, checkedUntil);
+          }
           yield [map.keyOf(key), value];
         }
       } catch (error) {

@@ -26,6 +26,7 @@ import { pauses } from '../pauses.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
 import { MemberState, type StateOptions } from '../state/member-state.ts';
 import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
+import { checkRoom } from './room.ts';
 
 /** The options of a state to which a restore applies commands. The state stays in memory only up to 1 MiB. */
 export const stateOptions: StateOptions = { keysBytes: 2 ** 20, ...engineOptions };
@@ -123,6 +124,7 @@ class CopiedState extends MemberState {
       const fault = await faultOf(nodeDisk(this.#from), table);
       if (fault !== null) throw fault;
       const name = tableName(table.number);
+      checkRoom(this.#to, table.bytes);
       await copyFile(join(this.#from, name), join(this.#to, name));
       const copy = await open(join(this.#to, name));
       await copy.sync().finally(() => copy.close());

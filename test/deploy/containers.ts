@@ -92,7 +92,9 @@ export class Containers {
     const [root, number] = [this.#image, ++this.#started];
     const [address, volume] = [`10.99.0.${number + 1}`, join(this.#directory, spec.host)];
     mkdirSync(join(volume, 'lost+found'), { recursive: true, mode: 0o700 });
-    chmodSync(volume, 0o1777);
+    const shared = join(this.#directory, 'shared');
+    mkdirSync(shared, { recursive: true });
+    for (const path of [volume, shared]) chmodSync(path, 0o1777);
     const network = await newNamespace();
     const pair = `link add v${number} type veth peer name eth0 netns ${network.process.pid}`;
     ip(this.#hub, pair, `link set v${number} master hub up`);
@@ -102,6 +104,7 @@ export class Containers {
       mount --bind /dev/null ${root}/dev/null
       mount --bind ${this.#directory}/hosts ${root}/etc/hosts
       mount --bind ${volume} ${root}${spec.volumePath}
+      ${spec.sharedPath ? `mount --bind ${shared} ${root}${spec.sharedPath}` : ''}
       echo; exec "$@"`;
     const child = new Child('nsenter', [
       ...[...inside(network), 'unshare', '--mount', '--pid', '--fork', 'sh', '-ec', script, 'sh'],

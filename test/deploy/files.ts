@@ -15,6 +15,8 @@ export interface ContainerSpec {
   readonly env: Variables;
   readonly user: string;
   readonly volumePath: string;
+  /** Where it has the volume that all containers share. */
+  readonly sharedPath?: string;
 }
 
 export const deployFile = (name: string): string =>
@@ -50,7 +52,7 @@ export const imageHealthCheck: readonly string[] = JSON.parse(
 interface Service {
   readonly command: readonly string[];
   readonly environment: Variables;
-  readonly volumes: readonly [string];
+  readonly volumes: readonly [own: string, shared: string];
   readonly healthcheck: { readonly test: readonly string[] };
 }
 
@@ -66,6 +68,7 @@ export const composeContainers: readonly ContainerSpec[] = Object.entries(servic
     user: plainContainer.user,
     env: { ...plainContainer.env, ...environment },
     volumePath: volumes[0].split(':')[1] ?? '',
+    sharedPath: volumes[1].split(':')[1] ?? '',
   }),
 );
 

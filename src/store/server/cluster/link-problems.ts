@@ -155,6 +155,11 @@ const lasting: Remedies = [
       'compare the --peer- flags, --cipher-suites, --tls-min-version and --tls-max-version of both sides',
   ],
   [
+    /this is the cluster .* restored as /,
+    () =>
+      'restore all members from the same file, with the same flags: copy the file that one has used to the others. Or correct the address if it leads to another cluster',
+  ],
+  [
     /this is the cluster/,
     () =>
       'correct the address if it leads to another cluster. Members of a new cluster need the same --initial-cluster-token',

@@ -12,6 +12,7 @@ import { newestFirst, parseBackupName } from '../../../../src/store/server/backu
 import { run } from '../../../process.ts';
 import { changesIn, StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
+import { Restorable } from '../restorable.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-scheduled-'));
 after(() => rmSync(root, { recursive: true, maxRetries: 5 }));
@@ -78,6 +79,25 @@ test('backups outlive the leader, end without a majority, and restore a cluster'
   const client = await StoreClient.of(restored);
   assert.equal((await client.all()).kvs[0]?.value, '1');
   client.close();
+});
+
+test('members that have restored different backups say so, and work when they have the same', async () => {
+  const store = await Restorable.start(2);
+  const { members } = store;
+  const older = await store.backup();
+  await store.put('a', '1');
+  const newer = await store.backup();
+  await store.replace(newer);
+  const restoreSecond = async (file: string): Promise<void> => {
+    await members.kill(1);
+    rmSync(members.dataOf(1), { recursive: true });
+    const cluster = `--initial-cluster=n0=${members.peerUrlOf(0)},n1=${members.peerUrlOf(1)}`;
+    await run(program, ['restore', file, '--name=n1', '--data-dir', members.dataOf(1), cluster]);
+  };
+  await restoreSecond(older);
+  await Promise.all([0, 1].map((at) => members.restart(at, /all members from the same file/)));
+  await restoreSecond(newer);
+  await members.restart(1);
 });
 
 test('startStore takes backups, and starts from a directory that restore has made of them', async () => {

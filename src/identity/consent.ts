@@ -10,9 +10,7 @@
  * Such a majority shares a member with the majority that has committed any entry, so it has every entry.
  */
 
-import { hasQuorum, type RaftView } from '../raft/index.ts';
-import type { Greeting, Health, Heard } from './greeting.ts';
-import { hasMember, membershipOf } from './positions.ts';
+import type { Greeting, Heard } from './greeting.ts';
 import type { ClusterRecord } from './record.ts';
 
 /** What a damaged node needs in order to set its files aside. */
@@ -46,60 +44,4 @@ export function obstacleOf(peers: readonly string[], heard: Heard, run: string):
     return isChecking(greeting, run) ? `${peer} checks its files` : `${peer} is intact`;
   });
   return states.join(', ');
-}
-
-export interface ExaminerOptions {
-  /** Resolves when all files have been read after the call. It reports damage before that. */
-  readonly checkFiles: () => Promise<void>;
-  readonly onChecked: () => void;
-}
-
-/** The part of a member in the petitions of others. */
-export class Examiner {
-  readonly #options: ExaminerOptions;
-  /** For the run of each petitioner: whether the check for it has ended. */
-  readonly #checks = new Map<string, { isOver: boolean }>();
-
-  constructor(options: ExaminerOptions) {
-    this.#options = options;
-  }
-
-  /**
-   * Begins a check for each new petition, and forgets those that have ended.
-   *
-   * @param core null if this node is in no state to judge
-   */
-  follow(heard: Heard, core: RaftView | null): void {
-    const runs = [...heard].flatMap(([node, greeting]) =>
-      core !== null && greeting?.isPetitioning && hasMember(node)(membershipOf(core))
-        ? [greeting.run]
-        : [],
-    );
-    for (const run of this.#checks.keys()) if (!runs.includes(run)) this.#checks.delete(run);
-    for (const run of runs) if (!this.#checks.has(run)) this.#begin(run);
-  }
-
-  #begin(run: string): void {
-    const check = { isOver: false };
-    this.#checks.set(run, check);
-    this.#options.checkFiles().then(
-      () => {
-        check.isOver = true;
-        this.#options.onChecked();
-      },
-      // The system has refused a read. The next look begins again.
-      () => this.#checks.delete(run),
-    );
-  }
-
-  /** @param trusted the greetings of the peers that take part */
-  answers(trusted: Heard, core: RaftView | null): Pick<Health, 'checked' | 'consents'> {
-    const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
-    if (core?.role.kind !== 'leader') return { checked, consents: [] };
-    // A petitioner is damaged, so it has checked nothing.
-    const hasChecked = (run: string) => (voter: string) =>
-      voter === core.id || trusted.get(voter)?.checked?.includes(run) === true;
-    const consents = checked.filter((run) => hasQuorum(membershipOf(core), hasChecked(run)));
-    return { checked, consents };
-  }
 }

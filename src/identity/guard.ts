@@ -22,17 +22,12 @@ import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
-import { type Consent, Examiner, hasConsented, obstacleOf } from './consent.ts';
-import {
-  type Greeting,
-  type Health,
-  parseGreeting,
-  type RejoinRole,
-  shortened,
-} from './greeting.ts';
+import { type Consent, obstacleOf } from './consent.ts';
+import { type Greeting, parseGreeting, type RejoinRole } from './greeting.ts';
+import { HealthKeeper } from './health-keeper.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
-import { bindingOf, type ClusterRecord } from './record.ts';
+import type { ClusterRecord } from './record.ts';
 import { type GuardState, readState, StateSaver } from './state-file.ts';
 
 export interface GuardOptions {
@@ -79,12 +74,7 @@ interface Loaded {
 export class Guard implements Gate {
   readonly #options: GuardOptions;
   readonly #checkpoints = new Checkpoints();
-  readonly #examiner: Examiner;
-  #damage: string | null = null;
-  /** Not null while this node petitions. */
-  #onConsent: ((consent: Consent) => void) | null = null;
-  /** What each member has last told of its damage. It may have stopped since. */
-  readonly #damageOfPeers = new Map<string, string>();
+  readonly #health: HealthKeeper;
   #loaded: Loaded | null = null;
   #core: RaftView | null = null;
   #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
@@ -103,7 +93,7 @@ export class Guard implements Gate {
   constructor(options: GuardOptions) {
     this.#options = options;
     const { checkFiles = async () => {} } = options;
-    this.#examiner = new Examiner({ checkFiles, onChecked: () => this.#look() });
+    this.#health = new HealthKeeper({ checkFiles, onChecked: () => this.#look() });
     let committed: unknown = null;
     this.observer = {
       onLoaded: (core) => {
@@ -191,20 +181,21 @@ export class Guard implements Gate {
 
   /** Tells the others that this node is damaged, or with null that it is not any more. That ends a petition. */
   noteDamage(damage: string | null): void {
-    if (damage === this.#damage) return;
-    this.#damage = damage;
-    if (damage === null) this.#onConsent = null;
+    if (damage === this.#health.damage) return;
+    this.#health.damage = damage;
+    if (damage === null) this.#health.onConsent = null;
     this.#look();
   }
 
   /** The damage of this node or of another member, or null. */
   damageOf(node: string): string | null {
-    return node === this.#options.node ? this.#damage : (this.#damageOfPeers.get(node) ?? null);
+    const { damage, damageOfPeers } = this.#health;
+    return node === this.#options.node ? damage : (damageOfPeers.get(node) ?? null);
   }
 
   /** Asks the others whether this damaged node may set its files aside. It goes on voting meanwhile. */
   petition(onConsent: (consent: Consent) => void): void {
-    this.#onConsent = onConsent;
+    this.#health.onConsent = onConsent;
     this.#lookAfter(0);
   }
 
@@ -312,39 +303,10 @@ export class Guard implements Gate {
     if (knowledge.awaitsDeparture) this.#lookAfter(departureMs);
     const isUrgent = urgentPart(knowledge.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(knowledge.state);
-    this.#followDamage();
+    this.#health.follow(heard, knowledge, core);
     this.#updateCheckpoints(isTick);
     for (const [peer, greeting] of heard) if (greeting) this.#helpToRejoin(peer, greeting);
     this.#report();
-  }
-
-  #followDamage(): void {
-    const { knowledge } = this.#parts;
-    const { cluster } = knowledge.state;
-    const heard = this.#checkpoints.heard();
-    for (const [peer, greeting] of heard) {
-      if (greeting?.damage) this.#damageOfPeers.set(peer, greeting.damage);
-      else this.#damageOfPeers.delete(peer);
-    }
-    for (const peer of this.#damageOfPeers.keys()) {
-      if (!bindingOf(cluster, peer)?.directory) this.#damageOfPeers.delete(peer);
-    }
-    const isIntact = this.#damage === null && this.standing.kind === 'admitted';
-    this.#examiner.follow(heard, isIntact ? this.#core : null);
-    const [damage, onConsent] = [this.#damage, this.#onConsent];
-    if (damage === null || cluster === null || !hasConsented(heard, knowledge.run)) return;
-    this.#onConsent = null;
-    onConsent?.({ damage, cluster });
-  }
-
-  #health(): Health {
-    const { knowledge } = this.#parts;
-    const trusted = [...this.#checkpoints.heard()].filter((it) => knowledge.trusts(...it));
-    return {
-      damage: this.#damage && shortened(this.#damage),
-      isPetitioning: this.#onConsent !== null,
-      ...this.#examiner.answers(new Map(trusted), this.#core),
-    };
   }
 
   #updateCheckpoints(isTick: boolean): void {
@@ -370,7 +332,8 @@ export class Guard implements Gate {
   #news(): Told {
     const { knowledge, saver } = this.#parts;
     knowledge.noteProgress(this.#core);
-    const greeting = { ...knowledge.greeting(this.#core, saver.saved), ...this.#health() };
+    const health = this.#health.health(this.#checkpoints.heard(), knowledge, this.#core);
+    const greeting = { ...knowledge.greeting(this.#core, saver.saved), ...health };
     const urgent = urgentPart(greeting);
     if (urgent !== this.#newest.urgent)
       this.#newest = { version: this.#newest.version + 1, urgent };

@@ -1,0 +1,92 @@
+/** What a running node knows about damage, its own and that of the others, and its part in petitions: see consent.ts. */
+
+import { hasQuorum, type RaftView } from '../raft/index.ts';
+import { type Consent, hasConsented } from './consent.ts';
+import { type Health, type Heard, shortened } from './greeting.ts';
+import type { Knowledge } from './knowledge.ts';
+import { hasMember, membershipOf } from './positions.ts';
+import { bindingOf } from './record.ts';
+
+export interface HealthKeeperOptions {
+  /** Resolves when all files have been read after the call. It reports damage before that. */
+  readonly checkFiles: () => Promise<void>;
+  readonly onChecked: () => void;
+}
+
+export class HealthKeeper {
+  readonly #options: HealthKeeperOptions;
+  /** For the run of each petitioner: whether the check for it has ended. */
+  readonly #checks = new Map<string, { isOver: boolean }>();
+  /** What each member has last told of its damage. It may have stopped since. */
+  readonly damageOfPeers: Map<string, string> = new Map();
+  damage: string | null = null;
+  /** Not null while this node petitions. */
+  onConsent: ((consent: Consent) => void) | null = null;
+
+  constructor(options: HealthKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Learns from the greetings, and acts on petitions and on a consent. */
+  follow(heard: Heard, knowledge: Knowledge, core: RaftView | null): void {
+    const { cluster } = knowledge.state;
+    for (const [peer, greeting] of heard) {
+      if (greeting?.damage) this.damageOfPeers.set(peer, greeting.damage);
+      else this.damageOfPeers.delete(peer);
+    }
+    for (const peer of this.damageOfPeers.keys()) {
+      if (!bindingOf(cluster, peer)?.directory) this.damageOfPeers.delete(peer);
+    }
+    const { damage, onConsent } = this;
+    const isIntact =
+      core !== null && damage === null && knowledge.standing(core).kind === 'admitted';
+    this.#checkFor(isIntact ? petitionsIn(heard, core) : []);
+    if (damage === null || cluster === null || !hasConsented(heard, knowledge.run)) return;
+    this.onConsent = null;
+    onConsent?.({ damage, cluster });
+  }
+
+  /** Begins a check for each new petition, and forgets those that have ended. */
+  #checkFor(runs: readonly string[]): void {
+    for (const run of this.#checks.keys()) if (!runs.includes(run)) this.#checks.delete(run);
+    for (const run of runs) if (!this.#checks.has(run)) this.#beginCheck(run);
+  }
+
+  #beginCheck(run: string): void {
+    const check = { isOver: false };
+    this.#checks.set(run, check);
+    this.#options.checkFiles().then(
+      () => {
+        check.isOver = true;
+        this.#options.onChecked();
+      },
+      // The system has refused a read. The next look begins again.
+      () => this.#checks.delete(run),
+    );
+  }
+
+  /** For this node's greeting. */
+  health(heard: Heard, knowledge: Knowledge, core: RaftView | null): Health {
+    const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
+    // A petitioner is damaged, so it has checked nothing.
+    const hasChecked = (voter: string, run: string): boolean => {
+      const greeting = heard.get(voter);
+      return greeting?.checked?.includes(run) === true && knowledge.trusts(voter, greeting);
+    };
+    const isAgreed = (run: string): boolean =>
+      core?.role.kind === 'leader' &&
+      hasQuorum(membershipOf(core), (voter) => voter === core.id || hasChecked(voter, run));
+    return {
+      damage: this.damage && shortened(this.damage),
+      isPetitioning: this.onConsent !== null,
+      checked,
+      consents: checked.filter(isAgreed),
+    };
+  }
+}
+
+/** The runs of the members that petition. A node that was removed on purpose must not come back in this way. */
+const petitionsIn = (heard: Heard, core: RaftView): string[] =>
+  [...heard].flatMap(([node, greeting]) =>
+    greeting?.isPetitioning && hasMember(node)(membershipOf(core)) ? [greeting.run] : [],
+  );

@@ -157,7 +157,7 @@ const floors: readonly (readonly string[])[] = [
   ['config', 'log', 'net', 'passwords', 'pauses.ts', 'tls'],
   ['directory', 'host.ts', 'machine', 'state'],
   ['batching', 'member'],
-  ['auth', 'cluster', 'kv', 'leases', 'locks', 'watches'],
+  ['auth', 'cluster', 'kv', 'leases', 'locks', 'space', 'watches'],
   [
     'backup',
     'backup-schedule',

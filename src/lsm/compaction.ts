@@ -27,6 +27,8 @@ export interface TableOptions {
   readonly cuts: readonly Uint8Array[];
   /** Whether an older table may have this key. If not, its tombstone has nothing to hide, and is dropped. */
   mayHide(key: Uint8Array): boolean;
+  /** Is asked once for each entry, in their order. Default: no entry is left out. */
+  isLeftOut?(): boolean;
   createNumber(): number;
   /** The new tables have grown by `bytes`. */
   onWritten?(bytes: number): void;
@@ -46,7 +48,7 @@ export async function writeTables(
   source: Cursor,
   options: TableOptions,
 ): Promise<readonly TableInfo[]> {
-  const { disk, tableBytes, cuts, mayHide, createNumber, pause } = options;
+  const { disk, tableBytes, cuts, createNumber, pause } = options;
   const tables: TableInfo[] = [];
   let writer: TableWriter | null = null;
   let cut: Uint8Array | undefined;
@@ -60,7 +62,7 @@ export async function writeTables(
       writer ??= await TableWriter.create(disk, createNumber());
       if (writer.isEmpty) cut = cuts.find((key) => !isBehind(source, key));
       const { size } = writer;
-      await addSome(source, writer, cut, mayHide);
+      await addSome(source, writer, cut, options);
       options.onWritten?.(writer.size - size);
       await writer.write();
       const isCut = !source.isAtEnd && isBehind(source, cut);
@@ -97,12 +99,13 @@ function addSome(
   source: Cursor,
   writer: TableWriter,
   cut: Uint8Array | undefined,
-  mayHide: TableOptions['mayHide'],
+  { mayHide, isLeftOut }: TableOptions,
 ): Promise<void> | null {
   for (let left = sliceBytes; left > 0 && !source.isAtEnd && !isBehind(source, cut); ) {
     left -= entryCost + source.keyEnd - source.keyStart + source.valueEnd - source.valueStart;
     const { isDeletion, key, keyStart, keyEnd } = source;
-    if (!isDeletion || mayHide(key.subarray(keyStart, keyEnd))) writer.add(source);
+    const isKept = isLeftOut?.() !== true;
+    if (isKept && (!isDeletion || mayHide(key.subarray(keyStart, keyEnd)))) writer.add(source);
     const waiting = source.next();
     if (waiting !== null) return waiting;
   }

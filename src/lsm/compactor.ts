@@ -1,9 +1,12 @@
-/** Merges tables in the background, until no level is too large. */
+/**
+ * Merges tables in the background, until no level is too large. A merge that finds no space waits for the next `start`,
+ * and a purge then goes on by thinning.
+ */
 
 import { readWhole, type TableOptions, writeTables } from './compaction.ts';
 import { everything } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
-import type { Levels } from './levels.ts';
+import { bytesOf, type Levels } from './levels.ts';
 import { MergingCursor } from './merge.ts';
 import {
   type Compaction,
@@ -12,11 +15,15 @@ import {
   type PurgePlace,
   pickCompaction,
   pickForPurge,
+  pickNeighbours,
   type Shape,
   sorted,
 } from './picking.ts';
 import { RunCursor } from './run.ts';
+import { type EngineSpace, freeClaim, type SpaceClaim } from './space.ts';
+import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
+import { levelsAfterThinning, newerThan, survey, Thinning } from './thinning.ts';
 
 /** By these factors, level 0 may outgrow its usual size before writes slow down, and before they stop. */
 const lagging = 4;
@@ -28,6 +35,7 @@ const overlappedTables = 8;
 export interface CompactorOptions {
   readonly levels: DurableLevels;
   readonly shape: Shape;
+  readonly space: EngineSpace;
   readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
   /** `isFarBehind` may have ended. */
   onProgress(): void;
@@ -41,6 +49,11 @@ export class Compactor {
   #owedBytes = 0;
   /** How far a purge has come; null if there is none. */
   #purge: PurgePlace | null = null;
+  readonly #thinning = new Thinning();
+  /** Whether a merge that is due has found no space. */
+  #lacksSpace = false;
+  /** Whether a table is being thinned. */
+  isThinning = false;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -50,14 +63,22 @@ export class Compactor {
     return this.#options.levels.current.tables[0]?.length ?? 0;
   }
 
+  /** Whether work is left that has found no space. */
+  get waitsForSpace(): boolean {
+    return this.#lacksSpace || (!this.isThinning && !this.#thinning.isDone);
+  }
+
   /** Whether level 0 grows faster than it is merged. */
   get isLagging(): boolean {
+    if (this.#lacksSpace) return false;
     return this.#newestTables >= lagging * this.#options.shape.newestTables;
   }
 
   /** Whether writes should wait: they outrun the merging, or level 0 makes reads slow. */
   get isFarBehind(): boolean {
     const { shape, tables } = this.#options;
+    // Deletions would wait, too, and only they bring space back.
+    if (this.#lacksSpace) return false;
     if (this.isLagging && this.#owedBytes > tables.tableBytes) return true;
     return this.#newestTables >= farBehind * shape.newestTables;
   }
@@ -87,6 +108,17 @@ export class Compactor {
     this.start();
   }
 
+  /** Begins to thin all present tables. */
+  thin(): void {
+    this.#thinning.add(this.#options.levels.current.tables.flat());
+    this.start();
+  }
+
+  /** Forgets the tables, because a snapshot has replaced them. */
+  clear(): void {
+    this.#thinning.clear();
+  }
+
   /** Resolves when no compaction is under way. */
   async ended(): Promise<void> {
     while (this.#running !== null) await this.#running;
@@ -94,7 +126,7 @@ export class Compactor {
 
   async #run(): Promise<void> {
     try {
-      for (let next = this.#pick(); next !== null; next = this.#pick()) await this.#compact(next);
+      for (let step = this.#step(); step !== null; step = this.#step()) await step;
     } catch (error) {
       this.#options.onFailure(error);
     } finally {
@@ -102,16 +134,41 @@ export class Compactor {
     }
   }
 
-  #pick(): Compaction | null {
-    const { tables } = this.#options.levels.current;
-    const urgent = pickCompaction(tables, this.#options.shape);
-    if (urgent !== null || this.#purge === null) return urgent;
-    const step = pickForPurge(tables, this.#purge);
-    this.#purge = step?.next ?? null;
-    return step?.compaction ?? null;
+  /** Begins the most urgent work that fits. Null if there is none. */
+  #step(): Promise<void> | null {
+    const { levels, shape, space, onProgress } = this.#options;
+    const { tables } = levels.current;
+    const due = pickCompaction(tables, shape);
+    const merging = due && this.#attempt(due, (bytes) => space.claim(bytes));
+    this.#lacksSpace = due !== null && merging === null;
+    if (!this.#lacksSpace) return merging ?? this.#purgeSome() ?? this.#thinSome();
+    onProgress();
+    const pair = pickNeighbours(tables, shape, 2 * space.fileBytes);
+    const joining = pair && this.#attempt(pair, (bytes) => space.claimUrgently(bytes));
+    return joining ?? this.#purgeSome() ?? this.#thinSome();
   }
 
-  async #compact(compaction: Compaction): Promise<void> {
+  #purgeSome(): Promise<void> | null {
+    const { levels, space } = this.#options;
+    const step = this.#purge && pickForPurge(levels.current.tables, this.#purge);
+    this.#purge = null;
+    if (step === null) return null;
+    const merging = this.#attempt(step.compaction, (bytes) => space.claim(bytes));
+    if (merging === null) this.thin();
+    else this.#purge = step.next;
+    return merging;
+  }
+
+  #attempt(
+    compaction: Compaction,
+    claimFor: (bytes: number) => SpaceClaim | null,
+  ): Promise<void> | null {
+    const { inputs, overlapped, isMove } = compaction;
+    const claim = isMove ? freeClaim : claimFor(bytesOf([...inputs, ...overlapped]));
+    return claim && this.#compact(compaction, claim).finally(() => claim.end());
+  }
+
+  async #compact(compaction: Compaction, claim: SpaceClaim): Promise<void> {
     const { levels } = this.#options;
     if (compaction.isMove) {
       const moved = sorted(compaction.inputs);
@@ -119,8 +176,13 @@ export class Compactor {
     }
     const read = levels.current.retain();
     try {
-      const outputs = await this.#merge(compaction, read);
+      const outputs = await this.#merge(compaction, read, claim);
       await levels.commit(outputs, (tables, added) => levelsAfter(tables, compaction, added));
+      const numbers = new Set(outputs.map(({ number }) => number));
+      this.#thinning.noteMerged(
+        [...compaction.inputs, ...compaction.overlapped],
+        levels.current.tables.flat().filter(({ info }) => numbers.has(info.number)),
+      );
     } finally {
       read.release();
     }
@@ -129,6 +191,7 @@ export class Compactor {
   #merge(
     { inputs, target, overlapped }: Compaction,
     levels: Levels,
+    claim: SpaceClaim,
   ): Promise<readonly TableInfo[]> {
     const getBlock = readWhole();
     const runs = [
@@ -140,12 +203,58 @@ export class Compactor {
     const { tables } = this.#options;
     // In level 0, every table costs each read. So it is not cut.
     const tableBytes = target === 0 ? Number.POSITIVE_INFINITY : tables.tableBytes;
+    const oldest = inputs.at(-1) as Table;
+    const behind = levels.placeOf(oldest) + 1;
     return writeTables(source, {
       ...tables,
       tableBytes,
       cuts: cutsFor(levels.tables, target, overlappedTables * tableBytes),
-      mayHide: (key) => levels.mayHave(key, target + 1),
-      onWritten: this.#noteMerged,
+      mayHide: (key) =>
+        target === 0 ? levels.mayHaveFrom(key, behind) : levels.mayHave(key, target + 1),
+      onWritten: (bytes) => {
+        claim.use(bytes);
+        this.#noteMerged(bytes);
+      },
     });
+  }
+
+  #thinSome(): Promise<void> | null {
+    const { levels, space } = this.#options;
+    const fits = (bytes: number): boolean => {
+      const claim = space.claimUrgently(bytes);
+      claim?.end();
+      return claim !== null;
+    };
+    const table = this.#thinning.next(levels.current.tables, fits);
+    if (table === undefined) return null;
+    const read = levels.current.retain();
+    this.isThinning = true;
+    return this.#thin(table, read).finally(() => {
+      this.isThinning = false;
+      read.release();
+    });
+  }
+
+  async #thin(table: Table, read: Levels): Promise<void> {
+    const { levels, space, tables } = this.#options;
+    const found = await survey(table, read, tables.pause);
+    if (found === null) return this.#thinning.noteClean(table);
+    const claim = space.claimUrgently(found.keptBytes);
+    if (claim === null) return this.#thinning.postpone(table, found.keptBytes);
+    try {
+      let entry = 0;
+      const outputs = await writeTables(new RunCursor([table], everything, false, readWhole()), {
+        ...tables,
+        tableBytes: Number.POSITIVE_INFINITY,
+        cuts: [],
+        mayHide: () => true,
+        isLeftOut: () => found.dropped[entry++] === 1,
+        onWritten: (bytes) => claim.use(bytes),
+      });
+      await levels.commit(outputs, (all, added) => levelsAfterThinning(all, table, added));
+      this.#thinning.noteClean(table, newerThan(table, read.tables));
+    } finally {
+      claim.end();
+    }
   }
 }

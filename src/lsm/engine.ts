@@ -41,7 +41,7 @@ import { SortedChanges } from './sorted-changes.ts';
 export class Engine {
   readonly #disk: Disk;
   readonly #levels: DurableLevels;
-  readonly #memtableBytes: number;
+  readonly #options: Required<EngineOptions>;
   readonly #flusher: Flusher;
   readonly #compactor: Compactor;
   readonly #contents: Contents;
@@ -50,6 +50,8 @@ export class Engine {
   /** Whether more changes of the same log entry will follow. */
   #isWithinEntry = false;
   #failure: EngineFault | null = null;
+  /** The snapshots that are not released. */
+  readonly #snapshots = new Set<StoredSnapshot>();
   #isClosed = false;
   /** Whether a snapshot takes the place of everything. What is written meanwhile could come back over it. */
   #isReplacing = false;
@@ -57,17 +59,19 @@ export class Engine {
   readonly #room = new Room(() => !this.#isFlushBehind && !this.#compactor.isFarBehind);
 
   private constructor({ disk, cache, levels }: OpenedFiles, options: Required<EngineOptions>) {
-    const { memtableBytes, tableBytes, pause } = options;
+    const { tableBytes, pause, space } = options;
     this.#disk = disk;
     this.#levels = levels;
-    this.#memtableBytes = memtableBytes;
+    this.#options = options;
     const stoppable = async (): Promise<void> => {
       await pause();
       if (this.#isClosed || this.#isReplacing) throw this.#ending();
     };
     const tables = {
       disk,
-      tableBytes,
+      get tableBytes() {
+        return Math.min(tableBytes, space.fileBytes);
+      },
       createNumber: () => levels.createNumber(),
       pause: stoppable,
     };
@@ -80,12 +84,13 @@ export class Engine {
     this.#compactor = new Compactor({
       levels,
       shape: shapeFor(options),
+      space,
       tables,
       onProgress: () => this.#room.check(),
       onFailure: (error) => void this.#fail(error),
     });
     this.#position = levels.position;
-    this.#memtable = new Memtable(memtableBytes);
+    this.#memtable = new Memtable(this.#memtableBytes);
     const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
     this.#contents = new Contents({ cache, levels, memtables, pause });
     levels.onChange = () => this.#refresh();
@@ -150,6 +155,39 @@ export class Engine {
   /** The length of the other tables. Merges have replaced them, but views or snapshots still keep them. */
   get replacedBytes(): number {
     return Math.max(0, this.#levels.openBytes - this.diskBytes);
+  }
+
+  /** The part of `replacedBytes` that snapshots keep. */
+  get replacedInSnapshotsBytes(): number {
+    const kept = new Set([...this.#snapshots].flatMap(({ tables }) => tables));
+    for (const table of this.#levels.current.tables.flat()) kept.delete(table);
+    return bytesOf([...kept]);
+  }
+
+  /** The length of the largest table. To thin it needs at most this much space. */
+  get largestTableBytes(): number {
+    const tables = this.#levels.current.tables.flat();
+    return tables.reduce((most, { info }) => Math.max(most, info.bytes), 0);
+  }
+
+  /** The size of the changes that are only in memory. A flush needs at most about this much space. */
+  get unwrittenBytes(): number {
+    const { memtables } = this.#flusher;
+    return memtables.reduce((sum, { size }) => sum + size, this.#memtable.size);
+  }
+
+  /** Whether merges or thinning have found no space. `compacted` tries them again. */
+  get waitsForSpace(): boolean {
+    return this.#compactor.waitsForSpace;
+  }
+
+  /** Whether a table is being thinned. */
+  get isThinning(): boolean {
+    return this.#compactor.isThinning;
+  }
+
+  get #memtableBytes(): number {
+    return Math.min(this.#options.memtableBytes, this.#options.space.fileBytes);
   }
 
   /**
@@ -323,7 +361,7 @@ export class Engine {
   }
 
   /**
-   * Resolves when no level is too large.
+   * Resolves when no level is too large, or no further step finds space.
    *
    * @throws EngineFault when the disk refuses a compaction
    */
@@ -342,6 +380,17 @@ export class Engine {
   async purge(): Promise<void> {
     await this.flush();
     this.#compactor.purge();
+    await this.compacted();
+  }
+
+  /**
+   * Like `purge`, in steps that need the least space: see thinning.ts. It also drops values that were replaced.
+   *
+   * @throws EngineFault when the disk refuses it
+   */
+  async thin(): Promise<void> {
+    await this.flush();
+    this.#compactor.thin();
     await this.compacted();
   }
 
@@ -371,7 +420,11 @@ export class Engine {
   }
 
   #presentSnapshot(): Snapshot {
-    return new StoredSnapshot(this.#disk, this.#levels.current, this.#levels.position);
+    const { current, position } = this.#levels;
+    const forget = (): void => void this.#snapshots.delete(snapshot);
+    const snapshot = new StoredSnapshot(this.#disk, current, position, forget);
+    this.#snapshots.add(snapshot);
+    return snapshot;
   }
 
   /**
@@ -407,6 +460,7 @@ export class Engine {
       await this.#ended();
       await this.#levels.replace(manifest, () => {
         this.#flusher.clear();
+        this.#compactor.clear();
         this.#position = manifest.position;
         this.#failure = null;
         this.#beginMemtable();

@@ -34,3 +34,4 @@ export { LoadTooLarge } from './loaded.ts';
 export { MachineEngine } from './machine-engine.ts';
 export type { Position } from './manifest.ts';
 export type { EngineOptions } from './options.ts';
+export type { EngineSpace, SpaceClaim } from './space.ts';

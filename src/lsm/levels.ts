@@ -92,12 +92,41 @@ export class Levels {
 
   /** Whether a table of this level, or of a deeper one, may have a key. Only filters are asked. */
   mayHave(key: Uint8Array, firstLevel: number): boolean {
+    return this.mayHaveFrom(key, firstLevel === 0 ? 0 : this.#placeOfLevel(firstLevel));
+  }
+
+  /** The same for the tables from a place on. */
+  mayHaveFrom(key: Uint8Array, first: number): boolean {
     const hash = hashKey(key, 0, key.length);
-    const first = firstLevel === 0 ? 0 : (this.tables[0] as Tables).length + firstLevel - 1;
     for (let place = first; place < this.#places; place++) {
       if (this.#tableAt(place, key)?.mayHave(hash)) return true;
     }
     return false;
+  }
+
+  /** Whether a table before a place has a value or a tombstone for a key. */
+  hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
+    const hash = hashKey(key, 0, key.length);
+    for (let place = first; place < end; place++) {
+      const table = this.#tableAt(place, key);
+      if (!table?.mayHave(hash)) continue;
+      const cached = table.block(table.blockWith(key));
+      if (cached instanceof Promise)
+        return cached.then(
+          ({ block }) => hasKey(block, key) || this.hasBefore(key, end, place + 1),
+        );
+      if (hasKey(cached.block, key)) return true;
+    }
+    return false;
+  }
+
+  placeOf(table: Table): number {
+    const level = this.tables.findIndex((tables) => tables.includes(table));
+    return level === 0 ? (this.tables[0] as Tables).indexOf(table) : this.#placeOfLevel(level);
+  }
+
+  #placeOfLevel(level: number): number {
+    return (this.tables[0] as Tables).length + level - 1;
   }
 
   /** The last key of all tables, or null. */

@@ -3,6 +3,7 @@
 import { checkOptionalsOf, shown } from '../common/options.ts';
 import type { FileDamage } from '../storage/file-damage.ts';
 import type { Shape } from './picking.ts';
+import { type EngineSpace, endlessSpace } from './space.ts';
 
 /** All are optional. */
 export interface EngineOptions {
@@ -14,6 +15,8 @@ export interface EngineOptions {
   readonly tableBytes?: number;
   /** Lets others have their turn during long work. Default: `setImmediate`. */
   readonly pause?: () => Promise<void>;
+  /** Is asked for space before each merge. Default: there is always enough. */
+  readonly space?: EngineSpace;
   /** Called when a read, a merge or a snapshot of the open engine meets damage, before it fails. */
   readonly onDamage?: (damage: FileDamage) => void;
 }
@@ -39,6 +42,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes: 'number',
     tableBytes: 'number',
     pause: 'function',
+    space: 'object',
     onDamage: 'function',
   } as const;
   checkOptionalsOf('an engine', options, kinds);
@@ -47,6 +51,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     cacheBytes = 64 * mebibyte,
     tableBytes = 8 * mebibyte,
     pause = nextTurn,
+    space = endlessSpace,
     onDamage = () => {},
   } = options;
   const sizes = { memtableBytes, cacheBytes, tableBytes };
@@ -54,9 +59,15 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     if (!(bytes >= 0))
       throw new TypeError(`an engine: ${name} must be at least 0, and not ${shown(bytes)}`);
   }
-  return { pause, onDamage, ...sizes };
+  return { pause, space, onDamage, ...sizes };
 }
 
-export function shapeFor({ memtableBytes }: Required<EngineOptions>): Shape {
-  return { newestTables: 4, firstBytes: 8 * memtableBytes, growth: 10 };
+export function shapeFor({ memtableBytes, space }: Required<EngineOptions>): Shape {
+  return {
+    newestTables: 4,
+    get firstBytes() {
+      return 8 * Math.min(memtableBytes, space.fileBytes);
+    },
+    growth: 10,
+  };
 }

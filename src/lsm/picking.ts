@@ -140,6 +140,21 @@ function withinNewest(tables: Tables): Compaction {
   return { inputs: tables, target: 0, overlapped: [], isDeepest: false, isMove: false };
 }
 
+/**
+ * For a disk without room for the usual merge: the smallest two neighbours in level 0. Otherwise each flush would make
+ * reads slower. Null if level 0 is short, or they have more than `maxBytes`.
+ */
+export function pickNeighbours(
+  [newest = []]: readonly Tables[],
+  shape: Shape,
+  maxBytes: number,
+): Compaction | null {
+  if (newest.length < shape.newestTables) return null;
+  const pairs = newest.slice(1).map((_, at) => newest.slice(at, at + 2));
+  const smallest = pairs.reduce((a, b) => (bytesOf(b) < bytesOf(a) ? b : a));
+  return bytesOf(smallest) <= maxBytes ? withinNewest(smallest) : null;
+}
+
 function planned(levels: readonly Tables[], level: number, inputs: Tables): Compaction {
   const overlapped = overlapping(levels[level + 1] ?? [], ...rangeOf(inputs));
   // Tombstones of all that is merged, and not only of the inputs, may hide something further down.
@@ -197,8 +212,10 @@ export function levelsAfter(
   while (left.length <= target) left.push([]);
   return left.map((tables, at) => {
     if (at !== target) return tables;
-    // What is left of level 0 was flushed meanwhile, and is newer.
-    return target === 0 ? [...tables, ...outputs] : sorted([...tables, ...outputs]);
+    if (target > 0) return sorted([...tables, ...outputs]);
+    // The order in level 0 is that of age.
+    const place = (levels[0] as Tables).findIndex((table) => gone.has(table));
+    return tables.toSpliced(place, 0, ...outputs);
   });
 }
 

@@ -6,7 +6,7 @@
 import type { Disk } from '../storage/disk.ts';
 import { faultOf } from './checking.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
-import type { Levels } from './levels.ts';
+import type { Levels, Tables } from './levels.ts';
 import { encodeManifest, type Position } from './manifest.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 
@@ -17,9 +17,11 @@ export class StoredSnapshot implements Snapshot {
   readonly entries: number;
   readonly #disk: Disk;
   readonly #levels: Levels;
+  readonly #onReleased: () => void;
   #isReleased = false;
 
-  constructor(disk: Disk, levels: Levels, position: Position) {
+  constructor(disk: Disk, levels: Levels, position: Position, onReleased: () => void) {
+    this.#onReleased = onReleased;
     this.position = position;
     const tables = levels.tables.map((level) => level.map(({ info }) => info));
     this.manifest = encodeManifest({ nextNumber: 0, position, levels: tables });
@@ -29,8 +31,12 @@ export class StoredSnapshot implements Snapshot {
     this.#levels = levels.retain();
   }
 
+  get tables(): Tables {
+    return this.#levels.tables.flat();
+  }
+
   async read(name: string, offset: number, length: number): Promise<Uint8Array> {
-    const table = this.#levels.tables.flat().find(({ info }) => tableName(info.number) === name);
+    const table = this.tables.find(({ info }) => tableName(info.number) === name);
     if (table === undefined) throw new RangeError(`the snapshot has no file ${name}`);
     const { bytes } = table.info;
     const data = await this.#disk
@@ -49,6 +55,7 @@ export class StoredSnapshot implements Snapshot {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#levels.release();
+    this.#onReleased();
   }
 }
 

@@ -58,8 +58,11 @@ export type Input<Command> =
   | { readonly kind: 'storageFailed'; readonly reason: string }
   /** The state machine has applied everything up to and including this index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
-  /** Makes a snapshot due. It is taken when an entry after the last snapshot has been applied. */
-  | { readonly kind: 'snapshotWanted' }
+  /**
+   * Makes a snapshot due. It is taken when an entry after the last snapshot has been applied. An urgent one does not
+   * wait while the last one is being sent.
+   */
+  | { readonly kind: 'snapshotWanted'; readonly isUrgent?: boolean }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
   /** The snapshot was not taken. The log stays complete, and the core asks again later. */

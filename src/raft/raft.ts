@@ -318,7 +318,7 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       transferLeadership(state, input.requestId, input.target);
       break;
     case 'snapshotWanted':
-      wantSnapshot(state);
+      wantSnapshot(state, input.isUrgent === true);
       break;
     case 'snapshotKnown':
       skipKnown(state, input);

@@ -85,8 +85,9 @@ function isDue(
 }
 
 /** Makes a snapshot due, as if enough bytes had been applied. */
-export function wantSnapshot({ snapshots, settings }: RaftState<unknown>): void {
-  snapshots.bytesSince = Math.max(snapshots.bytesSince, settings.snapshotBytes);
+export function wantSnapshot({ snapshots, settings }: RaftState<unknown>, isUrgent: boolean): void {
+  const dueBytes = (isUrgent ? patienceWhileSending : 1) * settings.snapshotBytes;
+  snapshots.bytesSince = Math.max(snapshots.bytesSince, dueBytes);
 }
 
 /** Asks for a snapshot of what has just been handed out to be applied, if one is due. */

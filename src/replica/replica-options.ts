@@ -81,6 +81,11 @@ export interface ReplicaOptions<Command, Query, Result> {
    * sends them again. Default: no limit, so the log in memory grows as long as the machine is slower than the leader.
    */
   readonly maxUnappliedBytes?: number;
+  /**
+   * Whether the disk has room for what a message brings. If not, entries and parts of a snapshot are ignored, and the
+   * leader sends them again. A forwarded command is refused. Default: yes.
+   */
+  readonly hasRoomFor?: (message: ReplicaMessage<Command, Result>) => boolean;
 }
 
 const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
@@ -102,6 +107,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   readConsistency: 'text',
   maxOpenRequests: 'number',
   maxUnappliedBytes: 'number',
+  hasRoomFor: 'function',
 };
 
 /** @throws TypeError when an option is misspelt or has the wrong type */

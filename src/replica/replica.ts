@@ -67,7 +67,7 @@ export class Replica<Command, Query, Result> {
   /** When a long message last moved slowly on a link. */
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
-  #unappliedBytes = 0;
+  #applyingBytes = 0;
   #isStopped = false;
   #stopReason: string | null = null;
 
@@ -213,9 +213,20 @@ export class Replica<Command, Query, Result> {
     return this.#control((requestId) => ({ kind: 'transferLeadership', requestId, target }));
   }
 
-  /** Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied. */
-  snapshotSoon(): void {
-    this.#step({ kind: 'snapshotWanted' });
+  /**
+   * Makes a snapshot due. It is taken when an entry behind the last snapshot has been applied.
+   *
+   * @param isUrgent whether to take it also while the last one is being sent to a follower
+   */
+  snapshotSoon(isUrgent = false): void {
+    this.#step({ kind: 'snapshotWanted', isUrgent });
+  }
+
+  /** The size of the entries in the log that the machine has not applied yet, in bytes. */
+  get unappliedBytes(): number {
+    const { log, applyingIndex } = this.#core.view;
+    const waiting = log.entries.slice(Math.max(0, applyingIndex - log.baseIndex));
+    return waiting.reduce((sum, { bytes }) => sum + bytes, this.#applyingBytes);
   }
 
   /** Stops the node. A leader first tries to hand over its leadership. */
@@ -243,11 +254,16 @@ export class Replica<Command, Query, Result> {
   /** Handles a message from another node. Its fields must already be checked. */
   receive(message: ReplicaMessage<Command, Result>): void {
     if (this.#isStopped) return;
-    const { id, clock, observer } = this.#options;
+    const { id, clock, observer, hasRoomFor } = this.#options;
     observer?.onReceived?.(message);
+    const lacksRoom = hasRoomFor?.(message) === false;
     switch (message.kind) {
-      case 'forwardRequest':
-        return this.#forwarded.receive(message, clock.now(), this.leader === id, this.#isFull());
+      case 'forwardRequest': {
+        const isFull = lacksRoom || this.#isFull();
+        return this.#forwarded.receive(message, clock.now(), this.leader === id, isFull);
+      }
+      case 'snapshotRequest':
+        return lacksRoom ? undefined : this.#step({ kind: 'receive', message });
       case 'forwardQuestion':
         return this.#forwarded.receiveQuestion(message, clock.now());
       case 'forwardResponse':
@@ -255,7 +271,8 @@ export class Replica<Command, Query, Result> {
         return this.#setTimer();
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
-        const isIgnored = this.#unappliedBytes > maxUnappliedBytes && message.entries.length > 0;
+        const isFull = lacksRoom || this.#applyingBytes > maxUnappliedBytes;
+        const isIgnored = isFull && message.entries.length > 0;
         return this.#step({
           kind: 'receive',
           message: isIgnored ? commitHintOf(message) : message,
@@ -436,7 +453,7 @@ export class Replica<Command, Query, Result> {
     const firstIndex = entries[0]?.index ?? 0;
     let bytes = 0;
     for (const entry of entries) bytes += entry.bytes;
-    this.#unappliedBytes += bytes;
+    this.#applyingBytes += bytes;
     this.#applier.apply(
       entries,
       (entry, result) => {
@@ -445,7 +462,7 @@ export class Replica<Command, Query, Result> {
         else request.answer({ kind: 'done', result, index: entry.index });
       },
       () => {
-        this.#unappliedBytes -= bytes;
+        this.#applyingBytes -= bytes;
         for (const requestId of requestIds) this.#controls.settle(requestId, { kind: 'done' });
         const last = entries.at(-1);
         if (last !== undefined) this.#step({ kind: 'applied', index: last.index });

@@ -50,6 +50,10 @@ export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
 export const pathIn = (disk: DiskReading, name: string): string =>
   disk.pathOf?.(name) ?? `${disk.path}/${name}`;
 
+/** Whether a disk has refused something for lack of space. EDQUOT: the quota of the user or the directory is used up. */
+export const isDiskFull = (error: unknown): boolean =>
+  ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
+
 /** A file that is open for reading. */
 export interface ReadableFile {
   /**

@@ -24,6 +24,7 @@ const optionKinds: OptionKinds<FileStoreOptions<never>> = {
   cluster: 'text',
   format: 'object',
   segmentBytes: 'number',
+  segmentLimit: 'function',
   createId: 'function',
   onRepair: 'function',
   onDamage: 'function',
@@ -118,6 +119,7 @@ export class FileStore<Command> implements Store<Command> {
     const { log, snapshots, scrub, state } = await openStore({
       cluster: '',
       segmentBytes: defaultSegmentBytes,
+      segmentLimit: () => Number.POSITIVE_INFINITY,
       createId: () => randomBytes(16).toString('hex'),
       onRepair: () => {},
       onDamage: () => {},

@@ -20,7 +20,7 @@ import { StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
 import { fillIfPossible, fillWithZeros, prepareSegment, segmentName } from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
-import { SegmentedLog } from './segmented-log.ts';
+import { SegmentedLog, segmentBytesOf } from './segmented-log.ts';
 import { isSnapshotFile } from './snapshot-file.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
 import type { StoredLog } from './store.ts';
@@ -51,6 +51,8 @@ export interface FileStoreOptions<Command> {
   readonly format: CommandFormat<Command>;
   /** The size of a segment of the log, unless one write is larger. Default: 8 MiB. */
   readonly segmentBytes?: number;
+  /** A smaller size for segments while the disk has little space. It is asked before each write. Default: none. */
+  readonly segmentLimit?: () => number;
   /** Creates the id of a new store. Default: 16 random bytes, in hexadecimal digits. */
   readonly createId?: () => string;
   /** Called when a start has cut off the rest of a torn write. */
@@ -148,11 +150,13 @@ async function removeUnusedFiles(disk: Disk, snapshotFile: string | null): Promi
 
 /** Cuts off a torn tail, and makes what was read durable, because the log now depends on it. */
 async function openCurrentSegment<Command>(
-  { disk, segmentBytes, onRepair }: OpeningOptions<Command>,
+  options: OpeningOptions<Command>,
   { segments }: LogReading,
   current: SegmentReading,
   sizes: SegmentSizes,
 ): Promise<DiskFile> {
+  const { disk, onRepair } = options;
+  const segmentBytes = segmentBytesOf(options);
   const { number, fileBytes, ending } = current;
   const before = segments.find((segment) => segment.number === number - 1);
   if (before !== undefined) {
@@ -207,7 +211,8 @@ async function create<Command>(
   options: OpeningOptions<Command>,
   names: readonly string[],
 ): Promise<void> {
-  const { disk, node, cluster, segmentBytes, createId } = options;
+  const { disk, node, cluster, createId } = options;
+  const segmentBytes = segmentBytesOf(options);
   if (contentsOf(names) === 'withoutIdentity') throw refusalOf(missingIdentity, disk);
   // Remove what an interrupted attempt has left.
   for (const name of [segmentName(1), identityDraft]) {

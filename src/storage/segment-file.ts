@@ -1,6 +1,6 @@
 /** The names of segments, and their preparation: segments are filled with zeros before use. */
 
-import type { Disk, DiskFile } from './disk.ts';
+import { type Disk, type DiskFile, isDiskFull } from './disk.ts';
 
 const suffix = '.wal';
 
@@ -43,9 +43,7 @@ export async function fillIfPossible(file: DiskFile, from: number, to: number): 
     await fillWithZeros(file, from, to);
     return to;
   } catch (error) {
-    // EDQUOT: the quota of the user or the directory is used up.
-    const isFull = ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
-    if (!isFull) throw error;
+    if (!isDiskFull(error)) throw error;
     await file.sync();
     return from;
   }

@@ -55,7 +55,13 @@ export interface LogOptions<Command> {
   readonly format: CommandFormat<Command>;
   /** The size of a segment, unless one write is larger. */
   readonly segmentBytes: number;
+  readonly segmentLimit: () => number;
 }
+
+/** The size that a segment should have at this moment. */
+export const segmentBytesOf = (
+  options: Pick<LogOptions<never>, 'segmentBytes' | 'segmentLimit'>,
+): number => Math.min(options.segmentBytes, options.segmentLimit());
 
 /** What a segment must hold at this moment. Positions are in bytes. */
 export interface SegmentExtent {
@@ -87,6 +93,9 @@ export class SegmentedLog<Command> {
   #snapshot: SnapshotReference | null;
   /** The next segment, which is being prepared or is ready. */
   #next: Promise<DiskFile> | null = null;
+  /** The sizes for which the current segment and the next one were prepared. */
+  #plannedBytes: number;
+  #nextBytes = 0;
   /** The removals of segments, one after the other. False after one has failed. */
   #removals: Promise<boolean> = Promise.resolve(true);
 
@@ -103,6 +112,7 @@ export class SegmentedLog<Command> {
     this.#snapshot = position.snapshot;
     this.#marks = position.marks;
     this.#sizes = position.sizes;
+    this.#plannedBytes = segmentBytesOf(options);
     if (position.offset > 0) this.#prepareNext();
   }
 
@@ -140,7 +150,8 @@ export class SegmentedLog<Command> {
       return done(error as Error);
     }
     // Leave room for the record that ends the segment.
-    const isFull = this.#offset + batch.length + overheadBytes > this.#options.segmentBytes;
+    const mostBytes = Math.min(this.#plannedBytes, segmentBytesOf(this.#options));
+    const isFull = this.#offset + batch.length + overheadBytes > mostBytes;
     if (isFirst || !isFull) return this.#persist(batch, writes, done);
     this.#completeSegment((failure) => {
       if (failure !== null) done(failure);
@@ -236,6 +247,7 @@ export class SegmentedLog<Command> {
           this.#segment++;
           this.#file = next;
           this.#next = null;
+          this.#plannedBytes = this.#nextBytes;
           this.#offset = 0;
           this.#touched = 0;
           this.#chainEnd = batch.end;
@@ -247,10 +259,10 @@ export class SegmentedLog<Command> {
   }
 
   #prepareNext(): void {
-    const { disk, segmentBytes } = this.#options;
     if (this.#next !== null) return;
+    this.#nextBytes = segmentBytesOf(this.#options);
     const segment = this.#segment + 1;
-    this.#next = prepareSegment(disk, segment, segmentBytes, (bytes) =>
+    this.#next = prepareSegment(this.#options.disk, segment, this.#nextBytes, (bytes) =>
       this.#sizes.note(segment, bytes),
     );
     // `#completeSegment` reports the failure. The preparation is not tried again.

@@ -27,6 +27,8 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   segmentBytes: [8000, 100_000],
   tableBytes: [2000, 100_000],
   replacedBytes: [1000, 100_000],
+  reserveBytes: [40_000, 200_000],
+  leastFileBytes: [1000, 4000],
   snapshotPartBytes: [1, 10_000],
   snapshotChunkBytes: [2000, 100_000],
   apartBytes: [1, 500],
@@ -79,7 +81,12 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
 /** With their defaults, a run would spend its time on filling megabytes with zeros. */
-export const alwaysDrawn: readonly ThresholdName[] = ['segmentBytes', 'memtableBytes'];
+export const alwaysDrawn: readonly ThresholdName[] = [
+  'segmentBytes',
+  'memtableBytes',
+  'reserveBytes',
+  'leastFileBytes',
+];
 
 /** These keep their defaults in a seed that draws a network, because its rules would not hold otherwise. */
 const keptForNetworks: readonly ThresholdName[] = [

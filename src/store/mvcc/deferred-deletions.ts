@@ -26,6 +26,8 @@ export class DeferredDeletions {
   readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
+  /** While this returns true, every deletion waits for its compaction, because its keys would be copied. */
+  lacksSpace: () => boolean = () => false;
 
   constructor(owner: Owner, thresholds: Thresholds) {
     this.#thresholds = thresholds;
@@ -34,6 +36,11 @@ export class DeferredDeletions {
 
   get isEmpty(): boolean {
     return this.#all.length === 0;
+  }
+
+  /** Whether the next deletion may find no place. */
+  get isFull(): boolean {
+    return !this.isEmpty && this.#all.length >= this.#thresholds.deferredDeletions;
   }
 
   get oldestRevision(): number | undefined {
@@ -60,7 +67,9 @@ export class DeferredDeletions {
 
   get #next(): DeferredDeletion | undefined {
     const compacted = this.#owner.compactRevision();
-    return this.#all.find((each) => !each.awaitsCompaction || each.place.revision <= compacted);
+    return this.#all.find(
+      (each) => each.place.revision <= compacted || !(each.awaitsCompaction || this.lacksSpace()),
+    );
   }
 
   /** Whether a range may have deleted keys in `live`. */

@@ -4,7 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { working } from '../../common/end-of-turn.ts';
 import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, realClock } from '../../replica/index.ts';
@@ -30,10 +31,22 @@ export interface Host {
   readonly damagedFiles: typeof damagedFilesOf;
   /** @param neverWaits whether this thread must not even wait for a quick read or sync */
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
-  /** The size of a file system, in blocks. */
-  statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number }>;
+  /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
+  statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;
   network(options: TcpNetworkOptions): PeerNetwork;
   readonly ask: typeof askNode;
+}
+
+/** A directory that does not exist yet will be on the file system of its parent. */
+async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
+  try {
+    const [{ bsize, blocks, bavail }, { dev }] = await Promise.all([statfs(path), stat(path)]);
+    return { bsize, blocks, bavail, device: dev };
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    if (!isMissing || dirname(path) === path) throw error;
+    return fileSystemOf(dirname(path));
+  }
 }
 
 export const realHost: Host = {
@@ -45,7 +58,7 @@ export const realHost: Host = {
   files: realFiles,
   damagedFiles: damagedFilesOf,
   disk: (path, observer, neverWaits) => nodeDisk(path, observer, { neverWaits }),
-  statfs: (path) => statfs(path),
+  statfs: fileSystemOf,
   network: (options) => new TcpNetwork(options),
   ask: askNode,
 };

@@ -50,6 +50,7 @@ import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
 import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
+import { DiskSpace, type DiskSpaceOptions } from './space/disk-space.ts';
 import { keepCollecting } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
 import { limitReplacedTables } from './state/replaced-tables.ts';
@@ -58,7 +59,12 @@ import { watchService } from './watches/watch-service.ts';
 
 export interface ServicesOptions {
   readonly member: Member;
-  readonly state: Pick<MemberState, 'reclaim' | 'diskBytes' | 'replacedBytes'>;
+  readonly state: Pick<MemberState, 'reclaim' | 'diskBytes' | 'replacedBytes'> &
+    DiskSpaceOptions['state'];
+  readonly disk: Pick<
+    DiskSpaceOptions,
+    'space' | 'intake' | 'logUsage' | 'trimLog' | 'deleteSetAside'
+  >;
   readonly flags: MemberFlags;
   readonly host: Host;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
@@ -82,7 +88,7 @@ export interface ServicesOptions {
 }
 
 /** The kinds of messages that members exchange besides Raft's. The first byte is the kind. */
-const channels = { leases: 1, hashes: 2, doctor: 3, leadership: 9 } as const;
+const channels = { leases: 1, hashes: 2, doctor: 3, space: 10, leadership: 9 } as const;
 
 export class Services {
   readonly methods: ReadonlyMap<string, Method>;
@@ -97,10 +103,12 @@ export class Services {
   readonly stop: () => void;
   readonly #corruptionCheck: CorruptionCheck;
   readonly #doctor: Doctor;
+  readonly #diskSpace: DiskSpace;
 
   constructor({
     member,
     state,
+    disk,
     flags,
     host,
     guard,
@@ -160,8 +168,12 @@ export class Services {
     });
     machine.onChanged = () => hub.changed();
     machine.onCompacting = () => hub.beforeCompaction();
+    const tellOfSpace = tellOn(channels.space);
+    const diskSpace = new DiskSpace({ ...disk, member, state, clock, problems, tell: tellOfSpace });
+    this.#diskSpace = diskSpace;
     keepCollecting(machine, clock, loop, async () => {
       if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
+      else diskSpace.keeper.noteGarbage();
     });
     limitReplacedTables(state, thresholds, clock, () => member.renewSnapshot());
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
@@ -192,9 +204,9 @@ export class Services {
       tell: tellOn(channels.hashes),
       log,
     });
-    const quota = new Quota(member, flags.quotaBytes, clock);
+    const quota = new Quota(member, flags.quotaBytes, clock, diskSpace.gate);
     this.quota = quota;
-    watchSpace({ member, quota, flags, clock, problems, measure: host.statfs });
+    watchSpace({ member, quota, clock, problems });
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));
     this.preferredLeader = new PreferredLeader({ member, flags, clock, ask, log, problems });
     // The last lines are written when all other timers have ended.
@@ -208,7 +220,8 @@ export class Services {
     const taking = {
       dataDir: flags.dataDir,
       budgetBytes: thresholds.budgetBytes,
-      spare: spareOnDisk,
+      spare: async (directory: string) =>
+        Math.min(await spareOnDisk(directory), await disk.space.spareFor(directory)),
     };
     const backups =
       flags.backups &&
@@ -270,6 +283,7 @@ export class Services {
         compareKeys: () => this.#corruptionCheck.compareSoon(),
         clock,
         quota,
+        freed: () => diskSpace.keeper.freed(),
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),
@@ -294,6 +308,7 @@ export class Services {
     if (bytes[0] === channels.leases) this.leaseTimes.receive(from, body);
     else if (bytes[0] === channels.hashes) this.#corruptionCheck.receive(from, body);
     else if (bytes[0] === channels.leadership) this.preferredLeader.receive(from);
+    else if (bytes[0] === channels.space) this.#diskSpace.reports.receive(from, body);
     else if (bytes[0] === channels.doctor) this.#doctor.receive(from, body);
   }
 }

@@ -18,6 +18,13 @@ export const modes = [
   'the size is measured',
   'a call waits for the size',
   'a part of the counts is divided',
+  // Disk space.
+  'little space causes a snapshot',
+  'tables are thinned',
+  'the collector waits for space',
+  'a write waits for space',
+  'a write finds no space',
+  'a message finds no space',
   // Writes.
   'a value is kept apart',
   'a transaction hides its own put',

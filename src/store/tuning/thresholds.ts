@@ -47,6 +47,10 @@ export interface Thresholds {
   readonly tableBytes: number;
   /** Replaced tables of fewer bytes are not worth a snapshot. */
   readonly replacedBytes: number;
+  /** The reserve on a large disk: see server/space/account.ts. A large table, and debts, can each add as much. */
+  readonly reserveBytes: number;
+  /** On a small or full disk, segments, memtables and tables shrink down to this size. All small margins follow it. */
+  readonly leastFileBytes: number;
   /** A part of a snapshot ends after the entry that makes it longer than this. */
   readonly snapshotPartBytes: number;
   /** How much of a snapshot and its tables one message carries. */
@@ -196,6 +200,8 @@ export function thresholdsFor(budgetBytes: number): Thresholds {
     segmentBytes: 8 * mebibyte,
     tableBytes: 8 * mebibyte,
     replacedBytes: 32 * mebibyte,
+    reserveBytes: 64 * mebibyte,
+    leastFileBytes: 64 * kibibyte,
     snapshotPartBytes: 128 * kibibyte,
     snapshotChunkBytes: mebibyte,
     apartBytes: kibibyte,

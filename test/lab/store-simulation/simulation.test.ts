@@ -59,9 +59,10 @@ test('members get different thresholds, except those that they must share', () =
 test('a defect is found, and its run is reduced to a few steps that repeat it', async (t) => {
   t.mock.method(Sizes.prototype, 'add', () => {});
   let failed = await simulateStore(1);
-  while (failed.violation === null && failed.seed < 20)
+  const rule = 'the size is that of the model';
+  while (failed.violation?.rule !== rule && failed.seed < 20)
     failed = await simulateStore(failed.seed + 1);
-  assert.equal(failed.violation?.rule, 'the size is that of the model');
+  assert.equal(failed.violation?.rule, rule);
   const { selection, result } = await reduce(failed);
   assert.ok(selection.steps.length <= 5, `${selection.steps}`);
   assert.ok(selection.thresholds.length <= 5, `${selection.thresholds}`);

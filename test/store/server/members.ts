@@ -78,6 +78,11 @@ export class Members {
     return members;
   }
 
+  /** Members that `restart` starts. */
+  static async unstarted(count: number, flags: readonly string[] = []): Promise<Members> {
+    return new Members(await freePorts(2 * count), flags);
+  }
+
   /** Starts members that `probe` can ask. */
   static async probed(count: number, flags: readonly string[] = []): Promise<Members> {
     const members = new Members(await freePorts(2 * count), flags);

@@ -26,4 +26,7 @@ export interface RestoredState {
 }
 
 /** The engine of a restore reads nothing twice, so its cache is small. */
-export const engineOptions: EngineOptions = { cacheBytes: 4 * 2 ** 20, memtableBytes: 8 * 2 ** 20 };
+export const engineOptions: Pick<EngineOptions, 'cacheBytes' | 'memtableBytes'> = {
+  cacheBytes: 4 * 2 ** 20,
+  memtableBytes: 8 * 2 ** 20,
+};

@@ -16,6 +16,7 @@ import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, unary } from '../net/unary.ts';
+import { onePut } from '../space/gate.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
 import type { Quota } from './quota.ts';
@@ -88,7 +89,7 @@ export function kvService(
       unary((bytes, call) => {
         const requestPut = putRequest.decode(bytes);
         checkPut(requestPut);
-        limits.quota.admit(bytes, call, (admitted) => {
+        limits.quota.admit(bytes, call, onePut, (admitted) => {
           if (requestPut.lease !== 0n) limits.checkLeases();
           write(commandKinds.put, admitted, call, { requestPut });
         });
@@ -99,7 +100,10 @@ export function kvService(
       unary((bytes, call) => {
         const requestDeleteRange = deleteRangeRequest.decode(bytes);
         checkKey(requestDeleteRange);
-        write(commandKinds.delete, bytes, call, { requestDeleteRange });
+        const kind = { hasPut: false, ranges: rangesDeletedBy({ requestDeleteRange }) };
+        limits.quota.admit(bytes, call, kind, (admitted) =>
+          write(commandKinds.delete, admitted, call, { requestDeleteRange }),
+        );
       }),
     ],
     [
@@ -111,8 +115,11 @@ export function kvService(
           if (hasPut(request, ({ lease }) => lease !== 0n)) limits.checkLeases();
           write(commandKinds.txn, admitted, call, { requestTxn: request });
         };
-        if (hasPut(request, () => true)) return limits.quota.admit(bytes, call, send);
-        if (!isReadOnly(request)) return send(bytes);
+        if (!isReadOnly(request)) {
+          const ranges = rangesDeletedBy({ requestTxn: request });
+          const kind = { hasPut: hasPut(request, () => true), ranges };
+          return limits.quota.admit(bytes, call, kind, send);
+        }
         read(bytes, call, isSerializable(request), () =>
           answerTransaction(member, reads, request, call),
         );
@@ -137,6 +144,12 @@ function hasPut({ success, failure }: TxnRequest, isMeant: (put: PutRequest) => 
     (requestPut !== undefined && isMeant(requestPut)) ||
     (requestTxn !== undefined && hasPut(requestTxn, isMeant));
   return success.some(has) || failure.some(has);
+}
+
+function rangesDeletedBy({ requestDeleteRange, requestTxn }: Partial<RequestOp>): number {
+  if (requestDeleteRange !== undefined) return requestDeleteRange.rangeEnd === '' ? 0 : 1;
+  const operations = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
+  return operations.reduce((sum, operation) => sum + rangesDeletedBy(operation), 0);
 }
 
 function isReadOnly({ success, failure }: TxnRequest): boolean {

@@ -1,5 +1,5 @@
 /**
- * Compares the database size with the quota.
+ * Compares the database size with the quota, and asks the disks for space.
  *
  * Only garbage collection finds out how much a compaction has freed. Until it has ended, the size at this member is too
  * high. So a call that would report that size, or be refused because of it, waits briefly. All members then answer
@@ -12,6 +12,7 @@ import { callBytes } from '../../../rpc/shares.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member/member.ts';
 import { attempt } from '../net/unary.ts';
+import type { SpaceGate, WriteKind } from '../space/gate.ts';
 import { collectGarbage } from '../state/garbage-collection.ts';
 
 /** The longest wait for the size, in milliseconds. */
@@ -24,6 +25,7 @@ export class Quota {
   alarm: 'raised' | 'disarmed' | null = null;
   readonly #member: Pick<Member, 'machine' | 'loop'>;
   readonly #clock: Pick<Clock, 'after'>;
+  readonly #disks: SpaceGate | null;
   /** The calls that wait for the size. */
   readonly #waiting = new Set<() => void>();
   #isCollecting = false;
@@ -32,7 +34,10 @@ export class Quota {
     member: Pick<Member, 'machine' | 'loop'>,
     bytes: number,
     clock: Pick<Clock, 'after'>,
+    disks: SpaceGate | null = null,
   ) {
+    this.#disks = disks;
+    if (disks !== null) disks.onRefused = () => this.#raise();
     this.#member = member;
     this.bytes = bytes;
     this.#clock = clock;
@@ -42,12 +47,29 @@ export class Quota {
     return this.#member.machine.keyspace.databaseBytes > this.bytes;
   }
 
-  /** Goes on with a request that makes the database larger, unless the quota is used up. */
-  admit(request: Buffer, call: UnaryCall, next: (request: Buffer) => void): void {
+  /** Whether puts are refused, because of the quota or of a disk. */
+  get isFull(): boolean {
+    return this.isExceeded || (this.#disks?.shortMembers.length ?? 0) > 0;
+  }
+
+  #raise(): void {
+    this.alarm = 'raised';
+  }
+
+  /** Goes on with a write, unless there is no space for it. The quota stops only puts. */
+  admit(request: Buffer, call: UnaryCall, kind: WriteKind, next: (request: Buffer) => void): void {
+    const toDisks = (bytes: Buffer, then: typeof next): void =>
+      this.#disks === null ? then(bytes) : this.#disks.admit(bytes, call, kind, then);
+    if (!kind.hasPut) return toDisks(request, next);
     const decide = (bytes: Buffer): void => {
-      this.alarm = this.isExceeded ? 'raised' : null;
-      if (this.alarm !== null) throw apiError('noSpace');
-      next(bytes);
+      if (this.isExceeded) {
+        this.#raise();
+        throw apiError('noSpace');
+      }
+      toDisks(bytes, (admitted) => {
+        this.alarm = null;
+        next(admitted);
+      });
     };
     if (!this.isExceeded || this.#member.machine.keyspace.isSizeExact) return decide(request);
     const kept = Buffer.from(request);

@@ -18,6 +18,7 @@ import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import { roundTripMs } from '../member/waits.ts';
 import { attempt, unary } from '../net/unary.ts';
+import { onePut } from '../space/gate.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
 /** The shortest and the longest time to live, in seconds. etcd has the same. */
@@ -50,7 +51,7 @@ export function leaseService(
       '/etcdserverpb.Lease/LeaseGrant',
       unary((bytes, call) => {
         const { TTL, ID } = leaseGrantRequest.decode(bytes);
-        quota.admit(bytes, call, () => {
+        quota.admit(bytes, call, onePut, () => {
           checkLeases();
           if (TTL > ttls.most) throw apiError('ttlTooLarge');
           const least = leastTtl(member, electionTimes);
@@ -64,7 +65,9 @@ export function leaseService(
       unary((bytes, call) => {
         // A malformed request would stop every member that applies it.
         leaseRequest.decode(bytes);
-        member.answer(commandKinds.leaseRevoke, bytes, call);
+        quota.admit(bytes, call, { hasPut: false, ranges: 1 }, (admitted) =>
+          member.answer(commandKinds.leaseRevoke, admitted, call),
+        );
       }),
     ],
     [

@@ -69,6 +69,8 @@ export class StoreMachine
   onSpaceDisarmed: () => void = () => {};
   /** Called when the roster may have changed. */
   onMembers: () => void = () => {};
+  /** Returns a promise while background work must not write, because the disk has no space. */
+  holdBackground: () => Promise<void> | null = () => null;
   #access = new AccessControl();
   #pendingRestore: PendingRestore | undefined;
   readonly counts: OperationCounts = new OperationCounts();
@@ -106,7 +108,7 @@ export class StoreMachine
 
   /** Call it between the steps of background work that writes. It waits while the disk lags behind. */
   pause(): Promise<void> | null {
-    return this.#disk?.pause() ?? null;
+    return this.holdBackground() ?? this.#disk?.pause() ?? null;
   }
 
   /** Whether the state is still that of a backup. Clients must not see it yet. */

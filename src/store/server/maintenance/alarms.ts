@@ -22,14 +22,11 @@ export interface Alarm {
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const alarmTypes = { NOSPACE: 1, CORRUPT: 2 } as const;
 
-export function alarmsOf(
-  member: Member,
-  quota: Pick<Quota, 'isExceeded' | 'alarm'>,
-): readonly Alarm[] {
+export function alarmsOf(member: Member, quota: Pick<Quota, 'isFull' | 'alarm'>): readonly Alarm[] {
   const { roster } = member.machine;
   const nodes = roster.nodesWith(member.replica.status().membership);
   const corrupt = nodes.filter((node) => member.isCorrupt(node));
-  const isFull = quota.isExceeded && quota.alarm !== 'disarmed';
+  const isFull = quota.isFull && quota.alarm !== 'disarmed';
   return [
     ...(isFull ? [{ node: member.node, memberID: member.id, name: 'NOSPACE' } as const] : []),
     ...corrupt.map((node): Alarm => {
@@ -60,7 +57,7 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
     };
     // Scripts make room and then disarm, and expect the alarm in the answer. So it is listed a little longer.
     const listed = (): readonly Alarm[] =>
-      alarmsOf(member, quota.alarm === 'raised' ? { isExceeded: true, alarm: null } : quota);
+      alarmsOf(member, quota.alarm === 'raised' ? { isFull: true, alarm: null } : quota);
     const ofType = (): Alarm[] =>
       listed().filter(({ name }) => type === 0 || alarmTypes[name] === type);
     if (action === actions.get) {
@@ -82,7 +79,7 @@ export function alarmMethod(member: Member, { quota, compareKeys }: AlarmOptions
       // Each member lists NOSPACE under its own id, and a client may have asked another one.
       const isElsewhere = type === alarmTypes.NOSPACE && node !== member.node;
       const name = isElsewhere
-        ? quota.isExceeded && 'NOSPACE'
+        ? quota.isFull && 'NOSPACE'
         : ofType().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';

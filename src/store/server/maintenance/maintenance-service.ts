@@ -26,6 +26,8 @@ import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
 export interface MaintenanceOptions extends AlarmOptions {
+  /** Resolves when a disk that is nearly full has got back what it can. */
+  readonly freed: () => Promise<void>;
   readonly clock: Clock;
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
@@ -67,8 +69,10 @@ export function maintenanceServices(
       '/etcdserverpb.Maintenance/Defragment',
       unary((_, call) => {
         const reply = (): void => call.reply(emptyMessage.encode({}));
-        if (machine.keyspace.isSizeExact) reply();
-        else void collectGarbage(machine, member.loop).then(reply);
+        const collected = machine.keyspace.isSizeExact
+          ? null
+          : collectGarbage(machine, member.loop);
+        void Promise.resolve(collected).then(options.freed).then(reply);
       }),
     ],
     [

@@ -1,20 +1,16 @@
-/** Reports alarms, and a quota or a file system that is nearly full. */
+/** Reports alarms, and a quota that is nearly used up. */
 
 import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { MemberFlags } from '../config/flags.ts';
-import type { Host } from '../host.ts';
 import type { Quota } from '../kv/quota.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 
 export interface SpaceWatchOptions {
   readonly member: Member;
-  readonly quota: Pick<Quota, 'bytes' | 'alarm'>;
-  readonly flags: Pick<MemberFlags, 'dataDir'>;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isFull'>;
   readonly clock: Clock;
   readonly problems: Problems;
-  readonly measure: Host['statfs'];
 }
 
 const lookMs = 1000;
@@ -25,21 +21,17 @@ const listedMs = 5000;
 /** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
 const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
-/** A file system is nearly full with less than a tenth of it, and less than this, available. In bytes. */
-const enoughBytes = 1024 ** 3;
-
 const makeRoom =
   'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';
 
-export function watchSpace(options: SpaceWatchOptions): void {
-  const { member, quota, clock, problems } = options;
+export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions): void {
   const quotaBytes = quota.bytes;
   let listedLooks = 0;
   clock.every(lookMs, () => {
     // Until then, the member passes through earlier states.
     if (!member.hasCaughtUp) return;
     const bytes = member.machine.keyspace.databaseBytes;
-    listedLooks = bytes <= quotaBytes && quota.alarm !== null ? listedLooks + 1 : 0;
+    listedLooks = !quota.isFull && quota.alarm !== null ? listedLooks + 1 : 0;
     if (listedLooks * lookMs >= listedMs) quota.alarm = null;
     const cause = `the keys and their history take ${sizeText(bytes)}, and the quota is ${sizeText(quotaBytes)}`;
     const full = {
@@ -54,7 +46,6 @@ export function watchSpace(options: SpaceWatchOptions): void {
     }
     problems.set('alarm:CORRUPT', corruption(member));
   });
-  watchFileSystem(options);
 }
 
 function corruption({ machine: { roster } }: Member): Problem | null {
@@ -66,25 +57,4 @@ function corruption({ machine: { roster } }: Member): Problem | null {
     cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
     remedy: `check the disk and the memory of ${peer}, and restart it with --rejoin, unless it has that flag. It then replaces itself`,
   };
-}
-
-function watchFileSystem({ flags, clock, problems, measure }: SpaceWatchOptions): void {
-  const look = async (): Promise<void> => {
-    // Not every file system reports its size.
-    const found = await measure(flags.dataDir).catch(() => null);
-    // The next check waits for this one, because checks would pile up on a disk that stalls.
-    clock.after(5 * lookMs, () => void look());
-    if (found === null) return;
-    const [totalBytes, freeBytes] = [found.blocks * found.bsize, found.bavail * found.bsize];
-    const leastBytes = Math.min(enoughBytes, totalBytes / 10);
-    if (freeBytes >= 1.2 * leastBytes) problems.set('space', null);
-    if (freeBytes >= leastBytes) return;
-    problems.set('space', {
-      what: 'the file system is nearly full',
-      cause: `${sizeText(freeBytes)} of ${sizeText(totalBytes)} are left for ${flags.dataDir}`,
-      remedy:
-        'enlarge it, move files of other programs away, or compact the history. The member stops when it cannot write its log',
-    });
-  };
-  clock.after(5 * lookMs, () => void look());
 }

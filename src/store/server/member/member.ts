@@ -249,9 +249,9 @@ export class Member {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
 
-  /** Replaces the last snapshot, which keeps its tables on the disk. */
-  renewSnapshot(): void {
-    this.replica.snapshotSoon();
+  /** Replaces the last snapshot, which keeps its tables on the disk. See `Replica.snapshotSoon`. */
+  renewSnapshot(isUrgent = false): void {
+    this.replica.snapshotSoon(isUrgent);
     if (!this.supports(commandKinds.batch)) return;
     // A snapshot needs a new entry, and the cluster may be idle. An empty batch changes nothing.
     const command = Uint8Array.of(commandKinds.batch);

@@ -23,6 +23,9 @@ import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
 import { Services } from '../services.ts';
+import { accountedDisk } from '../space/accounted-disk.ts';
+import { Intake } from '../space/intake.ts';
+import { MemberSpace } from '../space/member-space.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -41,6 +44,8 @@ interface Parts {
     readonly logStore: FileStore<SessionCommand<Uint8Array>>;
     /** The data directory. */
     readonly disk: Disk;
+    readonly space: MemberSpace;
+    readonly intake: Intake;
   };
   readonly network: {
     readonly clients: Clients;
@@ -70,20 +75,25 @@ export function createMonitors({ host, log, registry }: Setup, life: Lifetime): 
 }
 
 /** Phase 2: the state and the log store. Phase 4 loads them. */
-export function createStorage(
+export async function createStorage(
   { flags, log, host, bootstrap }: Setup,
   life: Lifetime,
   { metrics, syncs, diskWatch }: Parts['monitors'],
-): Parts['storage'] {
+): Promise<Parts['storage']> {
   const { dataDir, thresholds } = flags;
+  const space = await MemberSpace.open(flags, host, life.timers);
+  life.atEnd('space', () => space.close());
+  const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
     const disk = host.disk(path, observer, neverWaits);
-    return flags.isWithoutSync ? withoutSync(disk) : disk;
+    const account = path === dataDir || path === tablesDir ? space.data : space.log;
+    return accountedDisk(flags.isWithoutSync ? withoutSync(disk) : disk, account);
   };
   // The engine syncs in other threads anyway. Its quick reads stay in this one.
-  const state = new MemberState(diskOf(join(dataDir, stateDirectory), metrics.tables, false), {
+  const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,
+    space: space.data,
     onMoved: (isOnDisk) =>
       log(
         'info',
@@ -100,11 +110,14 @@ export function createStorage(
     cluster: bootstrap.cluster,
     format: storedFormat.command,
     segmentBytes: thresholds.segmentBytes,
+    segmentLimit: () => space.log.fileBytes,
     createId: () => host.randomBytes(16).toString('hex'),
   });
   life.atEnd('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
-  return { state, machine: state.createMachine(), logStore, disk: diskOf(dataDir) };
+  space.count({ state, logBytes: () => logStore.logUsage?.bytes ?? 0 });
+  const intake = new Intake(space, state, host.clock, thresholds);
+  return { state, machine: state.createMachine(), logStore, disk: diskOf(dataDir), space, intake };
 }
 
 /** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
@@ -183,6 +196,7 @@ export async function startRaft(
       return isLarge;
     },
     maxUnappliedBytes: 2 * thresholds.logBytes,
+    hasRoomFor: (message) => storage.intake.hasRoomFor(message),
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
@@ -198,6 +212,8 @@ export async function startRaft(
         leadership.follow(change.leader, change.term);
         handlers.onRoleChange(change);
       },
+      onSnapshotLoaded: (bytes) => storage.space.noteSnapshot(bytes),
+      onSnapshotTaken: (bytes) => storage.space.noteSnapshot(bytes),
       onHalted: (reason) => life.noteFailure(reason),
     }),
     onConnected: (connection) => {
@@ -215,7 +231,7 @@ export function startServices(
   life: Lifetime,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
-  const { state, machine } = storage;
+  const { state, machine, logStore, space, intake } = storage;
   const { peers } = network;
   const { replica, handlers } = raft;
   const member = new Member({
@@ -238,6 +254,18 @@ export function startServices(
     maxMessageBytes,
     clock: life.tasks,
     state,
+    disk: {
+      space,
+      intake,
+      logUsage: () => logStore.logUsage,
+      trimLog: () => logStore.compact(replica.status().snapshotIndex),
+      deleteSetAside: async () => {
+        const isAdmitted = peers.guard.standing.kind === 'admitted';
+        const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteBut(0));
+        if (wereAny) log('warn', 'space is short, so the files that were set aside are deleted');
+        return wereAny;
+      },
+    },
     problems: life.problems,
     vitals: { version, levels: peers.levels, syncs: monitors.syncs, isDrained: () => isDrained },
     guard: peers.guard,

@@ -44,7 +44,7 @@ async function runPhases(setup: Setup, life: Lifetime): Promise<Running> {
   const { auditFile } = setup;
   if (auditFile !== null) life.atEnd('auditLog', () => auditFile.handle.close());
   const monitors = createMonitors(setup, life);
-  const storage = createStorage(setup, life, monitors);
+  const storage = await createStorage(setup, life, monitors);
   const network = createNetwork(setup, life, storage);
   const raft = await startRaft(setup, life, { monitors, storage, network });
   const serving = startServices(setup, life, { monitors, storage, network, raft });

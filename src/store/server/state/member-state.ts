@@ -9,9 +9,11 @@
 
 import {
   type Disk,
+  type Engine,
   EngineFault,
   type FileDamage,
   MachineEngine,
+  type Receiving,
   type ScrubStep,
 } from '../../../lsm/index.ts';
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
@@ -29,6 +31,7 @@ import { MemoryCopy } from './memory-copy.ts';
 import { entryBytes, MemoryVersions } from './memory-versions.ts';
 import { outlineOf } from './outline.ts';
 import { Prefetch } from './prefetch.ts';
+import { endlessStateSpace, type StateSpace, type StateTables } from './state-space.ts';
 import { storedChanges } from './stored-changes.ts';
 
 /** Changes on their way from memory to the engine. */
@@ -64,12 +67,15 @@ export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
   readonly onDamage?: (damage: FileDamage) => void;
   readonly loop?: EventLoop;
+  /** Default: there is always enough. */
+  readonly space?: StateSpace;
 }
 
 export class MemberState implements KeyStorage, MachineFiles {
   readonly #files: MachineEngine;
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
+  readonly #space: StateSpace;
   readonly #onMoved: StateOptions['onMoved'];
   readonly #prefetch: Prefetch;
   readonly files: this = this;
@@ -78,7 +84,10 @@ export class MemberState implements KeyStorage, MachineFiles {
   #versions: EngineVersions | null = null;
   /** Null when the keyspace has moved to the engine. */
   #memory: MemoryVersions | null = new MemoryVersions();
-  #memoryBytes: number;
+  /** After a move to the disk has failed, the next attempt waits until the keyspace has this size. */
+  #retryBytes = 0;
+  /** The tables that are arriving from the leader. */
+  #receiving: Receiving | null = null;
   /** Set while the keyspace is on its way back to memory. */
   #copy: MemoryCopy | null = null;
   /** The most recent write from memory to the engine, while it is in progress. */
@@ -96,7 +105,13 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   constructor(
     disk: Disk,
-    { onMoved, onDamage = () => {}, loop = realLoop, ...given }: StateOptions,
+    {
+      onMoved,
+      onDamage = () => {},
+      loop = realLoop,
+      space = endlessStateSpace,
+      ...given
+    }: StateOptions,
   ) {
     const thresholds = { ...defaultThresholds, ...given };
     const { memtableBytes, tableBytes, cacheBytes } = thresholds;
@@ -108,17 +123,21 @@ export class MemberState implements KeyStorage, MachineFiles {
       cacheBytes,
       pause,
       onDamage,
+      space,
     });
+    this.#space = space;
     this.#thresholds = thresholds;
     this.#loop = loop;
     this.#onMoved = onMoved;
     this.#prefetch = new Prefetch(thresholds, loop);
-    this.#memoryBytes = thresholds.keysBytes;
   }
 
   createMachine(): StoreMachine {
-    const createKeyspace = (): Keyspace =>
-      new Keyspace(this.#memory ?? this.#opened, this.#thresholds);
+    const createKeyspace = (): Keyspace => {
+      const keyspace = new Keyspace(this.#memory ?? this.#opened, this.#thresholds);
+      keyspace.deferred.lacksSpace = () => this.#space.isTight;
+      return keyspace;
+    };
     this.#machine = new StoreMachine(createKeyspace, this);
     return this.#machine;
   }
@@ -156,14 +175,27 @@ export class MemberState implements KeyStorage, MachineFiles {
     return isQuiet || nowMs - this.#purgingSinceMs > restingPurgeMs ? withoutRests : inBackground;
   }
 
+  /**
+   * Keys are in memory up to this size. There, one deletion can copy them all, and the next snapshot must write that at
+   * once. So the disk must have that much space.
+   */
+  get #memoryBytes(): number {
+    return Math.max(0, Math.min(this.#thresholds.keysBytes, this.#space.spareBytes));
+  }
+
   /** A keyspace on disk returns to memory below this size. */
   get #returnBytes(): number {
-    return this.#thresholds.keysBytes / this.#thresholds.returnDivisor;
+    return this.#memoryBytes / this.#thresholds.returnDivisor;
+  }
+
+  /** Null before it is open. */
+  get #engine(): Engine | null {
+    return this.#versions === null ? null : this.#files.engine;
   }
 
   /** The size of the engine's files. */
   get diskBytes(): number {
-    return this.#versions === null ? 0 : this.#files.engine.diskBytes;
+    return this.#engine?.diskBytes ?? 0;
   }
 
   /** See `Engine.replacedBytes`. A state in memory is small, so its replaced tables do not count. */
@@ -172,7 +204,33 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   get tableCount(): number {
-    return this.#versions === null ? 0 : this.#files.engine.tableCount;
+    return this.#engine?.tableCount ?? 0;
+  }
+
+  /** What the engine has on its disk, and does there. Null before it is open. */
+  get tables(): StateTables | null {
+    return this.#engine;
+  }
+
+  /** The size of the changes that are in no table yet. */
+  get unwrittenBytes(): number {
+    return this.unwrittenInMemoryBytes + (this.#engine?.unwrittenBytes ?? 0);
+  }
+
+  /** The part of them that belongs to keys in memory. It may be much too high, because it counts each write. */
+  get unwrittenInMemoryBytes(): number {
+    return this.#memory?.unwrittenBytes ?? 0;
+  }
+
+  /** The size of the leader's tables that have not arrived yet. */
+  get missingBytes(): number {
+    const missing = this.#receiving?.missing ?? [];
+    return missing.reduce((sum, { bytes, from }) => sum + bytes - from, 0);
+  }
+
+  /** Another snapshot begins to arrive. */
+  forgetReceiving(): void {
+    this.#receiving = null;
   }
 
   async open(manifest: Uint8Array | null): Promise<StateFiles> {
@@ -181,6 +239,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     this.#versions?.end();
     this.#isOpening = true;
     this.#copy = null;
+    this.#receiving = null;
     const snapshot = await this.#files.open(manifest);
     const { engine } = this.#files;
     const versions = new EngineVersions(engine, this.#thresholds, this.#loop);
@@ -190,7 +249,8 @@ export class MemberState implements KeyStorage, MachineFiles {
     const memory = isFirst && this.#memory !== null ? this.#memory : new MemoryVersions();
     const expectedBytes = engine.diskBytes + entryBytes * snapshot.entries;
     const { keysBytes, onMode } = this.#thresholds;
-    const isSmall = expectedBytes <= keysBytes && (await memory.fill(versions, keysBytes));
+    await this.#space.look();
+    const isSmall = expectedBytes <= this.#memoryBytes && (await memory.fill(versions, keysBytes));
     if (snapshot.entries > 0)
       onMode?.(isSmall ? 'a state opens in memory' : 'a state opens on the disk');
     this.#memory = isSmall ? memory : null;
@@ -225,6 +285,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       const changes = memory.changesFor(versions, frozen);
       await versions.writeSorted(storedChanges(changes, this.#noteCopied));
       memory.noteWritten(frozen);
+      this.#retryBytes = 0;
       if (this.#versions !== versions) throw new Error('a snapshot has replaced the state');
       return then();
     })();
@@ -243,6 +304,8 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   readonly #noteCopied = (bytes: number): void => {
+    // The size of these changes is known only roughly before, and they can stay in memory.
+    if (this.#space.isAtFloor) throw new Error('ENOSPC: the log needs the last space of the disk');
     this.#copiedBytes += entryBytes + bytes;
     if (this.#held !== null && this.#copiedBytes >= this.#held.untilBytes) this.#release();
   };
@@ -270,15 +333,20 @@ export class MemberState implements KeyStorage, MachineFiles {
     });
   }
 
-  receive(manifest: Uint8Array): Promise<ReceivingFiles> {
-    return this.#files.receive(manifest);
+  async receive(manifest: Uint8Array): Promise<ReceivingFiles> {
+    const receiving = await this.#files.receive(manifest);
+    // It has removed what was left of other snapshots.
+    await this.#space.look();
+    this.#receiving = receiving;
+    return receiving;
   }
 
   prepare(keyspace: Keyspace, commands: readonly Uint8Array[]): Promise<void> | null {
     this.#lastCommandMs = this.#loop.now();
     if (this.#copy?.isFilled) this.#moveBack(keyspace, this.#copy);
     if (this.#memory !== null) {
-      if (keyspace.bytes <= this.#memoryBytes || !this.#isShared) return null;
+      const mayStay = keyspace.bytes <= Math.max(this.#memoryBytes, this.#retryBytes);
+      if (mayStay || !this.#isShared) return null;
       if (!this.#move(keyspace, this.#memory))
         return this.#slowDown(keyspace, this.#memory, commands);
     }
@@ -308,9 +376,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     // A put changes the newest version, and keeps the one before.
     const coming = commands.reduce((sum, { length }) => sum + 2 * length, 0);
     const changed = memory.changedBytes - throttledAt[0] + coming;
-    const excess = keyspace.bytes / this.#memoryBytes;
+    const { keysBytes, moveEndBytes } = this.#thresholds;
+    const excess = keyspace.bytes / Math.max(keysBytes, this.#retryBytes);
+    // Below their limit, the keys move for lack of space. A deletion must then not come first.
     const untilBytes =
-      bytes > this.#thresholds.moveEndBytes
+      bytes > moveEndBytes && excess > 1
         ? throttledAt[1] + 2 * changed * excess ** 2
         : Number.POSITIVE_INFINITY;
     if (this.#copiedBytes >= untilBytes) return null;
@@ -331,7 +401,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const versions = this.#opened;
     // If the write fails, the keyspace stays in memory. The move is retried after 10% of growth.
     const refuse = (): void => {
-      this.#memoryBytes = 1.1 * keyspace.bytes;
+      this.#retryBytes = 1.1 * keyspace.bytes;
     };
     if (memory.unwrittenBytes > this.#thresholds.moveAtOnceBytes || this.#hasFailed) {
       this.#write(memory, async () => {}).catch(refuse);
@@ -376,6 +446,12 @@ export class MemberState implements KeyStorage, MachineFiles {
       this.#purgingSinceMs = Number.POSITIVE_INFINITY;
     }
     return this.#has(keyspace);
+  }
+
+  /** See `Engine.thin`. */
+  async thin(): Promise<void> {
+    if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
+    await this.#files.engine.thin();
   }
 
   /** False once a snapshot of the leader has begun to replace this keyspace. */

@@ -6,14 +6,12 @@ import { watchSpace } from '../../../../src/store/server/maintenance/space-watch
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { told } from '../log/told.ts';
 
-test('the quota, alarms and a full file system are reported while they last', async () => {
+test('the quota and alarms are reported while they last', async () => {
   const world = told();
   const machine = { keyspace: { databaseBytes: 0 }, roster: new Roster() };
-  const disk = { bsize: 4096, blocks: 1000, bavail: 500 };
   const member = { hasCaughtUp: true, machine } as unknown as Member;
   const quota = new Quota(member, 100, world.clock);
-  const flags = { dataDir: 'data' };
-  watchSpace({ ...world, member, quota, flags, measure: async () => disk });
+  watchSpace({ ...world, member, quota });
   const openAt = async (bytes: number): Promise<string> => {
     machine.keyspace.databaseBytes = bytes;
     await world.clock.advance(11_000);
@@ -26,9 +24,6 @@ test('the quota, alarms and a full file system are reported while they last', as
   assert.equal(await openAt(79), 'quota');
   assert.equal(quota.alarm, null);
   assert.equal(await openAt(74), '');
-  disk.bavail = 99;
-  assert.equal(await openAt(0), 'space');
-  disk.bavail = 500;
   machine.roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   assert.equal(await openAt(0), 'alarm:CORRUPT');
 });

@@ -1,0 +1,315 @@
+/**
+ * The account of one file system. All work of a member asks it for space.
+ *
+ *     available = free bytes + the files of the reserve - promises to work under way - debts
+ *
+ * Debts are what the member has accepted and must still write. The less is available, the less is done:
+ *
+ *     below 2 reserves    no merges and backups. Garbage is removed in small steps, and large deletions wait
+ *     below 1 reserve     no puts
+ *     below 1/2           no deletions
+ *     below 1/4           the collector waits for the small steps
+ */
+
+import type { SpaceClaim } from '../../../lsm/index.ts';
+import type { Cancel, Clock } from '../../../replica/index.ts';
+import { isDiskFull } from '../../../storage/disk.ts';
+import type { Thresholds } from '../../tuning/thresholds.ts';
+import type { Host } from '../host.ts';
+import type { StateSpace } from '../state/state-space.ts';
+import type { Reserve } from './reserve.ts';
+
+/** What a member has on a file system, in bytes. */
+export interface Usage {
+  /** All its files, without the reserve. */
+  readonly ownBytes: number;
+  /** Those that have its data. */
+  readonly dataBytes: number;
+  /** The most that one step needs which gives space back. */
+  readonly stepBytes: number;
+}
+
+export interface AccountOptions {
+  readonly path: string;
+  readonly statfs: Host['statfs'];
+  readonly reserve: Reserve;
+  readonly clock: Clock;
+  readonly thresholds: Thresholds;
+}
+
+/** How often the file system is asked, in milliseconds. */
+const lookMs = { usual: 1000, tight: 200 } as const;
+
+/** How often the files of the reserve are checked, and how long they stay larger than necessary. In milliseconds. */
+const reviewMs = 10_000;
+
+/** After this time with enough space, the account believes the file system again. In milliseconds. */
+const distrustMs = 60_000;
+
+export class SpaceAccount implements StateSpace {
+  readonly path: string;
+  usage: () => Usage = () => ({ ownBytes: 0, dataBytes: 0, stepBytes: 0 });
+  debtBytes: () => number = () => 0;
+  /** The size of the tables that earlier steps have replaced, and that are still on the disk. */
+  replacedBytes: () => number = () => 0;
+  /** Called after each look at the file system. */
+  onLook: () => void = () => {};
+  /** The size of the file system. Infinite if it reports none. */
+  totalBytes: number = Number.POSITIVE_INFINITY;
+  /** The space that this member has, or could have. */
+  shareBytes: number = Number.POSITIVE_INFINITY;
+  /** The size of new segments, memtables and tables, unless their thresholds are lower. */
+  fileBytes: number = Number.POSITIVE_INFINITY;
+  /** The space that puts must leave. */
+  reserveBytes = 0;
+  /** The space that deletions must leave. */
+  deletionFloorBytes = 0;
+  /** All bytes by which the member's files have grown. */
+  grownBytes = 0;
+  readonly #options: AccountOptions;
+  /** The free bytes at the last look, less those written since. */
+  #freeBytes = Number.POSITIVE_INFINITY;
+  #grownAtLook = 0;
+  #promisedBytes = 0;
+  /**
+   * When a write has last been refused although the file system had reported space, as under a quota. Only the reserve
+   * then counts as space, and it grows to show that there is more.
+   */
+  #distrustedMs: number | null = null;
+  /** The most that the files of the reserve were needed for, in the last two periods of `reviewMs`. */
+  #neededBytes: readonly [earlier: number, present: number] = [0, 0];
+  #reviewedMs = 0;
+  #tending: Promise<void> | null = null;
+  #isLookDue = false;
+  #isRunning = false;
+  #cancelLook: Cancel = () => {};
+
+  constructor(options: AccountOptions) {
+    this.#options = options;
+    this.path = options.path;
+  }
+
+  /** The bytes that other programs can take, too. */
+  get freeBytes(): number {
+    return Math.max(0, this.#freeBytes);
+  }
+
+  /** The bytes that this member can write. */
+  get writableBytes(): number {
+    return this.freeBytes + this.#options.reserve.bytes;
+  }
+
+  get availableBytes(): number {
+    return this.writableBytes - this.#promisedBytes - this.debtBytes();
+  }
+
+  /** The space for puts. Negative if the reserve is not whole. */
+  get spareBytes(): number {
+    return this.availableBytes - this.reserveBytes;
+  }
+
+  /** The space for work that can wait. */
+  get optionalBytes(): number {
+    return this.spareBytes - this.reserveBytes;
+  }
+
+  get isTight(): boolean {
+    return this.optionalBytes < 0;
+  }
+
+  /** No work takes these last bytes, because the log and the small files need them. */
+  get floorBytes(): number {
+    return 2 * this.#options.thresholds.leastFileBytes;
+  }
+
+  get isAtFloor(): boolean {
+    return this.writableBytes < 2 * this.floorBytes;
+  }
+
+  /** Whether the file system has refused writes although it reports space. */
+  get isDistrusted(): boolean {
+    return this.#distrustedMs !== null;
+  }
+
+  claim(bytes: number): SpaceClaim | null {
+    return bytes <= this.optionalBytes ? this.#promise(bytes) : null;
+  }
+
+  /** Only one step at a time takes the space of deletions: the next waits until the replaced tables are gone. */
+  claimUrgently(bytes: number): SpaceClaim | null {
+    const leftBytes = this.replacedBytes() > 0 ? this.deletionFloorBytes : 0;
+    const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.floorBytes);
+    return fits ? this.#promise(bytes) : null;
+  }
+
+  #promise(bytes: number): SpaceClaim {
+    let leftBytes = bytes;
+    this.#promisedBytes += bytes;
+    const use = (used: number): void => {
+      const paid = Math.min(used, leftBytes);
+      leftBytes -= paid;
+      this.#promisedBytes -= paid;
+    };
+    return { use, end: () => use(leftBytes) };
+  }
+
+  /** The member leaves this much free as long as it has a reserve, because several writes may be under way. */
+  get #cushionBytes(): number {
+    return this.floorBytes + Math.min(this.fileBytes, this.reserveBytes / 8);
+  }
+
+  /** Gives up as much of the reserve as a write needs. Null if it needs none. */
+  prepareFor(bytes: number): Promise<void> | null {
+    if (this.isDistrusted || this.freeBytes - bytes >= this.#cushionBytes) return null;
+    return this.#giveUp().then(async (isGiven) => {
+      if (isGiven) await this.prepareFor(bytes);
+    });
+  }
+
+  /** A file of the member has grown. */
+  noteGrowth(bytes: number): void {
+    this.grownBytes += bytes;
+    this.#freeBytes -= bytes;
+    if (this.grownBytes - this.#grownAtLook >= this.fileBytes / 2) this.lookSoon();
+  }
+
+  /** The file system had no space for a write. Resolves to whether the reserve has made some. */
+  async makeRoom(bytes: number): Promise<boolean> {
+    await this.#noteRefusal(bytes);
+    return this.#giveUp();
+  }
+
+  async #noteRefusal(bytes: number): Promise<void> {
+    const { clock, thresholds } = this.#options;
+    const { freeBytes } = await this.#measure();
+    // Some file systems keep a few blocks that they report as free.
+    if (freeBytes > bytes + 16 * thresholds.leastFileBytes) this.#distrustedMs = clock.now();
+    this.#freeBytes = 0;
+  }
+
+  async #giveUp(): Promise<boolean> {
+    const bytes = await this.#options.reserve.giveUp();
+    this.#freeBytes = this.freeBytes + bytes;
+    if (bytes > 0) this.lookSoon();
+    return bytes > 0;
+  }
+
+  /** Finds the reserve and the free space. It changes nothing, because another process may own the directory. */
+  async open(): Promise<void> {
+    await this.#options.reserve.load(false);
+    await this.look();
+  }
+
+  /** Begins to watch the file system, and to keep the reserve whole. */
+  begin(): void {
+    this.#isRunning = true;
+    this.#reviewedMs = Number.NEGATIVE_INFINITY;
+    this.lookSoon();
+  }
+
+  async close(): Promise<void> {
+    this.#isRunning = false;
+    this.#cancelLook();
+    await this.#tending;
+  }
+
+  /** The next look waits for the last one, because looks would pile up on a disk that stalls. */
+  lookSoon(): void {
+    this.#isLookDue = true;
+    if (this.#isRunning) this.#tending ??= this.#tend();
+  }
+
+  async #tend(): Promise<void> {
+    this.#cancelLook();
+    try {
+      do {
+        this.#isLookDue = false;
+        await this.look();
+        if (this.#isRunning && (await this.#adjustReserve())) this.#isLookDue = true;
+      } while (this.#isLookDue && this.#isRunning);
+    } finally {
+      this.#tending = null;
+      const waitMs = this.isTight ? lookMs.tight : lookMs.usual;
+      if (this.#isRunning)
+        this.#cancelLook = this.#options.clock.after(waitMs, () => this.lookSoon());
+    }
+  }
+
+  /** Asks the file system, and fits all sizes to its answer. */
+  async look(): Promise<void> {
+    const grownBefore = this.grownBytes;
+    this.#grownAtLook = grownBefore;
+    const { freeBytes, totalBytes } = await this.#measure();
+    this.totalBytes = totalBytes;
+    this.#freeBytes = this.isDistrusted ? 0 : freeBytes - (this.grownBytes - grownBefore);
+    this.#fitSizes();
+    if (this.#isRunning) this.#options.clock.after(0, () => this.onLook());
+  }
+
+  async #measure(): Promise<{ freeBytes: number; totalBytes: number }> {
+    const found = await this.#options.statfs(this.path).catch(() => null);
+    // Not every file system reports its size.
+    if (found === null || found.blocks === 0)
+      return { freeBytes: Number.POSITIVE_INFINITY, totalBytes: Number.POSITIVE_INFINITY };
+    return { freeBytes: found.bavail * found.bsize, totalBytes: found.blocks * found.bsize };
+  }
+
+  #fitSizes(): void {
+    const { leastFileBytes, reserveBytes: mostBytes } = this.#options.thresholds;
+    const { ownBytes, dataBytes, stepBytes } = this.usage();
+    const share = ownBytes + this.writableBytes;
+    this.shareBytes = share;
+    this.fileBytes = Math.floor(
+      Math.max(leastFileBytes, Math.min(share / 64, this.writableBytes / 8)),
+    );
+    // One deletion can need a megabyte, however small the disk is.
+    const ofShare = Math.max(share / 8, Math.min(share / 4, 64 * leastFileBytes));
+    const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
+    this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
+    this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 8));
+  }
+
+  /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has. */
+  async #adjustReserve(): Promise<boolean> {
+    const { reserve, clock, thresholds } = this.#options;
+    // After another program has taken the last byte, the debts must be paid from these files, too.
+    const debtBytes = Math.min(this.debtBytes(), thresholds.reserveBytes);
+    const wantedBytes = (this.isDistrusted ? 3 : 1) * this.reserveBytes + debtBytes;
+    await this.#review(wantedBytes);
+    if (reserve.bytes < wantedBytes) return this.#grow(wantedBytes);
+    if (this.#distrustedMs !== null && clock.now() - this.#distrustedMs > distrustMs)
+      this.#distrustedMs = null;
+    // On a full disk, another program might take what is given up.
+    const isTooLarge = reserve.bytes > 1.5 * Math.max(...this.#neededBytes);
+    return isTooLarge && this.freeBytes >= reserve.bytes && this.#giveUp();
+  }
+
+  async #review(wantedBytes: number): Promise<void> {
+    const { reserve, clock } = this.#options;
+    const [earlier, present] = this.#neededBytes;
+    this.#neededBytes = [earlier, Math.max(present, wantedBytes)];
+    if (clock.now() - this.#reviewedMs < reviewMs) return;
+    this.#reviewedMs = clock.now();
+    this.#neededBytes = [present, wantedBytes];
+    await reserve.load(true);
+  }
+
+  async #grow(wantedBytes: number): Promise<boolean> {
+    const { reserve, clock, thresholds } = this.#options;
+    const { leastFileBytes, segmentBytes } = thresholds;
+    const bytes = Math.ceil(Math.max(leastFileBytes, Math.min(wantedBytes / 8, segmentBytes)));
+    // Otherwise the next write would give the piece up again.
+    const leftBytes = 2 * this.#cushionBytes + this.#promisedBytes;
+    if (!this.isDistrusted && this.freeBytes - bytes < leftBytes) return false;
+    try {
+      await reserve.grow(bytes, (written) => {
+        this.#freeBytes -= written;
+      });
+      return true;
+    } catch (error) {
+      if (isDiskFull(error)) await this.#noteRefusal(bytes);
+      if (this.isDistrusted) this.#distrustedMs = clock.now();
+      return false;
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/** Keeps the member's own work from filling its disk: docs/store/disk-space.md. This file connects the parts. */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Problems } from '../log/problems.ts';
+import type { Member } from '../member/member.ts';
+import { SpaceGate } from './gate.ts';
+import type { Intake } from './intake.ts';
+import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
+import { SpaceReports } from './reports.ts';
+import { lackingMs, reportShortage } from './space-problems.ts';
+
+export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
+  readonly member: Member;
+  readonly intake: Intake;
+  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly problems: Problems;
+  readonly clock: Clock;
+}
+
+const reportMs = 1000;
+
+export class DiskSpace {
+  readonly gate: SpaceGate;
+  readonly keeper: SpaceKeeper;
+  readonly reports: SpaceReports;
+  readonly #options: DiskSpaceOptions;
+
+  constructor(options: DiskSpaceOptions) {
+    const { member, space, intake, tell, clock } = options;
+    this.#options = options;
+    const keeper = new SpaceKeeper({ ...options, lacksRoom: () => intake.lack !== null });
+    const isFreeing = (): boolean => keeper.isFreeing;
+    this.keeper = keeper;
+    this.reports = new SpaceReports({ member, space, isFreeing, tell, clock });
+    this.gate = new SpaceGate(member, this.reports, clock);
+    space.unappliedBytes = () => member.replica.unappliedBytes;
+    space.onSnapshot = () => keeper.noteSnapshot();
+    member.machine.holdBackground = () => keeper.holdCollector();
+    for (const account of space.accounts) {
+      account.onLook = () => {
+        keeper.check();
+        this.reports.renew();
+        this.gate.check();
+      };
+      account.begin();
+    }
+    clock.every(reportMs, () => this.#report());
+  }
+
+  #report(): void {
+    const { member, space, intake, problems, clock } = this.#options;
+    const { node, replica, machine } = member;
+    const short = this.gate.shortMembers;
+    const shortPeers = short.filter((other) => other !== node);
+    const isLasting = intake.lack !== null && clock.now() - intake.lack.sinceMs >= lackingMs;
+    const lack = isLasting ? intake.lack : null;
+    reportShortage(problems, {
+      accounts: space.accounts,
+      shortPeers: shortPeers.map((other) => machine.roster.get(other)?.name || other),
+      isShort: short.includes(node),
+      lack,
+    });
+    // The others could go on without this member.
+    if (lack?.kind === 'commands' && shortPeers.length === 0 && replica.leader === node)
+      void replica.transferLeadership();
+  }
+}

@@ -1,0 +1,208 @@
+/**
+ * Gives space back when a disk is small or nearly full. Each look at the disk decides on the next step:
+ *
+ * 1. Files that a healing has set aside are deleted.
+ * 2. A snapshot pays the debts, and releases old segments and the tables that were replaced.
+ * 3. Thinning replaces tables by smaller ones, as many as fit. Then step 2 releases them, and makes room for more.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { LogUsage } from '../../../storage/segment-sizes.ts';
+import type { Member } from '../member/member.ts';
+import type { MemberState } from '../state/member-state.ts';
+import type { MemberSpace } from './member-space.ts';
+
+export interface KeeperOptions {
+  readonly member: Pick<Member, 'machine' | 'thresholds' | 'renewSnapshot'>;
+  readonly space: MemberSpace;
+  readonly state: Pick<MemberState, 'unwrittenBytes' | 'tables' | 'thin'>;
+  readonly logUsage: () => LogUsage | null;
+  /** Deletes the segments that the last snapshot covers. Followers still get their entries from memory. */
+  readonly trimLog: () => void;
+  /** Deletes what a healing has set aside, if the member may do without it. Resolves to whether there was any. */
+  readonly deleteSetAside: () => Promise<boolean>;
+  /** Whether the leader's entries or tables do not fit. */
+  readonly lacksRoom: () => boolean;
+  readonly clock: Clock;
+}
+
+/** A snapshot that has not come after this time is asked for again, and no write waits for it. In milliseconds. */
+const snapshotMs = 5000;
+
+/** The files that a step has released are gone within this time, in milliseconds. */
+const removalMs = 300;
+
+/** How often a member that is short of space looks for files that were set aside, in milliseconds. */
+const setAsideMs = 5000;
+
+export class SpaceKeeper {
+  readonly #options: KeeperOptions;
+  /** When the snapshot was asked for that has not come yet, first and last. */
+  #asked: { readonly firstMs: number; readonly lastMs: number } | null = null;
+  /** The steps under way, besides snapshots. */
+  #steps = 0;
+  #isResuming = false;
+  #workedMs = Number.NEGATIVE_INFINITY;
+  #setAsideMs = Number.NEGATIVE_INFINITY;
+  /** Whether the collector has worked since the last thinning began. */
+  #hasGarbage = false;
+  /** `grownBytes` of the account when a step has last ended. */
+  #thinnedAtBytes = 0;
+  /** The collector waits when less is available. */
+  #collectorFloorBytes = Number.POSITIVE_INFINITY;
+  /** Set while the collector waits. */
+  #goOnCollecting: (() => void) | null = null;
+
+  constructor(options: KeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Whether space may come back in a moment. */
+  get isFreeing(): boolean {
+    const { clock, member, state } = this.#options;
+    const nowMs = clock.now();
+    if (this.#asked !== null) return nowMs - this.#asked.firstMs < snapshotMs;
+    const isCollecting = !member.machine.keyspace.isSizeExact && this.#goOnCollecting === null;
+    const isDue = this.#needsSnapshot || this.#needsThinning;
+    const isWorking = this.#steps > 0 || state.tables?.isThinning === true;
+    return isWorking || isCollecting || isDue || nowMs - this.#workedMs < removalMs;
+  }
+
+  /** Resolves when no more space will come back. */
+  async freed(): Promise<void> {
+    const { clock, space } = this.#options;
+    while (space.accounts.some(({ isTight }) => isTight) && this.isFreeing)
+      await new Promise<void>((resolve) => clock.after(removalMs, resolve));
+  }
+
+  noteSnapshot(): void {
+    const { space, clock } = this.#options;
+    if (this.#asked !== null) this.#workedMs = clock.now();
+    this.#asked = null;
+    for (const account of space.accounts) account.lookSoon();
+  }
+
+  /** The collector has ended a pass. */
+  noteGarbage(): void {
+    this.#hasGarbage = true;
+    this.#options.space.data.lookSoon();
+  }
+
+  /** The collector writes tombstones, which need space before they free any. So it takes turns with the steps. */
+  holdCollector(): Promise<void> | null {
+    const { space, member } = this.#options;
+    const { availableBytes, deletionFloorBytes } = space.data;
+    const floorBytes = Math.min(this.#collectorFloorBytes, deletionFloorBytes / 2);
+    // In memory, it only lowers what the next snapshot has to write.
+    if (availableBytes >= floorBytes || !member.machine.keyspace.isOnDisk) return null;
+    member.thresholds.onMode?.('the collector waits for space');
+    this.noteGarbage();
+    return new Promise((goOn) => {
+      this.#goOnCollecting = goOn;
+    });
+  }
+
+  /** Begins the step that is due. */
+  check(): void {
+    const { state, member, trimLog } = this.#options;
+    if (this.#isLacking) this.#deleteSetAside();
+    if (this.#needsSnapshot) {
+      trimLog();
+      this.#askForSnapshot();
+    } else this.#asked = null;
+    if (this.#steps > 0) return;
+    if (this.#needsThinning) {
+      member.thresholds.onMode?.('tables are thinned');
+      this.#hasGarbage = false;
+      member.machine.keyspace.collectedBytes = 0;
+      this.#step(
+        state.thin().then(() => false),
+        true,
+      );
+    } else if (state.tables?.waitsForSpace && !this.#isResuming) this.#resume();
+    if (this.#steps === 0 && this.#asked === null) this.#releaseCollector();
+  }
+
+  /** Whether writes are refused, or soon will be. */
+  get #isLacking(): boolean {
+    const { space, lacksRoom } = this.#options;
+    return lacksRoom() || space.accounts.some((it) => it.spareBytes < it.reserveBytes / 4);
+  }
+
+  get #needsSnapshot(): boolean {
+    const { space, state, logUsage } = this.#options;
+    const { data, log } = space;
+    const { segments = 0, bytes = 0 } = logUsage() ?? {};
+    // The current segment and the next one always stay.
+    const oldBytes = segments > 2 ? (bytes * (segments - 2)) / segments : 0;
+    const keptBytes = state.tables?.replacedInSnapshotsBytes ?? 0;
+    if (this.#isLacking && oldBytes + keptBytes > 0) return true;
+    if (state.tables?.waitsForSpace && data.isTight && keptBytes > 0) return true;
+    return space.accounts.some((account) => {
+      const ofData = account === data ? keptBytes + state.unwrittenBytes : 0;
+      const looseBytes = ofData + (account === log ? oldBytes : 0);
+      if (this.#isLacking) return looseBytes >= account.fileBytes / 4;
+      return looseBytes >= (account.isTight ? account.fileBytes : account.shareBytes / 16);
+    });
+  }
+
+  get #needsThinning(): boolean {
+    const { space, member } = this.#options;
+    const { fileBytes, grownBytes, isTight } = space.data;
+    if (!this.#isLacking)
+      return isTight && this.#hasGarbage && member.machine.keyspace.collectedBytes >= fileBytes;
+    // Puts and deletions leave garbage, too, which merges would have removed.
+    return this.#hasGarbage || grownBytes - this.#thinnedAtBytes >= 4 * fileBytes;
+  }
+
+  #askForSnapshot(): void {
+    const { member, clock } = this.#options;
+    const nowMs = clock.now();
+    if (this.#asked !== null && nowMs - this.#asked.lastMs < snapshotMs) return;
+    this.#asked = { firstMs: this.#asked?.firstMs ?? nowMs, lastMs: nowMs };
+    member.thresholds.onMode?.('little space causes a snapshot');
+    member.renewSnapshot(true);
+  }
+
+  #deleteSetAside(): void {
+    const { clock, deleteSetAside } = this.#options;
+    if (clock.now() - this.#setAsideMs < setAsideMs) return;
+    this.#setAsideMs = clock.now();
+    this.#step(deleteSetAside(), false);
+  }
+
+  /** Merges may take long, and no write waits for them. */
+  #resume(): void {
+    this.#isResuming = true;
+    const end = (): void => {
+      this.#isResuming = false;
+    };
+    this.#options.state.tables?.compacted().then(end, end);
+  }
+
+  /** @param work resolves to whether it has released files */
+  #step(work: Promise<boolean>, isThinning: boolean): void {
+    const { space, clock } = this.#options;
+    this.#steps++;
+    // The engine reports its failures to the next command.
+    void work
+      .catch(() => false)
+      .then((hasReleased) => {
+        this.#steps--;
+        if (isThinning) this.#thinnedAtBytes = space.data.grownBytes;
+        if (hasReleased) this.#workedMs = clock.now();
+        for (const account of space.accounts) account.lookSoon();
+      });
+  }
+
+  /** It may use half of what is left, however little that is. */
+  #releaseCollector(): void {
+    const { space, clock, state } = this.#options;
+    const { availableBytes, floorBytes } = space.data;
+    const isSettled = !state.tables?.isThinning && clock.now() - this.#workedMs >= removalMs;
+    if (this.#goOnCollecting === null || !isSettled || availableBytes < 2 * floorBytes) return;
+    this.#collectorFloorBytes = availableBytes / 2;
+    this.#goOnCollecting();
+    this.#goOnCollecting = null;
+  }
+}

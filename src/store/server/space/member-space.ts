@@ -1,0 +1,104 @@
+/** The accounts of a member: one for its data directory, and one more if its log is on another file system. */
+
+import { join } from 'node:path';
+import type { Clock } from '../../../replica/index.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { reserveDirectory } from '../directory/state-directory.ts';
+import type { Host } from '../host.ts';
+import type { MemberState } from '../state/member-state.ts';
+import { withoutSync } from '../state/without-sync.ts';
+import { SpaceAccount } from './account.ts';
+import { Reserve } from './reserve.ts';
+
+type SpaceFlags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
+
+/** What takes the space. */
+export interface SpaceUsers {
+  readonly state: Pick<MemberState, 'diskBytes' | 'tables' | 'unwrittenBytes'>;
+  /** The size of the segments. */
+  readonly logBytes: () => number;
+}
+
+/** A command needs up to this many times its size in the tables, apart from tiny ones. */
+export const tableFactor = 2;
+
+export class MemberSpace {
+  readonly data: SpaceAccount;
+  /** The same as `data`, unless the log is on another file system. */
+  readonly log: SpaceAccount;
+  readonly accounts: readonly SpaceAccount[];
+  onSnapshot: () => void = () => {};
+  /** The size of the entries that are not applied yet. Until the replica runs, it is a guess. */
+  unappliedBytes: () => number = () => 0;
+  /** The size of the last snapshot, without its tables. */
+  #snapshotBytes = 0;
+  readonly #statfs: Host['statfs'];
+  readonly #devices: readonly (number | undefined)[];
+
+  private constructor(
+    [data, log = data]: readonly [SpaceAccount, SpaceAccount?],
+    devices: readonly (number | undefined)[],
+    statfs: Host['statfs'],
+  ) {
+    this.data = data;
+    this.log = log;
+    this.accounts = [...new Set([data, log])];
+    this.#devices = devices;
+    this.#statfs = statfs;
+  }
+
+  static async open(flags: SpaceFlags, host: Host, clock: Clock): Promise<MemberSpace> {
+    const { dataDir, walDir, thresholds } = flags;
+    const open = async (path: string): Promise<SpaceAccount> => {
+      const directory = join(path, reserveDirectory);
+      const disk = host.disk(directory, undefined, true);
+      const reserve = new Reserve({
+        disk: flags.isWithoutSync ? withoutSync(disk) : disk,
+        createDirectory: () => host.files.createDirectory(directory),
+        randomBytes: host.randomBytes,
+      });
+      const account = new SpaceAccount({ path, statfs: host.statfs, reserve, clock, thresholds });
+      await account.open();
+      return account;
+    };
+    const deviceOf = async (path: string): Promise<number | undefined> =>
+      (await host.statfs(path).catch(() => null))?.device;
+    const devices = [await deviceOf(dataDir), await deviceOf(walDir ?? dataDir)];
+    const isApart = walDir !== null && devices[0] !== devices[1];
+    const data = await open(dataDir);
+    return new MemberSpace(isApart ? [data, await open(walDir)] : [data], devices, host.statfs);
+  }
+
+  /** Tells the accounts what the member has on their file systems. */
+  count({ state, logBytes }: SpaceUsers): void {
+    const { data, log } = this;
+    this.unappliedBytes = logBytes;
+    log.usage = () => ({ ownBytes: logBytes(), dataBytes: logBytes(), stepBytes: 0 });
+    data.usage = () => ({
+      ownBytes: state.diskBytes + data.replacedBytes() + (log === data ? logBytes() : 0),
+      dataBytes: state.diskBytes + this.#snapshotBytes,
+      stepBytes: state.tables?.largestTableBytes ?? 0,
+    });
+    data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
+    data.debtBytes = () =>
+      state.unwrittenBytes + tableFactor * this.unappliedBytes() + this.#snapshotBytes;
+  }
+
+  /** The member has taken or loaded a snapshot. */
+  noteSnapshot(bytes: number): void {
+    this.#snapshotBytes = bytes;
+    this.onSnapshot();
+  }
+
+  /** How many bytes the member can spare for other files in a directory, such as backups. Infinite on another file system. */
+  async spareFor(directory: string): Promise<number> {
+    const { device } = await this.#statfs(directory);
+    const account = this.accounts[this.#devices.indexOf(device)];
+    await account?.look();
+    return account?.optionalBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  async close(): Promise<void> {
+    for (const account of this.accounts) await account.close();
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Each write goes to all disks, whichever member takes it. So a member with little space tells the others how much it
+ * has. A member with much space is silent, and so is one that has stopped.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Member } from '../member/member.ts';
+import type { MemberSpace } from './member-space.ts';
+
+/** Sent as JSON. Sizes are in bytes. */
+export interface SpaceReport {
+  /** The space for puts, and for deletions. Negative if it lacks. */
+  readonly putBytes: number;
+  readonly deletionBytes: number;
+  readonly reserveBytes: number;
+  /** The size of its state. It shows which writes the report does not count yet. */
+  readonly databaseBytes: number;
+  /** Whether space may come back in a moment. */
+  readonly isFreeing: boolean;
+}
+
+export interface ReportsOptions {
+  readonly member: Pick<Member, 'node' | 'machine' | 'replica' | 'thresholds'>;
+  readonly space: MemberSpace;
+  readonly isFreeing: () => boolean;
+  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly clock: Pick<Clock, 'now'>;
+}
+
+/** A report is repeated after the first time, and forgotten after the second. In milliseconds. */
+const repeatMs = 1000;
+const validMs = 5000;
+
+/** With room for this many of the largest reserves, no burst of writes can fill a disk between two looks. */
+const plentyReserves = 16;
+
+export class SpaceReports {
+  readonly #options: ReportsOptions;
+  readonly #others = new Map<string, { readonly report: SpaceReport; readonly atMs: number }>();
+  #told = { text: '', atMs: Number.NEGATIVE_INFINITY };
+  #hasPlenty = false;
+
+  constructor(options: ReportsOptions) {
+    this.#options = options;
+  }
+
+  /** Whether no member has little space. */
+  get isEmpty(): boolean {
+    return this.#hasPlenty && this.#others.size === 0;
+  }
+
+  /** The members with little space, and their reports. */
+  get all(): (readonly [node: string, report: SpaceReport])[] {
+    const others = Array.from(this.#others, ([node, { report }]) => [node, report] as const);
+    return this.#hasPlenty ? others : [[this.#options.member.node, this.#own], ...others];
+  }
+
+  /** The other members. */
+  get peers(): readonly string[] {
+    const { node, replica } = this.#options.member;
+    const { voters, outgoing, learners } = replica.status().membership;
+    return [...new Set([...voters, ...(outgoing ?? []), ...learners])].filter((it) => it !== node);
+  }
+
+  get #own(): SpaceReport {
+    const { member, space, isFreeing } = this.#options;
+    const { databaseBytes, deferred } = member.machine.keyspace;
+    const least = (of: (account: MemberSpace['data']) => number): number =>
+      Math.floor(Math.min(Number.MAX_SAFE_INTEGER, ...space.accounts.map(of)));
+    // A large deletion that cannot wait for its compaction would copy all its keys.
+    const hasPlace = !deferred.isFull || !space.data.isTight;
+    return {
+      putBytes: least(({ spareBytes }) => spareBytes),
+      deletionBytes: hasPlace ? least((it) => it.availableBytes - it.deletionFloorBytes) : -1,
+      reserveBytes: least(({ reserveBytes }) => reserveBytes),
+      databaseBytes,
+      get isFreeing() {
+        return isFreeing();
+      },
+    };
+  }
+
+  /** Tells the others what has changed, and forgets old reports. Call it after each look at the disk. */
+  renew(): void {
+    const { member, space, tell, clock } = this.#options;
+    const nowMs = clock.now();
+    for (const [node, { atMs }] of this.#others)
+      if (nowMs - atMs > validMs) this.#others.delete(node);
+    const plentyBytes = plentyReserves * member.thresholds.reserveBytes;
+    this.#hasPlenty = space.accounts.every(({ spareBytes }) => spareBytes >= plentyBytes);
+    // Without a reserve, deletions cannot help this member. So it does not hold the others back.
+    const isLost = space.accounts.some(({ isAtFloor }) => isAtFloor);
+    const text = this.#hasPlenty || isLost ? '' : JSON.stringify(this.#own);
+    const isRepeated = text !== '' && nowMs - this.#told.atMs >= repeatMs;
+    if (text === this.#told.text && !isRepeated) return;
+    this.#told = { text, atMs: nowMs };
+    for (const peer of this.peers) tell(peer, Buffer.from(text));
+  }
+
+  /** An empty message withdraws the last report. */
+  receive(from: string, bytes: Uint8Array): void {
+    const report = parseReport(Buffer.from(bytes).toString());
+    if (report === null || !this.peers.includes(from)) this.#others.delete(from);
+    else this.#others.set(from, { report, atMs: this.#options.clock.now() });
+  }
+}
+
+function parseReport(text: string): SpaceReport | null {
+  try {
+    const report = JSON.parse(text) as SpaceReport;
+    const { putBytes, deletionBytes, reserveBytes, databaseBytes } = report;
+    const numbers = [putBytes, deletionBytes, reserveBytes, databaseBytes];
+    return numbers.every(Number.isFinite) ? report : null;
+  } catch {
+    return null;
+  }
+}

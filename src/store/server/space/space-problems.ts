@@ -1,0 +1,102 @@
+/** The problems that a lack of disk space causes, with their remedies. */
+
+import { sizeText } from '../../../common/size-text.ts';
+import type { Problem, Problems } from '../log/problems.ts';
+import type { SpaceAccount } from './account.ts';
+import type { Lack } from './intake.ts';
+
+/** A file system is nearly full with less than a tenth of it, and less than this, available. In bytes. */
+const enoughBytes = 1024 ** 3;
+
+/** A member that cannot take what arrives is reported after this time, because a step may make room. In milliseconds. */
+export const lackingMs = 3000;
+
+const addSpace = (place: string): string =>
+  `enlarge ${place}, or move files of other programs away from it`;
+
+const shrinkState =
+  'compact the history ("etcdctl compact REVISION"), or delete keys and then compact the history';
+
+export interface Shortage {
+  readonly accounts: readonly SpaceAccount[];
+  /** The names of the other members for whose sake puts are refused. */
+  readonly shortPeers: readonly string[];
+  /** Whether they are refused for the sake of this member. */
+  readonly isShort: boolean;
+  readonly lack: Lack | null;
+}
+
+export function reportShortage(problems: Problems, shortage: Shortage): void {
+  const { accounts, lack } = shortage;
+  const fullest = accounts.reduce((a, b) => (b.spareBytes < a.spareBytes ? b : a));
+  problems.set('nospace', refusedPuts(fullest, shortage));
+  problems.set('space:reserve', lostReserve(fullest));
+  problems.set('space:intake', lack && noIntake(fullest, lack));
+  for (const account of accounts) {
+    const { path, totalBytes, freeBytes, isDistrusted } = account;
+    const leastBytes = Math.min(enoughBytes, totalBytes / 10);
+    if (isDistrusted || freeBytes >= 1.2 * leastBytes) problems.set(`space:${path}`, null);
+    else if (freeBytes < leastBytes) problems.set(`space:${path}`, nearlyFull(account));
+  }
+}
+
+function nearlyFull({ path, totalBytes, freeBytes }: SpaceAccount): Problem {
+  return {
+    what: 'the file system is nearly full',
+    cause: `${sizeText(freeBytes)} of ${sizeText(totalBytes)} are left for ${path}. When it is full, puts are refused`,
+    remedy: `${addSpace('it')}, or ${shrinkState}`,
+  };
+}
+
+const moreSpaceFor = ({ path, isDistrusted }: SpaceAccount): string =>
+  isDistrusted
+    ? `raise the disk quota for ${path}, or free inodes if "df -i" shows none`
+    : addSpace(`the file system of ${path}`);
+
+function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): Problem | null {
+  const what = 'alarm NOSPACE: a disk is full, and puts are refused';
+  const end = 'The alarm then ends by itself';
+  if (isShort) {
+    const { path, availableBytes, reserveBytes } = account;
+    const left = sizeText(Math.max(0, availableBytes));
+    return {
+      what,
+      cause: `${left} are left for ${path}, and the member keeps ${sizeText(reserveBytes)} for deletions and compactions`,
+      remedy: `${moreSpaceFor(account)}, or ${shrinkState}. ${end}`,
+    };
+  }
+  if (shortPeers.length === 0) return null;
+  const peer = shortPeers.join(', ');
+  return {
+    what,
+    peer,
+    cause: `${peer} has no space, and each write goes to all members`,
+    remedy: `give ${peer} more space, or stop it if the others are a majority, or ${shrinkState}. ${end}`,
+  };
+}
+
+function lostReserve(account: SpaceAccount): Problem | null {
+  const { path, writableBytes, isAtFloor } = account;
+  if (!isAtFloor) return null;
+  return {
+    what: 'the reserve is used up, and deletions are refused, too',
+    cause: `${sizeText(writableBytes)} are left for ${path}. Another program may take each byte that this member frees`,
+    remedy: `stop the program that fills the disk, and ${moreSpaceFor(account)}`,
+  };
+}
+
+function noIntake(account: SpaceAccount, { kind, bytes }: Lack): Problem {
+  const more = `needs at least ${sizeText(bytes)} more in ${account.path}`;
+  if (kind === 'tables') {
+    return {
+      what: "this member has no room for the leader's tables, and stays behind",
+      cause: `it keeps its own tables until it has all new ones, and ${more}`,
+      remedy: `${moreSpaceFor(account)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with --rejoin`,
+    };
+  }
+  const what =
+    kind === 'entries'
+      ? "this member has no room for the leader's entries, and stays behind"
+      : 'this member leads, and has no room for the writes of the others';
+  return { what, cause: `it ${more}`, remedy: moreSpaceFor(account) };
+}

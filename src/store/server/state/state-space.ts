@@ -1,0 +1,33 @@
+/** What the state and the account of its disk know of each other: see ../space. */
+
+import type { Engine, EngineSpace } from '../../../lsm/index.ts';
+import { endlessSpace } from '../../../lsm/space.ts';
+
+export interface StateSpace extends EngineSpace {
+  /** The space for puts. */
+  readonly spareBytes: number;
+  /** Whether work that can wait must not take space. */
+  readonly isTight: boolean;
+  /** Whether only the log may take more. */
+  readonly isAtFloor: boolean;
+  /** Brings these figures up to date. */
+  look(): Promise<void>;
+}
+
+export const endlessStateSpace: StateSpace = {
+  ...endlessSpace,
+  spareBytes: Number.POSITIVE_INFINITY,
+  isTight: false,
+  isAtFloor: false,
+  look: async () => {},
+};
+
+export type StateTables = Pick<
+  Engine,
+  | 'replacedBytes'
+  | 'replacedInSnapshotsBytes'
+  | 'largestTableBytes'
+  | 'waitsForSpace'
+  | 'isThinning'
+  | 'compacted'
+>;

@@ -1,0 +1,84 @@
+/** A real file system of limited size: a tmpfs in a mount namespace, which other processes reach through /proc. */
+
+import { spawnSync } from 'node:child_process';
+import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { Child } from '../../../process.ts';
+
+const unshare = ['--map-root-user', '--mount'];
+
+const canMount =
+  spawnSync('unshare', [...unshare, 'mount', '-t', 'tmpfs', 'none', tmpdir()]).status === 0;
+
+/** The options of a test that needs a small disk. */
+export const needsSmallDisk: { readonly skip: string | false } = {
+  skip: !canMount && 'this user cannot mount a tmpfs under unshare',
+};
+
+/** Mounts the file system, and then gives it each size that it reads. */
+const script = `mount -t tmpfs -o size=$1,mode=700 none "$0" && echo mounted &&
+  while read size; do mount -o remount,size=$size "$0" && echo resized || exit; done`;
+
+export class SmallDisk {
+  readonly path: string;
+  readonly #holder: Child;
+
+  private constructor(holder: Child, mountPoint: string) {
+    this.#holder = holder;
+    this.path = `/proc/${holder.process.pid}/root${mountPoint}`;
+  }
+
+  static async mount(megabytes: number): Promise<SmallDisk> {
+    const mountPoint = mkdtempSync(join(tmpdir(), 'disk-'));
+    const holder = new Child('unshare', [
+      ...unshare,
+      'sh',
+      '-c',
+      script,
+      mountPoint,
+      `${megabytes}m`,
+    ]);
+    after(async () => {
+      holder.process.stdin.end();
+      await holder.ended;
+      rmSync(mountPoint, { recursive: true });
+    });
+    await holder.until(({ lines }) => lines.length > 0);
+    return new SmallDisk(holder, mountPoint);
+  }
+
+  get freeBytes(): number {
+    const { bavail, bsize } = statfsSync(this.path);
+    return bavail * bsize;
+  }
+
+  get usedBytes(): number {
+    const { blocks, bfree, bsize } = statfsSync(this.path);
+    return (blocks - bfree) * bsize;
+  }
+
+  async resize(bytes: number): Promise<void> {
+    const { length } = this.#holder.lines;
+    this.#holder.write(`${Math.ceil(bytes)}\n`);
+    await this.#holder.until(({ lines }) => lines.length > length);
+  }
+
+  /** Takes each free byte, as another program would. */
+  takeRest(): void {
+    const file = openSync(join(this.path, 'other'), 'a');
+    try {
+      for (const chunk = Buffer.alloc(2 ** 20); ; ) writeSync(file, chunk);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  /** Deletes what `takeRest` has taken. */
+  giveBack(): void {
+    rmSync(join(this.path, 'other'));
+  }
+}

@@ -144,9 +144,9 @@ function nextRevision(from: number, bump: number | null): string {
 function clockWarning(source: string, { from, bumpRevision, choice }: RestoreReport): string {
   if (bumpRevision !== null) return '';
   const backups = choice?.among ?? [];
-  const past = backups.map(({ timeMs }): PastTime => ({ timeMs, what: 'the date of a backup' }));
+  const past = backups.map(({ timeMs }): PastTime => ({ timeMs, event: 'the date of a backup' }));
   const file = source === '-' ? undefined : statSync(source, { throwIfNoEntry: false });
-  if (file !== undefined) past.push({ timeMs: file.mtimeMs, what: `the date of ${source}` });
+  if (file !== undefined) past.push({ timeMs: file.mtimeMs, event: `the date of ${source}` });
   const revision = Math.max(from, ...backups.map((backup) => backup.revision));
   const cause = whyClockIsBehind(timeOfDayMs(), revision, past);
   if (cause === null) return '';

@@ -8,7 +8,7 @@ import { revisionAt } from '../machine/restored-revision.ts';
 export interface PastTime {
   readonly timeMs: number;
   /** Completes "the clock is before …". */
-  readonly what: string;
+  readonly event: string;
 }
 
 /** This code was written later. */
@@ -23,7 +23,7 @@ let programMs: number | undefined;
 
 function ofProgram(): PastTime {
   programMs ??= statSync(fileURLToPath(import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  return { timeMs: Math.max(writtenMs, programMs), what: 'the date of this program' };
+  return { timeMs: Math.max(writtenMs, programMs), event: 'the date of this program' };
 }
 
 /**
@@ -38,7 +38,8 @@ export function whyClockIsBehind(
 ): string | null {
   const later = [...past, ofProgram()].find(({ timeMs }) => timeMs > nowMs + toleranceMs);
   const shown = `it shows ${dayOf(nowMs)}`;
-  if (later !== undefined) return `${shown}, which is before ${later.what}, ${dayOf(later.timeMs)}`;
+  if (later !== undefined)
+    return `${shown}, which is before ${later.event}, ${dayOf(later.timeMs)}`;
   if (revisionAt(nowMs) > revision) return null;
   return `${shown}, which gives a revision below ${revision}`;
 }

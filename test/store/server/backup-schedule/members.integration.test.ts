@@ -12,6 +12,7 @@ import { newestFirst, parseBackupName } from '../../../../src/store/server/backu
 import { run } from '../../../process.ts';
 import { changesIn, StoreClient, writtenTo } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
+import { put } from '../operator.ts';
 import { Restorable } from '../restorable.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-scheduled-'));
@@ -68,8 +69,8 @@ test('backups outlive the leader, end without a majority, and restore a cluster'
   );
   const [last, other] = [(leader + 1) % 3, (leader + 2) % 3];
   await members.kill((leader + 3) % 3);
-  const put = () => post(members.ports[last], 'kv/put', { key: btoa('a'), value: btoa('1') });
-  while ((await put()).status !== 200);
+  const write = () => post(members.ports[last], 'kv/put', { key: btoa('a'), value: btoa('1') });
+  while ((await write()).status !== 200);
   await untilBackup(directory, 2);
   await members.kill(other);
   await members.untilLogged(last, /a backup is overdue/);
@@ -79,6 +80,20 @@ test('backups outlive the leader, end without a majority, and restore a cluster'
   const client = await StoreClient.of(restored);
   assert.equal((await client.all()).kvs[0]?.value, '1');
   client.close();
+});
+
+test('a member that rejoins saves nothing until it has the keys', async () => {
+  const directory = join(root, 'rejoined');
+  const members = await Members.start(3, ['--rejoin']);
+  await put(members.ports[0], 'a');
+  await members.kill(2);
+  rmSync(members.dataOf(2), { recursive: true });
+  members.setFlags(2, '--backup-dir', directory);
+  await members.restart(2, /saved a backup/);
+  assert.deepEqual(
+    backupsIn(directory).map(({ revision }) => revision),
+    [2],
+  );
 });
 
 test('members that have restored different backups say so, and work when they have the same', async () => {

@@ -14,7 +14,7 @@ const late = { NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.
 
 test('a clock is behind if it is before the program, a backup, or a revision', () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
-  const backup = (timeMs: number) => [{ timeMs, what: 'the date of a backup' }];
+  const backup = (timeMs: number) => [{ timeMs, event: 'the date of a backup' }];
   assert.equal(whyClockIsBehind(nowMs, 5, backup(nowMs + dayMs / 2)), null);
   assert.match(`${whyClockIsBehind(nowMs, 5, backup(nowMs + 2 * dayMs))}`, /date of a backup/);
   assert.match(`${whyClockIsBehind(nowMs, revisionAt(nowMs + 1000))}`, /gives a revision below/);

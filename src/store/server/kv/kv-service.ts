@@ -52,7 +52,7 @@ export function kvService(
       if (call.isOver) return;
       attempt(call, () => void answer()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
     };
-    if (isOwn) member.queryOwn(run, call.timeoutMs);
+    if (isOwn) member.queryOwn(run, call.timeoutMs, (error) => call.fail(error));
     else batches.add(run, call, request.length);
   };
   const write = (

@@ -36,7 +36,7 @@ export function rangeStream(member: Member, reads: Reads): [path: string, method
         )
         .catch((error: unknown) => call.fail(grpcErrorOf(error)));
     };
-    if (request.serializable) member.queryOwn(read, call.timeoutMs);
+    if (request.serializable) member.queryOwn(read, call.timeoutMs, (error) => call.fail(error));
     else member.query(read, call);
   };
   return [

@@ -294,14 +294,19 @@ export class Member {
   /**
    * Calls `read` when this member's copy has everything that this member has acknowledged, because
    * clients expect to see at least their own writes. Without a leader they see the copy as it is.
+   *
+   * @param fail is called instead if there is a leader, and the copy does not catch up in time. Default: `read`
    */
-  queryOwn(read: () => void, timeoutMs: number): void {
+  queryOwn(read: () => void, timeoutMs: number, fail: Answering['fail'] = read): void {
     if (this.replica.leader === null || this.hasAcknowledged) return read();
     const once = (): void => {
       if (this.#ownReads.delete(once)) read();
     };
     this.#ownReads.add(once);
-    this.query(once, { timeoutMs, fail: once });
+    const giveUp: Answering['fail'] = (error) => {
+      if (this.#ownReads.delete(once)) fail(error);
+    };
+    this.query(once, { timeoutMs, fail: giveUp });
   }
 
   /** Calls `read` when this node's copy has every write that was acknowledged before. Errors go to `fail`. */

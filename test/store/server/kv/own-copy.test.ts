@@ -33,6 +33,8 @@ class LateMember {
   #index = 0;
   #appliedIndex = 0;
   readonly member: Member;
+  /** Ends the wait of the last read. */
+  timeOut = (): void => {};
 
   constructor() {
     const replica = {
@@ -44,6 +46,7 @@ class LateMember {
         new Promise((resolve) => {
           if (command === undefined) {
             this.#queries.push(() => resolve({ kind: 'done', result: query(this.machine) }));
+            this.timeOut = () => resolve({ kind: 'unknown', reason: 'timeout' });
             return;
           }
           this.#commands.push(command);
@@ -88,6 +91,21 @@ test('serializable reads wait for the write, but not for a leader that is lost',
   assert.deepEqual(reads, ['first', 'second']);
   late.catchUp();
   assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
+});
+
+test('a serializable read fails if the copy does not get the write in time', async () => {
+  const late = new LateMember();
+  await late.put('1');
+  const ends: string[] = [];
+  late.member.queryOwn(
+    () => ends.push('read'),
+    1000,
+    ({ message }) => ends.push(message),
+  );
+  late.timeOut();
+  await turn();
+  late.catchUp();
+  assert.deepEqual(ends, ['etcdserver: request timed out']);
 });
 
 test('a new watch begins after the write, and its progress includes the next one', async () => {

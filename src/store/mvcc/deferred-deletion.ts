@@ -15,7 +15,10 @@ import { deleted } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
 import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
-import type { Version, Versions } from './versions.ts';
+import { lengthOf, type Version, type Versions } from './versions.ts';
+
+/** About how much space the record of a deletion takes besides its key. */
+const changeBytes = 24;
 
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
@@ -24,6 +27,8 @@ export class DeferredDeletion {
   readonly #thresholds: Thresholds;
   /** Whether the background leaves it alone until its revision is compacted. */
   awaitsCompaction: boolean;
+  /** Whether the last tombstones have needed more space than the versions that they replace. */
+  hasTinyValues = false;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
   /** The other keys of `live` in that range. They were put after the deletion. */
@@ -111,6 +116,8 @@ export class DeferredDeletion {
   /** Records that these versions are deleted. Returns their tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
     const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
+    const gainOf = ({ key, value }: Version): number => lengthOf(value) - key.length - changeBytes;
+    this.hasTinyValues = versions.reduce((sum, version) => sum + gainOf(version), 0) < 0;
     old.write(tombstones.map(oldEntry));
     changes.write(versions.map((version) => changeEntry(this.place, version)));
     return tombstones;

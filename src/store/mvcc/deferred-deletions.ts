@@ -13,6 +13,7 @@ const keysPerRewrite = 10;
 /** The keyspace, as its deletions use it. */
 export interface Owner {
   versions(): Versions;
+  revision(): number;
   compactRevision(): number;
   noteTombstone(tombstone: Version): void;
   /** Adds versions that have left `live` to `old`. */
@@ -21,13 +22,19 @@ export interface Owner {
   forget(version: Version): void;
 }
 
+/** The space of the disk. While it is tight, deletions wait until they need none. */
+export interface DiskState {
+  readonly isTight: boolean;
+  /** The space for puts. */
+  readonly spareBytes: number;
+}
+
 export class DeferredDeletions {
   readonly #owner: Owner;
   readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
-  /** While this returns true, every deletion waits for its compaction, because its keys would be copied. */
-  lacksSpace: () => boolean = () => false;
+  disk: DiskState = { isTight: false, spareBytes: Number.POSITIVE_INFINITY };
 
   constructor(owner: Owner, thresholds: Thresholds) {
     this.#thresholds = thresholds;
@@ -66,10 +73,17 @@ export class DeferredDeletions {
   }
 
   get #next(): DeferredDeletion | undefined {
+    return this.#all.find((each) => this.#isDue(each));
+  }
+
+  #isDue({ place, awaitsCompaction, hasTinyValues }: DeferredDeletion): boolean {
     const compacted = this.#owner.compactRevision();
-    return this.#all.find(
-      (each) => each.place.revision <= compacted || !(each.awaitsCompaction || this.lacksSpace()),
-    );
+    if (place.revision < compacted) return true;
+    if (place.revision > compacted) return !awaitsCompaction && !this.disk.isTight;
+    // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops
+    // both. But there is none without a new revision.
+    const isLastHope = this.#owner.revision() === compacted && this.disk.spareBytes < 0;
+    return !hasTinyValues || !this.disk.isTight || isLastHope;
   }
 
   /** Whether a range may have deleted keys in `live`. */

@@ -92,6 +92,7 @@ export class Keyspace {
     this.deferred = new DeferredDeletions(
       {
         versions: () => this.#versions,
+        revision: () => this.#revision,
         compactRevision: () => this.#compactRevision,
         noteTombstone: (tombstone) => this.sizes.add(tombstone),
         keep: (versions) => {
@@ -303,10 +304,11 @@ export class Keyspace {
     if (!this.sizes.isMeasured) yield* this.#measure();
     const { deferred, compactRevision } = this;
     const oldest = deferred.oldestRevision;
-    if (oldest === undefined || !deferred.isDue)
-      return yield* this.#collect(compactRevision, limit);
+    if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
+    const { isDue } = deferred;
     // The collector must not get to entries that are written only later.
     const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
+    if (!isDue) return hasGarbage;
     // Before its compaction, a key takes five writes.
     if (oldest > compactRevision) yield* deferred.carryOut(Math.ceil(limit / 5));
     else if (!hasGarbage) yield* deferred.carryOut(limit, deferred.oldestRevision === oldest);

@@ -32,6 +32,8 @@ export class Leases {
   /** Called when a lease has ended. */
   onRemoved: (lease: Lease) => void = () => {};
 
+  /** How many keys have a lease. */
+  keyCount = 0;
   #keysBytes = 0;
 
   /** About how much memory they take, also when the keys are on disk. */
@@ -68,7 +70,10 @@ export class Leases {
   /** Moves a key from one lease to another. 0 means no lease. */
   move(key: string, before: bigint, after: bigint): void {
     if (before === after) return;
-    if (this.#leases.get(before)?.keys.delete(key)) this.#keysBytes -= keyBytes + key.length;
+    if (this.#leases.get(before)?.keys.delete(key)) {
+      this.keyCount--;
+      this.#keysBytes -= keyBytes + key.length;
+    }
     this.restoreKey(key, after);
     this.onMoved(key, before, after);
   }
@@ -89,6 +94,7 @@ export class Leases {
     const keys = this.#leases.get(lease)?.keys;
     if (keys === undefined || keys.has(key)) return;
     keys.add(key);
+    this.keyCount++;
     this.#keysBytes += keyBytes + key.length;
   }
 }

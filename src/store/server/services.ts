@@ -266,7 +266,14 @@ export class Services {
       ...leaseService(member, times, limits, drawLeaseId),
       ...concurrencyServices(
         member,
-        new Locks({ member, hub, times, clock, newLeaseId: drawLeaseId }),
+        new Locks({
+          member,
+          hub,
+          times,
+          clock,
+          newLeaseId: drawLeaseId,
+          checkSpace: diskSpace.gate.refuseIfShort,
+        }),
       ),
       ...browseService(member, clock),
       snapshotService(member, { clock, problems, ...taking }),

@@ -93,6 +93,23 @@ export function quotaFindings(picture: Picture, take: Take): Finding[] {
   return findings;
 }
 
+/** The members that have a full disk say why. The others only name them. */
+export function fullDiskFindings(_: Picture, take: Take): Finding[] {
+  const all = take(({ kind }) => kind === 'nospace');
+  if (all.length === 0) return [];
+  const own = all.filter(({ peer }) => peer === '');
+  const what =
+    own.length > 0 ? subject(own, 'has a full disk', 'have full disks') : 'A disk is full';
+  const reasons = reasonsOf(own.length > 0 ? own : all);
+  return [
+    {
+      severity: 'broken',
+      what: `${what}: puts and new leases are refused with NOSPACE`,
+      ...reasons,
+    },
+  ];
+}
+
 export function corruptionFindings({ members }: Picture, take: Take): Finding[] {
   // The finding on the quota already covers the alarm NOSPACE.
   take(({ kind }) => kind === 'alarm');

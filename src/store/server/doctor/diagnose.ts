@@ -5,6 +5,7 @@ import {
   corruptionFindings,
   diskFindings,
   factsOf,
+  fullDiskFindings,
   historyFindings,
   quotaFindings,
 } from './data-findings.ts';
@@ -27,6 +28,7 @@ const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
   speedFindings,
   corruptionFindings,
   quotaFindings,
+  fullDiskFindings,
   diskFindings,
   progressFindings,
   changeFindings,

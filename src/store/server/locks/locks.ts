@@ -40,6 +40,8 @@ export interface LocksOptions {
   readonly times: LeaseTimes;
   readonly newLeaseId: () => bigint;
   readonly clock: Clock;
+  /** Throws while puts are refused for lack of disk space. */
+  readonly checkSpace: () => void;
   /** The user whose rights apply to reads and writes. */
   readonly identity?: Identity | undefined;
   /** The call that they are for. */
@@ -66,8 +68,7 @@ export class Locks {
 
   /** Returns locks that act for a call, with the rights of its user. */
   as(client: Pick<LocksOptions, 'identity'>): Locks {
-    const { member, hub, times, newLeaseId, clock } = this.#options;
-    return new Locks({ member, hub, times, newLeaseId, clock, identity: client.identity, client });
+    return new Locks({ ...this.#options, identity: client.identity, client });
   }
 
   /**
@@ -207,6 +208,7 @@ export class Locks {
     success: Partial<RequestOp>,
     failure?: Partial<RequestOp>,
   ): Promise<{ succeeded: boolean; revision: number; found: KeyValue | undefined }> {
+    if (success.requestPut !== undefined) this.#options.checkSpace();
     const request = txnRequest.encode({
       compare: [compare.create({ target: compareTargets.create, key, createRevision })],
       success: [requestOp.create(success)],

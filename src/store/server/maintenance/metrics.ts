@@ -25,6 +25,7 @@ import { apiVersion } from '../config/version.ts';
 import type { LeaseClock } from '../leases/lease-clock.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import type { Member } from '../member/member.ts';
+import type { MemberSpace } from '../space/member-space.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 
 /** etcd's threshold for a slow apply, in milliseconds. */
@@ -42,6 +43,7 @@ export interface MeasuredParts {
   readonly services: MeasuredServices;
   readonly peers: Pick<Peers, 'links'>;
   readonly state: { readonly diskBytes: number };
+  readonly space: Pick<MemberSpace, 'accounts'>;
   readonly flags: { readonly quotaBytes: number };
 }
 
@@ -166,11 +168,12 @@ export function registerStoreMetrics(
         };
       },
     }),
-    attach({ member, services, peers, state, flags }) {
+    attach({ member, services, peers, state, space, flags }) {
       raft.attach(member.replica);
       const { gauge } = collectorsOf(registry);
       gauge('etcd_server_quota_backend_bytes', 'The limit of the state.', () => flags.quotaBytes);
       gauge('raftwright_tables_bytes', "The size of the state's files.", () => state.diskBytes);
+      registerSpace(registry, space);
       registerEtcdFamilies(registry, member, () => leaderChanges);
       registerLinks(registry, member, peers);
       registerCoordination(registry, member, services);
@@ -337,6 +340,21 @@ function registerIdentity(registry: Registry, member: Member): void {
     'The first two numbers of that version.',
     'cluster_version',
     `${major}.${minor}`,
+  );
+}
+
+function registerSpace(registry: Registry, { accounts }: MeasuredParts['space']): void {
+  const { gauge } = collectorsOf(registry);
+  gauge(
+    'raftwright_disk_spare_bytes',
+    'The disk space for puts, if the file system reports it.',
+    () => {
+      const bytes = Math.min(...accounts.map(({ spareBytes }) => spareBytes));
+      return Number.isFinite(bytes) ? Math.floor(bytes) : undefined;
+    },
+  );
+  gauge('raftwright_disk_reserve_bytes', 'The disk space that puts must leave.', () =>
+    Math.ceil(accounts.reduce((sum, { putFloorBytes }) => sum + putFloorBytes, 0)),
   );
 }
 

@@ -27,6 +27,8 @@ export interface Usage {
   readonly dataBytes: number;
   /** The most that one step needs which gives space back. */
   readonly stepBytes: number;
+  /** What the end of all leases would write. Nobody can refuse that. */
+  readonly leasedBytes: number;
 }
 
 export interface AccountOptions {
@@ -48,7 +50,7 @@ const distrustMs = 60_000;
 
 export class SpaceAccount implements StateSpace {
   readonly path: string;
-  usage: () => Usage = () => ({ ownBytes: 0, dataBytes: 0, stepBytes: 0 });
+  usage: () => Usage = () => ({ ownBytes: 0, dataBytes: 0, stepBytes: 0, leasedBytes: 0 });
   debtBytes: () => number = () => 0;
   /** The size of the tables that earlier steps have replaced, and that are still on the disk. */
   replacedBytes: () => number = () => 0;
@@ -60,8 +62,9 @@ export class SpaceAccount implements StateSpace {
   shareBytes: number = Number.POSITIVE_INFINITY;
   /** The size of new segments, memtables and tables, unless their thresholds are lower. */
   fileBytes: number = Number.POSITIVE_INFINITY;
-  /** The space that puts must leave. */
   reserveBytes = 0;
+  /** The space that puts must leave: the reserve, and more if many keys have leases. */
+  putFloorBytes = 0;
   /** The space that deletions must leave. */
   deletionFloorBytes = 0;
   /** All bytes by which the member's files have grown. */
@@ -105,7 +108,7 @@ export class SpaceAccount implements StateSpace {
 
   /** The space for puts. Negative if the reserve is not whole. */
   get spareBytes(): number {
-    return this.availableBytes - this.reserveBytes;
+    return this.availableBytes - this.putFloorBytes;
   }
 
   /** The space for work that can wait. */
@@ -160,7 +163,8 @@ export class SpaceAccount implements StateSpace {
 
   /** Gives up as much of the reserve as a write needs. Null if it needs none. */
   prepareFor(bytes: number): Promise<void> | null {
-    if (this.isDistrusted || this.freeBytes - bytes >= this.#cushionBytes) return null;
+    if (bytes === 0 || this.isDistrusted || this.freeBytes - bytes >= this.#cushionBytes)
+      return null;
     return this.#giveUp().then(async (isGiven) => {
       if (isGiven) await this.prepareFor(bytes);
     });
@@ -256,7 +260,7 @@ export class SpaceAccount implements StateSpace {
 
   #fitSizes(): void {
     const { leastFileBytes, reserveBytes: mostBytes } = this.#options.thresholds;
-    const { ownBytes, dataBytes, stepBytes } = this.usage();
+    const { ownBytes, dataBytes, stepBytes, leasedBytes } = this.usage();
     const share = ownBytes + this.writableBytes;
     this.shareBytes = share;
     this.fileBytes = Math.floor(
@@ -267,6 +271,7 @@ export class SpaceAccount implements StateSpace {
     const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
     this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
     this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 8));
+    this.putFloorBytes = Math.max(this.reserveBytes, this.deletionFloorBytes + leasedBytes);
   }
 
   /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has. */

@@ -60,7 +60,13 @@ function accountedFile(file: DiskFile, account: Account): DiskFile {
         .then((hasRoom) => (hasRoom ? persist(data, position, done) : done(failure)));
     });
   return {
-    persist,
+    persist(data, position, done) {
+      // A segment that was opened again may have zeros beyond what is known.
+      const growth = knownBytes > position ? growthBy(data, position) : 0;
+      const preparing = account.prepareFor(growth);
+      if (preparing === null) persist(data, position, done);
+      else void preparing.then(() => persist(data, position, done));
+    },
     async write(data, position) {
       const preparing = account.prepareFor(growthBy(data, position));
       if (preparing !== null) await preparing;

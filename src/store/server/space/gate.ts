@@ -89,6 +89,11 @@ export class SpaceGate {
     if (isShort) this.#wantedBytes ??= 0;
   }
 
+  /** For small puts that cannot wait here. */
+  readonly refuseIfShort = (): void => {
+    if (this.shortMembers.length > 0) throw apiError('noSpace');
+  };
+
   /** Calls `next` with the request, now or later, or ends the call. */
   admit(request: Buffer, call: UnaryCall, kind: WriteKind, next: (request: Buffer) => void): void {
     if (this.#reports.isEmpty) return next(request);

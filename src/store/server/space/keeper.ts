@@ -9,6 +9,7 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { LogUsage } from '../../../storage/segment-sizes.ts';
 import type { Member } from '../member/member.ts';
+import { isCollecting } from '../state/garbage-collection.ts';
 import type { MemberState } from '../state/member-state.ts';
 import type { MemberSpace } from './member-space.ts';
 
@@ -62,10 +63,10 @@ export class SpaceKeeper {
     const { clock, member, state } = this.#options;
     const nowMs = clock.now();
     if (this.#asked !== null) return nowMs - this.#asked.firstMs < snapshotMs;
-    const isCollecting = !member.machine.keyspace.isSizeExact && this.#goOnCollecting === null;
+    const mayCollect = isCollecting(member.machine) && !this.#isCollectorStuck;
     const isDue = this.#needsSnapshot || this.#needsThinning;
     const isWorking = this.#steps > 0 || state.tables?.isThinning === true;
-    return isWorking || isCollecting || isDue || nowMs - this.#workedMs < removalMs;
+    return isWorking || mayCollect || isDue || nowMs - this.#workedMs < removalMs;
   }
 
   /** Resolves when no more space will come back. */
@@ -106,6 +107,7 @@ export class SpaceKeeper {
   check(): void {
     const { state, member, trimLog } = this.#options;
     if (this.#isLacking) this.#deleteSetAside();
+    else this.#collectorFloorBytes = Number.POSITIVE_INFINITY;
     if (this.#needsSnapshot) {
       trimLog();
       this.#askForSnapshot();
@@ -148,11 +150,13 @@ export class SpaceKeeper {
 
   get #needsThinning(): boolean {
     const { space, member } = this.#options;
-    const { fileBytes, grownBytes, isTight } = space.data;
+    const { fileBytes, grownBytes, isTight, availableBytes, deletionFloorBytes } = space.data;
     if (!this.#isLacking)
       return isTight && this.#hasGarbage && member.machine.keyspace.collectedBytes >= fileBytes;
     // Puts and deletions leave garbage, too, which merges would have removed.
-    return this.#hasGarbage || grownBytes - this.#thinnedAtBytes >= 4 * fileBytes;
+    const isNearFloor = availableBytes < deletionFloorBytes + fileBytes;
+    const worthBytes = isNearFloor ? fileBytes / 2 : 4 * fileBytes;
+    return this.#hasGarbage || grownBytes - this.#thinnedAtBytes >= worthBytes;
   }
 
   #askForSnapshot(): void {
@@ -173,11 +177,14 @@ export class SpaceKeeper {
 
   /** Merges may take long, and no write waits for them. */
   #resume(): void {
+    const { space, state } = this.#options;
+    const { grownBytes } = space.data;
     this.#isResuming = true;
     const end = (): void => {
       this.#isResuming = false;
+      if (space.data.grownBytes > grownBytes) space.data.lookSoon();
     };
-    this.#options.state.tables?.compacted().then(end, end);
+    state.tables?.compacted().then(end, end);
   }
 
   /** @param work resolves to whether it has released files */
@@ -195,13 +202,17 @@ export class SpaceKeeper {
       });
   }
 
+  get #isCollectorStuck(): boolean {
+    const { availableBytes, floorBytes } = this.#options.space.data;
+    return this.#goOnCollecting !== null && availableBytes < 2 * floorBytes;
+  }
+
   /** It may use half of what is left, however little that is. */
   #releaseCollector(): void {
     const { space, clock, state } = this.#options;
-    const { availableBytes, floorBytes } = space.data;
     const isSettled = !state.tables?.isThinning && clock.now() - this.#workedMs >= removalMs;
-    if (this.#goOnCollecting === null || !isSettled || availableBytes < 2 * floorBytes) return;
-    this.#collectorFloorBytes = availableBytes / 2;
+    if (this.#goOnCollecting === null || !isSettled || this.#isCollectorStuck) return;
+    this.#collectorFloorBytes = space.data.availableBytes / 2;
     this.#goOnCollecting();
     this.#goOnCollecting = null;
   }

@@ -14,7 +14,7 @@ type SpaceFlags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWit
 
 /** What takes the space. */
 export interface SpaceUsers {
-  readonly state: Pick<MemberState, 'diskBytes' | 'tables' | 'unwrittenBytes'>;
+  readonly state: Pick<MemberState, 'diskBytes' | 'leasedBytes' | 'tables' | 'unwrittenBytes'>;
   /** The size of the segments. */
   readonly logBytes: () => number;
 }
@@ -73,11 +73,17 @@ export class MemberSpace {
   count({ state, logBytes }: SpaceUsers): void {
     const { data, log } = this;
     this.unappliedBytes = logBytes;
-    log.usage = () => ({ ownBytes: logBytes(), dataBytes: logBytes(), stepBytes: 0 });
+    log.usage = () => ({
+      ownBytes: logBytes(),
+      dataBytes: logBytes(),
+      stepBytes: 0,
+      leasedBytes: 0,
+    });
     data.usage = () => ({
       ownBytes: state.diskBytes + data.replacedBytes() + (log === data ? logBytes() : 0),
       dataBytes: state.diskBytes + this.#snapshotBytes,
       stepBytes: state.tables?.largestTableBytes ?? 0,
+      leasedBytes: state.leasedBytes,
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
     data.debtBytes = () =>

@@ -98,7 +98,7 @@ export async function createStorage(
       log(
         'info',
         isOnDisk
-          ? 'the keys have outgrown their memory limit, and are read from disk'
+          ? 'the keys have outgrown their memory limit or the free disk space, and are read from disk'
           : 'the keys fit into memory again, and are read from there',
       ),
   });
@@ -297,7 +297,7 @@ export function startServices(
   };
   const { role, currentTerm } = replica.status();
   if (role === 'leader') leaseClock.lead(currentTerm);
-  monitors.metrics.attach({ member, services, peers, state, flags });
+  monitors.metrics.attach({ member, services, peers, state, space, flags });
   peers.begin(member);
   network.leadership.begin(replica);
   monitors.diskWatch.begin(replica);

@@ -44,6 +44,8 @@ export function keepCollecting(
   });
 }
 
+export const isCollecting = (machine: StoreMachine): boolean => running.has(machine);
+
 /** Resolves when all compacted versions are deleted, or the attempt has failed. */
 export function collectGarbage(machine: StoreMachine, loop: EventLoop): Promise<void> {
   again.add(machine);

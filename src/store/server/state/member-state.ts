@@ -135,7 +135,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   createMachine(): StoreMachine {
     const createKeyspace = (): Keyspace => {
       const keyspace = new Keyspace(this.#memory ?? this.#opened, this.#thresholds);
-      keyspace.deferred.lacksSpace = () => this.#space.isTight;
+      keyspace.deferred.disk = this.#space;
       return keyspace;
     };
     this.#machine = new StoreMachine(createKeyspace, this);
@@ -220,6 +220,12 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** The part of them that belongs to keys in memory. It may be much too high, because it counts each write. */
   get unwrittenInMemoryBytes(): number {
     return this.#memory?.unwrittenBytes ?? 0;
+  }
+
+  /** The most that the deletion of all keys with leases writes. It copies each, with its value if that is small. */
+  get leasedBytes(): number {
+    const { keyCount = 0, bytes = 0 } = this.#machine?.keyspace.leases ?? {};
+    return Math.min(this.diskBytes, 2 * bytes + keyCount * this.#thresholds.apartBytes);
   }
 
   /** The size of the leader's tables that have not arrived yet. */

@@ -112,7 +112,7 @@ export class SegmentedLog<Command> {
     this.#snapshot = position.snapshot;
     this.#marks = position.marks;
     this.#sizes = position.sizes;
-    this.#plannedBytes = segmentBytesOf(options);
+    this.#plannedBytes = Math.max(segmentBytesOf(options), this.#sizes.of(this.#segment));
     if (position.offset > 0) this.#prepareNext();
   }
 
@@ -247,7 +247,7 @@ export class SegmentedLog<Command> {
           this.#segment++;
           this.#file = next;
           this.#next = null;
-          this.#plannedBytes = this.#nextBytes;
+          this.#plannedBytes = Math.max(this.#nextBytes, this.#sizes.of(this.#segment));
           this.#offset = 0;
           this.#touched = 0;
           this.#chainEnd = batch.end;

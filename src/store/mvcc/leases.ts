@@ -34,11 +34,12 @@ export class Leases {
 
   /** How many keys have a lease. */
   keyCount = 0;
-  #keysBytes = 0;
+  /** About how much memory their names take. */
+  keysBytes = 0;
 
   /** About how much memory they take, also when the keys are on disk. */
   get bytes(): number {
-    return leaseBytes * this.#leases.size + this.#keysBytes;
+    return leaseBytes * this.#leases.size + this.keysBytes;
   }
 
   get size(): number {
@@ -72,7 +73,7 @@ export class Leases {
     if (before === after) return;
     if (this.#leases.get(before)?.keys.delete(key)) {
       this.keyCount--;
-      this.#keysBytes -= keyBytes + key.length;
+      this.keysBytes -= keyBytes + key.length;
     }
     this.restoreKey(key, after);
     this.onMoved(key, before, after);
@@ -95,6 +96,6 @@ export class Leases {
     if (keys === undefined || keys.has(key)) return;
     keys.add(key);
     this.keyCount++;
-    this.#keysBytes += keyBytes + key.length;
+    this.keysBytes += keyBytes + key.length;
   }
 }

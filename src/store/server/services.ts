@@ -167,13 +167,17 @@ export class Services {
       firstNumber: host.randomBytes(5).readUIntBE(0, 5),
     });
     machine.onChanged = () => hub.changed();
-    machine.onCompacting = () => hub.beforeCompaction();
     const tellOfSpace = tellOn(channels.space);
     const diskSpace = new DiskSpace({ ...disk, member, state, clock, problems, tell: tellOfSpace });
     this.#diskSpace = diskSpace;
+    machine.onCompacting = () => {
+      hub.beforeCompaction();
+      diskSpace.keeper.noteCompaction();
+    };
     keepCollecting(machine, clock, loop, async () => {
-      if (await state.reclaim(machine.keyspace)) member.renewSnapshot();
-      else diskSpace.keeper.noteGarbage();
+      const purge = state.reclaim(machine.keyspace);
+      diskSpace.keeper.noteCollected(purge);
+      if (await purge) member.renewSnapshot();
     });
     limitReplacedTables(state, thresholds, clock, () => member.renewSnapshot());
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);

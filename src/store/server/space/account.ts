@@ -18,6 +18,7 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Host } from '../host.ts';
 import type { StateSpace } from '../state/state-space.ts';
 import type { Reserve } from './reserve.ts';
+import { Rival } from './rival.ts';
 
 /** What a member has on a file system, in bytes. */
 export interface Usage {
@@ -48,8 +49,12 @@ const reviewMs = 10_000;
 /** After this time with enough space, the account believes the file system again. In milliseconds. */
 const distrustMs = 60_000;
 
+/** With small pieces, the member gives up little more than it needs. */
+const piecesOfReserve = 16;
+
 export class SpaceAccount implements StateSpace {
   readonly path: string;
+  readonly rival: Rival;
   usage: () => Usage = () => ({ ownBytes: 0, dataBytes: 0, stepBytes: 0, leasedBytes: 0 });
   debtBytes: () => number = () => 0;
   /** The size of the tables that earlier steps have replaced, and that are still on the disk. */
@@ -74,6 +79,7 @@ export class SpaceAccount implements StateSpace {
   #freeBytes = Number.POSITIVE_INFINITY;
   #grownAtLook = 0;
   #promisedBytes = 0;
+  #leasedBytes = 0;
   /**
    * When a write has last been refused although the file system had reported space, as under a quota. Only the reserve
    * then counts as space, and it grows to show that there is more.
@@ -90,6 +96,7 @@ export class SpaceAccount implements StateSpace {
   constructor(options: AccountOptions) {
     this.#options = options;
     this.path = options.path;
+    this.rival = new Rival(options.clock);
   }
 
   /** The bytes that other programs can take, too. */
@@ -106,9 +113,10 @@ export class SpaceAccount implements StateSpace {
     return this.writableBytes - this.#promisedBytes - this.debtBytes();
   }
 
-  /** The space for puts. Negative if the reserve is not whole. */
+  /** The space for puts. Negative if the reserve is not whole, or a rival would take it. */
   get spareBytes(): number {
-    return this.availableBytes - this.putFloorBytes;
+    const bytes = this.availableBytes - this.putFloorBytes;
+    return this.rival.isThere ? Math.min(bytes, -1) : bytes;
   }
 
   /** The space for work that can wait. */
@@ -140,7 +148,8 @@ export class SpaceAccount implements StateSpace {
 
   /** Only one step at a time takes the space of deletions: the next waits until the replaced tables are gone. */
   claimUrgently(bytes: number): SpaceClaim | null {
-    const leftBytes = this.replacedBytes() > 0 ? this.deletionFloorBytes : 0;
+    if (this.rival.isThere) return null;
+    const leftBytes = this.replacedBytes() > 0 ? this.deletionFloorBytes + this.#leasedBytes : 0;
     const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.floorBytes);
     return fits ? this.#promise(bytes) : null;
   }
@@ -158,13 +167,13 @@ export class SpaceAccount implements StateSpace {
 
   /** The member leaves this much free as long as it has a reserve, because several writes may be under way. */
   get #cushionBytes(): number {
-    return this.floorBytes + Math.min(this.fileBytes, this.reserveBytes / 8);
+    return this.floorBytes + Math.min(this.fileBytes, 2 * this.floorBytes);
   }
 
   /** Gives up as much of the reserve as a write needs. Null if it needs none. */
   prepareFor(bytes: number): Promise<void> | null {
-    if (bytes === 0 || this.isDistrusted || this.freeBytes - bytes >= this.#cushionBytes)
-      return null;
+    const leftBytes = this.rival.isThere ? 0 : this.#cushionBytes;
+    if (bytes === 0 || this.isDistrusted || this.freeBytes - bytes >= leftBytes) return null;
     return this.#giveUp().then(async (isGiven) => {
       if (isGiven) await this.prepareFor(bytes);
     });
@@ -188,7 +197,19 @@ export class SpaceAccount implements StateSpace {
     const { freeBytes } = await this.#measure();
     // Some file systems keep a few blocks that they report as free.
     if (freeBytes > bytes + 16 * thresholds.leastFileBytes) this.#distrustedMs = clock.now();
+    else this.#compareWith(freeBytes, bytes);
     this.#freeBytes = 0;
+  }
+
+  /**
+   * Notices that another program has taken the last free bytes.
+   *
+   * @param ownBytes what a write that is not counted yet may have taken
+   */
+  #compareWith(foundBytes: number, ownBytes = 0): void {
+    const takenBytes = this.#freeBytes - ownBytes - foundBytes;
+    const isLost = foundBytes < this.floorBytes / 4 && takenBytes >= this.floorBytes / 2;
+    if (isLost && Number.isFinite(this.#freeBytes)) this.rival.noteLoss();
   }
 
   async #giveUp(): Promise<boolean> {
@@ -245,6 +266,10 @@ export class SpaceAccount implements StateSpace {
     this.#grownAtLook = grownBefore;
     const { freeBytes, totalBytes } = await this.#measure();
     this.totalBytes = totalBytes;
+    this.#compareWith(freeBytes);
+    // The last half of the reserve is for the time when a person has stopped the rival.
+    if (this.writableBytes >= this.deletionFloorBytes) this.rival.retryIfDue();
+    if (freeBytes >= this.reserveBytes + this.fileBytes) this.rival.retry();
     this.#freeBytes = this.isDistrusted ? 0 : freeBytes - (this.grownBytes - grownBefore);
     this.#fitSizes();
     if (this.#isRunning) this.#options.clock.after(0, () => this.onLook());
@@ -271,6 +296,7 @@ export class SpaceAccount implements StateSpace {
     const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
     this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
     this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 8));
+    this.#leasedBytes = leasedBytes;
     this.putFloorBytes = Math.max(this.reserveBytes, this.deletionFloorBytes + leasedBytes);
   }
 
@@ -302,10 +328,15 @@ export class SpaceAccount implements StateSpace {
   async #grow(wantedBytes: number): Promise<boolean> {
     const { reserve, clock, thresholds } = this.#options;
     const { leastFileBytes, segmentBytes } = thresholds;
-    const bytes = Math.ceil(Math.max(leastFileBytes, Math.min(wantedBytes / 8, segmentBytes)));
     // Otherwise the next write would give the piece up again.
-    const leftBytes = 2 * this.#cushionBytes + this.#promisedBytes;
-    if (!this.isDistrusted && this.freeBytes - bytes < leftBytes) return false;
+    const leftBytes = this.#cushionBytes + this.floorBytes + this.#promisedBytes;
+    const mostBytes = this.isDistrusted ? segmentBytes : this.freeBytes - leftBytes;
+    const usualBytes = Math.max(
+      leastFileBytes,
+      Math.min(wantedBytes / piecesOfReserve, segmentBytes),
+    );
+    const bytes = Math.floor(Math.min(usualBytes, mostBytes));
+    if (bytes < usualBytes / 2) return false;
     try {
       await reserve.grow(bytes, (written) => {
         this.#freeBytes -= written;

@@ -7,7 +7,7 @@ import { SpaceGate } from './gate.ts';
 import type { Intake } from './intake.ts';
 import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
 import { SpaceReports } from './reports.ts';
-import { lackingMs, reportShortage } from './space-problems.ts';
+import { reportShortage } from './space-problems.ts';
 
 export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
   readonly member: Member;
@@ -31,7 +31,7 @@ export class DiskSpace {
     const keeper = new SpaceKeeper({ ...options, lacksRoom: () => intake.lack !== null });
     const isFreeing = (): boolean => keeper.isFreeing;
     this.keeper = keeper;
-    this.reports = new SpaceReports({ member, space, isFreeing, tell, clock });
+    this.reports = new SpaceReports({ member, space, intake, isFreeing, tell, clock });
     this.gate = new SpaceGate(member, this.reports, clock);
     space.unappliedBytes = () => member.replica.unappliedBytes;
     space.onSnapshot = () => keeper.noteSnapshot();
@@ -48,12 +48,11 @@ export class DiskSpace {
   }
 
   #report(): void {
-    const { member, space, intake, problems, clock } = this.#options;
+    const { member, space, intake, problems } = this.#options;
     const { node, replica, machine } = member;
     const short = this.gate.shortMembers;
     const shortPeers = short.filter((other) => other !== node);
-    const isLasting = intake.lack !== null && clock.now() - intake.lack.sinceMs >= lackingMs;
-    const lack = isLasting ? intake.lack : null;
+    const lack = intake.lastingLack;
     reportShortage(problems, {
       accounts: space.accounts,
       shortPeers: shortPeers.map((other) => machine.roster.get(other)?.name || other),

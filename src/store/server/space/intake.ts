@@ -25,6 +25,9 @@ const tinyBytes = 64;
 /** A lack has ended when nothing was ignored for this long, in milliseconds. */
 const forgetMs = 15_000;
 
+/** Steps that make room have this long, in milliseconds. */
+const lastingMs = 3000;
+
 export class Intake {
   readonly #space: MemberSpace;
   readonly #state: State;
@@ -46,6 +49,12 @@ export class Intake {
     return isRecent ? this.#lack : null;
   }
 
+  /** The lack, if no step has ended it. */
+  get lastingLack(): Lack | null {
+    const { lack } = this;
+    return lack !== null && this.#clock.now() - lack.sinceMs >= lastingMs ? lack : null;
+  }
+
   /** See `ReplicaOptions`. */
   hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
     const { data } = this.#space;
@@ -54,8 +63,10 @@ export class Intake {
         const bytes = message.entries.reduce((sum, entry) => sum + entry.bytes, 0);
         // Keys in memory can wait, and a compaction may be what lets them fit.
         const isSmall = bytes <= this.#thresholds.leastFileBytes;
-        const waitingBytes = isSmall ? this.#state.unwrittenInMemoryBytes : 0;
-        const lacking = this.#lackFor(bytes, data.floorBytes - waitingBytes);
+        const leftBytes = isSmall
+          ? data.floorBytes - this.#state.unwrittenInMemoryBytes
+          : data.deletionFloorBytes / 2;
+        const lacking = this.#lackFor(bytes, leftBytes);
         return bytes === 0 || this.#decide('entries', lacking);
       }
       case 'forwardRequest': {

@@ -62,6 +62,7 @@ export class SpaceKeeper {
   get isFreeing(): boolean {
     const { clock, member, state } = this.#options;
     const nowMs = clock.now();
+    if (this.#isResting) return false;
     if (this.#asked !== null) return nowMs - this.#asked.firstMs < snapshotMs;
     const mayCollect = isCollecting(member.machine) && !this.#isCollectorStuck;
     const isDue = this.#needsSnapshot || this.#needsThinning;
@@ -72,6 +73,7 @@ export class SpaceKeeper {
   /** Resolves when no more space will come back. */
   async freed(): Promise<void> {
     const { clock, space } = this.#options;
+    this.#retry();
     while (space.accounts.some(({ isTight }) => isTight) && this.isFreeing)
       await new Promise<void>((resolve) => clock.after(removalMs, resolve));
   }
@@ -83,8 +85,30 @@ export class SpaceKeeper {
     for (const account of space.accounts) account.lookSoon();
   }
 
-  /** The collector has ended a pass. */
-  noteGarbage(): void {
+  /** A compaction is applied. */
+  noteCompaction(): void {
+    this.#retry();
+  }
+
+  /** The collector has ended a pass. @param purge resolves to whether the garbage was enough for a purge */
+  noteCollected(purge: Promise<boolean>): void {
+    const noting = purge.then((isPurged) => {
+      if (!isPurged) this.#noteGarbage();
+      return false;
+    });
+    this.#step(noting, false);
+  }
+
+  /** A person has asked for space, and may have stopped a rival before. */
+  #retry(): void {
+    for (const { rival } of this.#options.space.accounts) rival.retry();
+  }
+
+  get #isResting(): boolean {
+    return this.#options.space.accounts.some(({ rival }) => rival.isThere);
+  }
+
+  #noteGarbage(): void {
     this.#hasGarbage = true;
     this.#options.space.data.lookSoon();
   }
@@ -95,9 +119,10 @@ export class SpaceKeeper {
     const { availableBytes, deletionFloorBytes } = space.data;
     const floorBytes = Math.min(this.#collectorFloorBytes, deletionFloorBytes / 2);
     // In memory, it only lowers what the next snapshot has to write.
-    if (availableBytes >= floorBytes || !member.machine.keyspace.isOnDisk) return null;
+    if (!member.machine.keyspace.isOnDisk) return null;
+    if (availableBytes >= floorBytes && !this.#isResting) return null;
     member.thresholds.onMode?.('the collector waits for space');
-    this.noteGarbage();
+    this.#noteGarbage();
     return new Promise((goOn) => {
       this.#goOnCollecting = goOn;
     });
@@ -106,6 +131,7 @@ export class SpaceKeeper {
   /** Begins the step that is due. */
   check(): void {
     const { state, member, trimLog } = this.#options;
+    if (this.#isResting) return;
     if (this.#isLacking) this.#deleteSetAside();
     else this.#collectorFloorBytes = Number.POSITIVE_INFINITY;
     if (this.#needsSnapshot) {

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
+import type { Intake } from './intake.ts';
 import type { MemberSpace } from './member-space.ts';
 
 /** Sent as JSON. Sizes are in bytes. */
@@ -22,6 +23,7 @@ export interface SpaceReport {
 export interface ReportsOptions {
   readonly member: Pick<Member, 'node' | 'machine' | 'replica' | 'thresholds'>;
   readonly space: MemberSpace;
+  readonly intake: Pick<Intake, 'lastingLack'>;
   readonly isFreeing: () => boolean;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly clock: Pick<Clock, 'now'>;
@@ -82,14 +84,15 @@ export class SpaceReports {
 
   /** Tells the others what has changed, and forgets old reports. Call it after each look at the disk. */
   renew(): void {
-    const { member, space, tell, clock } = this.#options;
+    const { member, space, intake, tell, clock } = this.#options;
     const nowMs = clock.now();
     for (const [node, { atMs }] of this.#others)
       if (nowMs - atMs > validMs) this.#others.delete(node);
     const plentyBytes = plentyReserves * member.thresholds.reserveBytes;
     this.#hasPlenty = space.accounts.every(({ spareBytes }) => spareBytes >= plentyBytes);
-    // Without a reserve, deletions cannot help this member. So it does not hold the others back.
-    const isLost = space.accounts.some(({ isAtFloor }) => isAtFloor);
+    // Deletions cannot help a member that has no reserve, or stays behind. So it does not hold the others back.
+    const isBehind = intake.lastingLack !== null && intake.lastingLack.kind !== 'commands';
+    const isLost = isBehind || space.accounts.some(({ isAtFloor }) => isAtFloor);
     const text = this.#hasPlenty || isLost ? '' : JSON.stringify(this.#own);
     const isRepeated = text !== '' && nowMs - this.#told.atMs >= repeatMs;
     if (text === this.#told.text && !isRepeated) return;

@@ -8,9 +8,6 @@ import type { Lack } from './intake.ts';
 /** A file system is nearly full with less than a tenth of it, and less than this, available. In bytes. */
 const enoughBytes = 1024 ** 3;
 
-/** A member that cannot take what arrives is reported after this time, because a step may make room. In milliseconds. */
-export const lackingMs = 3000;
-
 const addSpace = (place: string): string =>
   `enlarge ${place}, or move files of other programs away from it`;
 
@@ -76,12 +73,20 @@ function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): 
 }
 
 function lostReserve(account: SpaceAccount): Problem | null {
-  const { path, writableBytes, isAtFloor } = account;
-  if (!isAtFloor) return null;
+  const { path, writableBytes, isAtFloor, rival } = account;
+  const cause = `${sizeText(writableBytes)} are left for ${path}`;
+  if (isAtFloor) {
+    return {
+      what: 'the reserve is used up, and deletions are refused, too',
+      cause,
+      remedy: `stop any program that fills the disk, and ${moreSpaceFor(account)}`,
+    };
+  }
+  if (!rival.isThere) return null;
   return {
-    what: 'the reserve is used up, and deletions are refused, too',
-    cause: `${sizeText(writableBytes)} are left for ${path}. Another program may take each byte that this member frees`,
-    remedy: `stop the program that fills the disk, and ${moreSpaceFor(account)}`,
+    what: 'another program takes each byte that this member frees',
+    cause: `${cause}, all in its reserve. The member refuses puts, and frees no more space`,
+    remedy: `stop that program. Then ${moreSpaceFor(account)}, or run "etcdctl defrag" at this member`,
   };
 }
 

@@ -224,8 +224,8 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** The most that the deletion of all keys with leases writes. It copies each, with its value if that is small. */
   get leasedBytes(): number {
-    const { keyCount = 0, bytes = 0 } = this.#machine?.keyspace.leases ?? {};
-    return Math.min(this.diskBytes, 2 * bytes + keyCount * this.#thresholds.apartBytes);
+    const { keyCount = 0, keysBytes = 0 } = this.#machine?.keyspace.leases ?? {};
+    return Math.min(this.diskBytes, keyCount * this.#thresholds.apartBytes) + 3 * keysBytes;
   }
 
   /** The size of the leader's tables that have not arrived yet. */

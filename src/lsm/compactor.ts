@@ -3,6 +3,7 @@
  * and a purge then goes on by thinning.
  */
 
+import { isDiskFull } from '../storage/disk.ts';
 import { readWhole, type TableOptions, writeTables } from './compaction.ts';
 import { everything } from './cursor.ts';
 import type { DurableLevels } from './durable-levels.ts';
@@ -20,7 +21,7 @@ import {
   sorted,
 } from './picking.ts';
 import { RunCursor } from './run.ts';
-import { type EngineSpace, freeClaim, type SpaceClaim } from './space.ts';
+import { type EngineSpace, endlessSpace, freeClaim, type SpaceClaim } from './space.ts';
 import type { Table } from './table.ts';
 import type { TableInfo } from './table-format.ts';
 import { levelsAfterThinning, newerThan, survey, Thinning } from './thinning.ts';
@@ -128,7 +129,10 @@ export class Compactor {
     try {
       for (let step = this.#step(); step !== null; step = this.#step()) await step;
     } catch (error) {
-      this.#options.onFailure(error);
+      // The space may be gone although it was promised. Its keeper knows, and starts the work again.
+      if (isDiskFull(error) && this.#options.space !== endlessSpace) this.#lacksSpace = true;
+      else this.#options.onFailure(error);
+      this.#options.onProgress();
     } finally {
       this.#running = null;
     }

@@ -27,8 +27,8 @@ import { type DurableLevels, emptyManifest } from './durable-levels.ts';
 import { EngineFault } from './fault.ts';
 import { Flusher } from './flusher.ts';
 import type { Change, Entries, Loaded, Needs, Receiving, Snapshot, View } from './handles.ts';
-import { bytesOf } from './levels.ts';
-import { decodeManifest, type Manifest, type Position } from './manifest.ts';
+import { bytesOf, sumOf } from './levels.ts';
+import { decodeManifest, type Manifest, type Position, tableNumbers } from './manifest.ts';
 import { Memtable } from './memtable.ts';
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, maxFull, shapeFor, withDefaults } from './options.ts';
@@ -168,6 +168,12 @@ export class Engine {
   get largestTableBytes(): number {
     const tables = this.#levels.current.tables.flat();
     return tables.reduce((most, { info }) => Math.max(most, info.bytes), 0);
+  }
+
+  /** About the length of the manifest. Each flush, merge and snapshot writes it again. */
+  get manifestBytes(): number {
+    const tables = this.#levels.current.tables.flat();
+    return sumOf(tables, ({ info }) => tableNumbers + info.smallest.length + info.largest.length);
   }
 
   /** The size of the changes that are only in memory. A flush needs at most about this much space. */

@@ -43,7 +43,7 @@ export const manifestName = 'manifest';
 const format = 0x314d4c52; // RLM1
 const headerBytes = 8;
 /** The bytes of all numbers of a table. */
-const tableNumbers = 32;
+export const tableNumbers = 32;
 
 export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint8Array {
   const keyBytes = levels

@@ -1,11 +1,13 @@
 /** Keeps the network and members.json up to date with the members of the store. */
 
+import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, hostOf, isSecure, urlOf } from '../config/urls.ts';
 import { clusterVersion } from '../config/version.ts';
+import { membersFile } from '../directory/files.ts';
 import type { TextFiles } from '../directory/text-files.ts';
 import type { PeerNetwork } from '../host.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
@@ -120,9 +122,11 @@ export class AddressBook {
     this.#options.network.moveNode(node, dialled(url));
   }
 
-  /** Writes members.json for the first time. The data directory must exist. */
+  /** Writes members.json. The data directory must exist. If the file does, too, a full disk must not end the start. */
   begin(): void {
-    this.#write();
+    const { flags, files } = this.#options;
+    if (files.read(join(flags.dataDir, membersFile)) === null) this.#write();
+    else this.#save();
     this.changed();
   }
 

@@ -28,9 +28,19 @@ export interface Usage {
   readonly dataBytes: number;
   /** The most that one step needs which gives space back. */
   readonly stepBytes: number;
+  /** The files that the next flush and the next snapshot write again, beside the present ones. */
+  readonly renewedBytes: number;
   /** What the end of all leases would write. Nobody can refuse that. */
   readonly leasedBytes: number;
 }
+
+export const noUsage: Usage = {
+  ownBytes: 0,
+  dataBytes: 0,
+  stepBytes: 0,
+  renewedBytes: 0,
+  leasedBytes: 0,
+};
 
 export interface AccountOptions {
   readonly path: string;
@@ -55,8 +65,9 @@ const piecesOfReserve = 16;
 export class SpaceAccount implements StateSpace {
   readonly path: string;
   readonly rival: Rival;
-  usage: () => Usage = () => ({ ownBytes: 0, dataBytes: 0, stepBytes: 0, leasedBytes: 0 });
-  debtBytes: () => number = () => 0;
+  usage: () => Usage = () => noUsage;
+  /** The space that the changes need which are in no table yet. */
+  unwrittenBytes: () => number = () => 0;
   /** The size of the tables that earlier steps have replaced, and that are still on the disk. */
   replacedBytes: () => number = () => 0;
   /** Called after each look at the file system. */
@@ -79,7 +90,8 @@ export class SpaceAccount implements StateSpace {
   #freeBytes = Number.POSITIVE_INFINITY;
   #grownAtLook = 0;
   #promisedBytes = 0;
-  #leasedBytes = 0;
+  /** At the last look. */
+  #usage = noUsage;
   /**
    * When a write has last been refused although the file system had reported space, as under a quota. Only the reserve
    * then counts as space, and it grows to show that there is more.
@@ -109,8 +121,12 @@ export class SpaceAccount implements StateSpace {
     return this.freeBytes + this.#options.reserve.bytes;
   }
 
+  get #debtBytes(): number {
+    return this.unwrittenBytes() + this.#usage.renewedBytes;
+  }
+
   get availableBytes(): number {
-    return this.writableBytes - this.#promisedBytes - this.debtBytes();
+    return this.writableBytes - this.#promisedBytes - this.#debtBytes;
   }
 
   /** The space for puts. Negative if the reserve is not whole, or a rival would take it. */
@@ -149,7 +165,8 @@ export class SpaceAccount implements StateSpace {
   /** Only one step at a time takes the space of deletions: the next waits until the replaced tables are gone. */
   claimUrgently(bytes: number): SpaceClaim | null {
     if (this.rival.isThere) return null;
-    const leftBytes = this.replacedBytes() > 0 ? this.deletionFloorBytes + this.#leasedBytes : 0;
+    const leftBytes =
+      this.replacedBytes() > 0 ? this.deletionFloorBytes + this.#usage.leasedBytes : 0;
     const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.floorBytes);
     return fits ? this.#promise(bytes) : null;
   }
@@ -172,8 +189,9 @@ export class SpaceAccount implements StateSpace {
 
   /** Gives up as much of the reserve as a write needs. Null if it needs none. */
   prepareFor(bytes: number): Promise<void> | null {
-    const leftBytes = this.rival.isThere ? 0 : this.#cushionBytes;
-    if (bytes === 0 || this.isDistrusted || this.freeBytes - bytes >= leftBytes) return null;
+    // In these cases, a piece is given up only after a write has failed.
+    if (bytes === 0 || !this.#isRunning || this.isDistrusted || this.rival.isThere) return null;
+    if (this.freeBytes - bytes >= this.#cushionBytes) return null;
     return this.#giveUp().then(async (isGiven) => {
       if (isGiven) await this.prepareFor(bytes);
     });
@@ -187,9 +205,11 @@ export class SpaceAccount implements StateSpace {
   }
 
   /** The file system had no space for a write. Resolves to whether the reserve has made some. */
-  async makeRoom(bytes: number): Promise<boolean> {
+  async makeRoom(bytes: number, isForTable = false): Promise<boolean> {
     await this.#noteRefusal(bytes);
-    return this.#giveUp();
+    // A rival would take most of what a table needs. Merges can wait, and the log has what a flush would write.
+    const mayWait = this.#promisedBytes > 0 || this.writableBytes < this.deletionFloorBytes;
+    return !(isForTable && this.rival.isThere && mayWait) && this.#giveUp();
   }
 
   async #noteRefusal(bytes: number): Promise<void> {
@@ -285,7 +305,8 @@ export class SpaceAccount implements StateSpace {
 
   #fitSizes(): void {
     const { leastFileBytes, reserveBytes: mostBytes } = this.#options.thresholds;
-    const { ownBytes, dataBytes, stepBytes, leasedBytes } = this.usage();
+    this.#usage = this.usage();
+    const { ownBytes, dataBytes, stepBytes, leasedBytes } = this.#usage;
     const share = ownBytes + this.writableBytes;
     this.shareBytes = share;
     this.fileBytes = Math.floor(
@@ -296,7 +317,6 @@ export class SpaceAccount implements StateSpace {
     const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
     this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
     this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 8));
-    this.#leasedBytes = leasedBytes;
     this.putFloorBytes = Math.max(this.reserveBytes, this.deletionFloorBytes + leasedBytes);
   }
 
@@ -304,7 +324,7 @@ export class SpaceAccount implements StateSpace {
   async #adjustReserve(): Promise<boolean> {
     const { reserve, clock, thresholds } = this.#options;
     // After another program has taken the last byte, the debts must be paid from these files, too.
-    const debtBytes = Math.min(this.debtBytes(), thresholds.reserveBytes);
+    const debtBytes = Math.min(this.#debtBytes, thresholds.reserveBytes);
     const wantedBytes = (this.isDistrusted ? 3 : 1) * this.reserveBytes + debtBytes;
     await this.#review(wantedBytes);
     if (reserve.bytes < wantedBytes) return this.#grow(wantedBytes);

@@ -4,13 +4,20 @@ import { isDiskFull } from '../../../storage/disk.ts';
 import type { Disk, DiskFile } from '../../../storage/index.ts';
 import type { SpaceAccount } from './account.ts';
 
-type Account = Pick<SpaceAccount, 'prepareFor' | 'noteGrowth' | 'makeRoom' | 'lookSoon'>;
+type Account = Pick<SpaceAccount, 'prepareFor' | 'noteGrowth' | 'makeRoom'>;
 
-export function accountedDisk(disk: Disk, account: Account): Disk {
+export function accountedDisk(disk: Disk, account: SpaceAccount): Disk {
+  const forTables: Account = {
+    prepareFor: (bytes) => account.prepareFor(bytes),
+    noteGrowth: (bytes) => account.noteGrowth(bytes),
+    makeRoom: (bytes) => account.makeRoom(bytes, true),
+  };
   const own: Partial<Disk> = {
     acquire: () => withReserve(account, 0, () => disk.acquire()),
-    open: async (name) =>
-      accountedFile(await withReserve(account, 0, () => disk.open(name)), account),
+    async open(name) {
+      const file = await withReserve(account, 0, () => disk.open(name));
+      return accountedFile(file, name.endsWith('.table') ? forTables : account);
+    },
     rename: (from, to) => withReserve(account, 0, () => disk.rename(from, to)),
     remove: (name) => disk.remove(name).then(() => account.lookSoon()),
   };

@@ -7,7 +7,7 @@ import { SpaceGate } from './gate.ts';
 import type { Intake } from './intake.ts';
 import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
 import { SpaceReports } from './reports.ts';
-import { reportShortage } from './space-problems.ts';
+import { SpaceProblems } from './space-problems.ts';
 
 export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
   readonly member: Member;
@@ -24,10 +24,12 @@ export class DiskSpace {
   readonly keeper: SpaceKeeper;
   readonly reports: SpaceReports;
   readonly #options: DiskSpaceOptions;
+  readonly #problems: SpaceProblems;
 
   constructor(options: DiskSpaceOptions) {
     const { member, space, intake, tell, clock } = options;
     this.#options = options;
+    this.#problems = new SpaceProblems(options.problems);
     const keeper = new SpaceKeeper({ ...options, lacksRoom: () => intake.lack !== null });
     const isFreeing = (): boolean => keeper.isFreeing;
     this.keeper = keeper;
@@ -48,12 +50,12 @@ export class DiskSpace {
   }
 
   #report(): void {
-    const { member, space, intake, problems } = this.#options;
+    const { member, space, intake } = this.#options;
     const { node, replica, machine } = member;
     const short = this.gate.shortMembers;
     const shortPeers = short.filter((other) => other !== node);
     const lack = intake.lastingLack;
-    reportShortage(problems, {
+    this.#problems.report({
       accounts: space.accounts,
       shortPeers: shortPeers.map((other) => machine.roster.get(other)?.name || other),
       isShort: short.includes(node),

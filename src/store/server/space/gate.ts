@@ -64,6 +64,9 @@ export class SpaceGate {
     this.#member = member;
     this.#reports = reports;
     this.#clock = clock;
+    reports.onRefusal = (bytes) => {
+      this.#wantedBytes ??= bytes;
+    };
   }
 
   /** The members for whose sake puts are refused. */
@@ -148,7 +151,8 @@ export class SpaceGate {
     for (const [, report] of this.#reports.all) {
       const roomBytes = write.hasPut ? report.putBytes : report.deletionBytes;
       if (roomBytes < neededBytes || (isAlarmed && this.#isShort(report))) {
-        if (!report.isFreeing && this.#openFits(0)) return 'refuse';
+        // Open writes may need less than the report counts for them.
+        if (!report.isFreeing && (isAlarmed || this.#openFits(0))) return 'refuse';
         decision = 'waitForSpace';
       }
       const unseenBytes = tableFactor * Math.max(0, databaseBytes - report.databaseBytes);
@@ -183,7 +187,10 @@ export class SpaceGate {
 
   #refuse({ hasPut, bytes }: Write): never {
     this.#member.thresholds.onMode?.('a write finds no space');
-    this.#wantedBytes ??= hasPut ? tableFactor * bytes : 0;
+    if (this.#wantedBytes === null) {
+      this.#wantedBytes = hasPut ? tableFactor * bytes : 0;
+      this.#reports.tellRefusal(this.#wantedBytes);
+    }
     this.onRefused();
     throw apiError('noSpace');
   }

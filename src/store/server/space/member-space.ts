@@ -7,7 +7,7 @@ import { reserveDirectory } from '../directory/state-directory.ts';
 import type { Host } from '../host.ts';
 import type { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
-import { SpaceAccount } from './account.ts';
+import { noUsage, SpaceAccount } from './account.ts';
 import { Reserve } from './reserve.ts';
 
 type SpaceFlags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
@@ -73,21 +73,17 @@ export class MemberSpace {
   count({ state, logBytes }: SpaceUsers): void {
     const { data, log } = this;
     this.unappliedBytes = logBytes;
-    log.usage = () => ({
-      ownBytes: logBytes(),
-      dataBytes: logBytes(),
-      stepBytes: 0,
-      leasedBytes: 0,
-    });
+    log.usage = () => ({ ...noUsage, ownBytes: logBytes(), dataBytes: logBytes() });
     data.usage = () => ({
       ownBytes: state.diskBytes + data.replacedBytes() + (log === data ? logBytes() : 0),
       dataBytes: state.diskBytes + this.#snapshotBytes,
       stepBytes: state.tables?.largestTableBytes ?? 0,
+      // A flush and a merge may each prepare a manifest, and a snapshot has a copy.
+      renewedBytes: this.#snapshotBytes + 3 * (state.tables?.manifestBytes ?? 0),
       leasedBytes: state.leasedBytes,
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
-    data.debtBytes = () =>
-      state.unwrittenBytes + tableFactor * this.unappliedBytes() + this.#snapshotBytes;
+    data.unwrittenBytes = () => state.unwrittenBytes + tableFactor * this.unappliedBytes();
   }
 
   /** The member has taken or loaded a snapshot. */

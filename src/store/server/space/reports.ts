@@ -37,6 +37,8 @@ const validMs = 5000;
 const plentyReserves = 16;
 
 export class SpaceReports {
+  /** Called when another member has refused a put that needs this many bytes. */
+  onRefusal: (wantedBytes: number) => void = () => {};
   readonly #options: ReportsOptions;
   readonly #others = new Map<string, { readonly report: SpaceReport; readonly atMs: number }>();
   #told = { text: '', atMs: Number.NEGATIVE_INFINITY };
@@ -100,9 +102,16 @@ export class SpaceReports {
     for (const peer of this.peers) tell(peer, Buffer.from(text));
   }
 
-  /** An empty message withdraws the last report. */
+  /** Tells the others of a put that was refused, so that all members have the alarm. */
+  tellRefusal(wantedBytes: number): void {
+    for (const peer of this.peers) this.#options.tell(peer, Buffer.from(String(wantedBytes)));
+  }
+
+  /** A message is a report, the number of a refusal, or empty. Then it withdraws the last report. */
   receive(from: string, bytes: Uint8Array): void {
-    const report = parseReport(Buffer.from(bytes).toString());
+    const text = Buffer.from(bytes).toString();
+    if (/^\d+$/.test(text)) return this.onRefusal(Number(text));
+    const report = parseReport(text);
     if (report === null || !this.peers.includes(from)) this.#others.delete(from);
     else this.#others.set(from, { report, atMs: this.#options.clock.now() });
   }

@@ -8,6 +8,9 @@ import type { Lack } from './intake.ts';
 /** A file system is nearly full with less than a tenth of it, and less than this, available. In bytes. */
 const enoughBytes = 1024 ** 3;
 
+/** Merges and snapshots take space for a moment. So the warning ends only after this many reports without a cause. */
+const steadyReports = 5;
+
 const addSpace = (place: string): string =>
   `enlarge ${place}, or move files of other programs away from it`;
 
@@ -23,17 +26,31 @@ export interface Shortage {
   readonly lack: Lack | null;
 }
 
-export function reportShortage(problems: Problems, shortage: Shortage): void {
-  const { accounts, lack } = shortage;
-  const fullest = accounts.reduce((a, b) => (b.spareBytes < a.spareBytes ? b : a));
-  problems.set('nospace', refusedPuts(fullest, shortage));
-  problems.set('space:reserve', lostReserve(fullest));
-  problems.set('space:intake', lack && noIntake(fullest, lack));
-  for (const account of accounts) {
+export class SpaceProblems {
+  readonly #problems: Problems;
+  /** For each account, how many reports in a row have found enough space. */
+  readonly #roomyReports = new Map<SpaceAccount, number>();
+
+  constructor(problems: Problems) {
+    this.#problems = problems;
+  }
+
+  report(shortage: Shortage): void {
+    const { accounts, lack } = shortage;
+    const fullest = accounts.reduce((a, b) => (b.spareBytes < a.spareBytes ? b : a));
+    this.#problems.set('nospace', refusedPuts(fullest, shortage));
+    this.#problems.set('space:reserve', lostReserve(fullest));
+    this.#problems.set('space:intake', lack && noIntake(fullest, lack));
+    for (const account of accounts) this.#reportFreeBytes(account);
+  }
+
+  #reportFreeBytes(account: SpaceAccount): void {
     const { path, totalBytes, freeBytes, isDistrusted } = account;
-    const leastBytes = Math.min(enoughBytes, totalBytes / 10);
-    if (isDistrusted || freeBytes >= 1.2 * leastBytes) problems.set(`space:${path}`, null);
-    else if (freeBytes < leastBytes) problems.set(`space:${path}`, nearlyFull(account));
+    const isLow = !isDistrusted && freeBytes < Math.min(enoughBytes, totalBytes / 10);
+    const roomy = isLow ? 0 : (this.#roomyReports.get(account) ?? 0) + 1;
+    this.#roomyReports.set(account, roomy);
+    if (isLow) this.#problems.set(`space:${path}`, nearlyFull(account));
+    else if (roomy >= steadyReports) this.#problems.set(`space:${path}`, null);
   }
 }
 
@@ -67,8 +84,8 @@ function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): 
   return {
     what,
     peer,
-    cause: `${peer} has no space, and each write goes to all members`,
-    remedy: `give ${peer} more space, or stop it if the others are a majority, or ${shrinkState}. ${end}`,
+    cause: `there is no space at ${peer}, and each write goes to all members`,
+    remedy: `give ${peer} more space, or stop ${peer} if the others are a majority, or ${shrinkState}. ${end}`,
   };
 }
 

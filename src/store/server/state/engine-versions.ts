@@ -48,7 +48,8 @@ export class EngineVersions implements Versions, SharedEngine {
   /** A view of the current contents, shared by readers until the next write. */
   #shared: SharedView | null = null;
   /** The final contents, once a snapshot has replaced these versions. */
-  #last: View | null = null;
+  #last: SharedView | null = null;
+  #isReleased = false;
   #leasedKeys: LeasedKey[] = [];
 
   constructor(
@@ -69,9 +70,18 @@ export class EngineVersions implements Versions, SharedEngine {
     }
   }
 
-  /** Called when a snapshot replaces these versions. Their final state stays readable. */
-  end(): void {
-    this.#last = this.#engine.view();
+  /**
+   * Called when a snapshot replaces these versions. Their final state stays readable, and keeps its tables on the disk,
+   * until the returned function is called and all views are released.
+   */
+  end(): () => void {
+    const view = this.#engine.view();
+    const uses = new UseCount(() => {
+      this.#isReleased = true;
+      view.release();
+    });
+    this.#last = { view, uses };
+    return uses.add();
   }
 
   get hasEnded(): boolean {
@@ -84,8 +94,8 @@ export class EngineVersions implements Versions, SharedEngine {
   }
 
   view(): ReturnType<SharedEngine['view']> {
-    if (this.#last !== null) return { view: this.#last, release() {} };
-    const { view, uses } = this.#shared ?? this.#share();
+    if (this.#isReleased) throw new Error('a snapshot has replaced the state');
+    const { view, uses } = this.#last ?? this.#shared ?? this.#share();
     return { view, release: uses.add() };
   }
 

@@ -57,6 +57,9 @@ const quietMs = 10;
 /** A purge stops resting after this time, so that the space is back within a minute. In milliseconds. */
 const restingPurgeMs = 5000;
 
+/** How long the tables from before a received snapshot stay readable at least, in milliseconds. */
+const restoreGraceMs = 500;
+
 /** The pace when writes wait for the background work, or soon will. */
 const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
 
@@ -94,6 +97,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #writing: Writing | null = null;
   #hasFailed = false;
   #isOpening = false;
+  #isClosed = false;
   /** Whether commands wait for the engine. */
   #isLate = false;
   #lastCommandMs = 0;
@@ -242,7 +246,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   async open(manifest: Uint8Array | null): Promise<StateFiles> {
     const isFirst = this.#versions === null;
     // Readers use the previous state until the machine's part of the snapshot is restored.
-    this.#versions?.end();
+    const release = this.#versions?.end();
     this.#isOpening = true;
     this.#copy = null;
     this.#receiving = null;
@@ -266,7 +270,16 @@ export class MemberState implements KeyStorage, MachineFiles {
     }
     this.#prefetch.release();
     this.#isOpening = false;
+    if (release !== undefined) this.#afterRestore(release);
     return snapshot;
+  }
+
+  /** Calls `action` when the machine has had its new keyspace for a while, so that steps on the old one have ended. */
+  #afterRestore(action: () => void, isRestored = false): void {
+    if (this.#isClosed) return;
+    if (isRestored) return action();
+    const hasNew = this.#machine !== null && this.#has(this.#machine.keyspace);
+    this.#loop.after(restoreGraceMs, () => this.#afterRestore(action, hasNew));
   }
 
   save(): Promise<StateFiles | null> {
@@ -516,6 +529,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#files.close();
   }
 }

@@ -27,6 +27,7 @@ export type StateTables = Pick<
   | 'replacedBytes'
   | 'replacedInSnapshotsBytes'
   | 'largestTableBytes'
+  | 'manifestBytes'
   | 'waitsForSpace'
   | 'isThinning'
   | 'compacted'

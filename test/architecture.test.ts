@@ -56,7 +56,7 @@ const product: { readonly [folder: string]: Rule } = {
   'store/tuning': { values: [] },
   'store/mvcc': { values: ['store/tuning'] },
   'store/bolt': { values: [] },
-  lsm: { values: ['storage', 'common'] },
+  lsm: { values: ['storage', 'common'], types: ['machine'] },
   'store/server': {
     values: [
       ...[

@@ -1,15 +1,15 @@
 /** Takes backups of a running node. Commands continue meanwhile. */
 
 import { resolve } from 'node:path';
-import type { Outcome, Replica } from '../replica/index.ts';
+import type { Outcome } from '../replica/index.ts';
 import { pieceBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
-import type { Text } from './text.ts';
-import { type Question, StateReplaced } from './text-machine.ts';
+import type { CurrentReplica } from './current-replica.ts';
+import { StateReplaced } from './text-machine.ts';
 import type { TimeLimits } from './time-limits.ts';
 
 export interface BackupsOptions<Query> {
-  readonly replica: Pick<Replica<Text, Question<Query>, Text>, 'submit'>;
+  readonly replica: Pick<CurrentReplica<Query>, 'submit'>;
   readonly machineVersion: number;
   readonly cluster: string;
   /** The index of the last command that the machine has applied. */
@@ -54,12 +54,7 @@ export class Backups<Query> {
         index = appliedIndex();
       };
       const question = { take, failure: null as { readonly error: unknown } | null };
-      const outcome = await replica.submit(
-        { kind: 'query', query: question },
-        timeoutMs,
-        0,
-        limitMs,
-      );
+      const outcome = await replica.submit({ kind: 'query', query: question }, timeoutMs, limitMs);
       if (question.failure !== null) throw question.failure.error;
       if (outcome.kind !== 'done') return outcome;
       const header = { machineVersion, index: Math.max(index, outcome.index), cluster };

@@ -59,12 +59,13 @@ export { LocalNetwork, type LocalNetworkOptions } from '../transport/local-netwo
 export type { Lane, Links, Network, NetworkPlace } from '../transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver } from '../transport/tcp/options.ts';
 export { TcpNetwork } from '../transport/tcp-network.ts';
+export type { DamageEvent } from './damage-reports.ts';
 export type { Divergence } from './divergence.ts';
 export { type ControlReason, OperationError, type OperationReason } from './errors.ts';
 export type { Format, Formats } from './formats.ts';
 export type { NodeMetrics } from './instruments.ts';
 export type { LoggedCommand } from './logged-command.ts';
 export type { NodeObserver, NodeOptions, Storage } from './node-options.ts';
-export { type Asking, type OperationOptions, RaftNode } from './raft-node.ts';
+export { type Asking, type NodeStatus, type OperationOptions, RaftNode } from './raft-node.ts';
 export { startNode } from './start-node.ts';
 export type { Text } from './text.ts';

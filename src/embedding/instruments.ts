@@ -3,7 +3,7 @@
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';
 import type { Scraped } from '../observe/instruments/raft-source.ts';
 import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';
-import type { Registry } from '../observe/metrics/index.ts';
+import type { HealthResult, Registry } from '../observe/metrics/index.ts';
 import type { Clock, Observer } from '../replica/index.ts';
 
 /** Where to register a node's metrics. */
@@ -45,14 +45,17 @@ const none: Instruments = {
   end() {},
 };
 
+/** Returns the last message about the damage of a node, or null while it is intact. */
+type Damage = () => string | null;
+
 /**
- * @param hasLog whether the node has a write-ahead log
+ * @param damage null for a node without a directory
  * @throws Error when the registry is in use by a running node
  */
 export function createInstruments(
   metrics: NodeMetrics | undefined,
   clock: Clock,
-  hasLog: boolean,
+  damage: Damage | null,
 ): Instruments {
   if (metrics === undefined) return none;
   const { registry } = metrics;
@@ -65,7 +68,7 @@ export function createInstruments(
   earlier?.remove();
   let instruments = none;
   const remove = registry.registerRemovable(() => {
-    instruments = register(metrics, clock, hasLog);
+    instruments = register(metrics, clock, damage);
   });
   const shown: Shown = { remove, hasEnded: false };
   shownIn.set(registry, shown);
@@ -77,7 +80,11 @@ export function createInstruments(
   };
 }
 
-function register({ registry, version }: NodeMetrics, clock: Clock, hasLog: boolean): Instruments {
+function register(
+  { registry, version }: NodeMetrics,
+  clock: Clock,
+  damage: Damage | null,
+): Instruments {
   const { observer, onMalformedPeerMessage, attach } = registerRaftMetrics(registry, {
     version,
     clock,
@@ -86,7 +93,8 @@ function register({ registry, version }: NodeMetrics, clock: Clock, hasLog: bool
     name: 'raft_divergences_total',
     help: 'How often nodes were found to have come to different states. Normally 0: their machines do not depend on the commands alone, or are not the same.',
   });
-  const wal = hasLog ? registerWalMetrics(registry) : {};
+  if (damage !== null) registerDamage(registry, damage);
+  const wal = damage === null ? {} : registerWalMetrics(registry);
   return {
     observer,
     wal,
@@ -95,4 +103,19 @@ function register({ registry, version }: NodeMetrics, clock: Clock, hasLog: bool
     attach,
     end() {},
   };
+}
+
+function registerDamage(registry: Registry, damage: Damage): void {
+  registry.collectGauge(
+    {
+      name: 'raft_is_damaged',
+      help: 'Whether this node has found a damaged file and has not healed yet, 0 or 1. Normally 0.',
+    },
+    () => Number(damage() !== null),
+  );
+  const check = (): HealthResult => {
+    const reason = damage();
+    return reason === null ? { ok: true } : { ok: false, reason };
+  };
+  registry.addHealthChecks({ livez: [], readyz: [{ name: 'undamaged', check }] });
 }

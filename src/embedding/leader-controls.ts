@@ -38,7 +38,7 @@ export class LeaderControls {
     if (request.kind === 'transferLeadership') {
       const { target } = request;
       const transfer = replica.transferLeadership(target === null ? null : asNodeId(target));
-      return failureIn(await transfer);
+      return this.#failureIn(await transfer);
     }
     const { voters, learners } = request;
     const unknown = this.#unknownOf([...voters, ...learners]);
@@ -46,7 +46,22 @@ export class LeaderControls {
     const change = replica.changeMembership(voters.map(asNodeId), learners.map(asNodeId));
     const outcome = await this.#untilDeposed(change);
     if (outcome === null) return failed('leadershipLost', true, lostOnTheWay);
-    return failureIn(outcome) ?? (await this.#untilCommitted(this.#status.lastIndex));
+    return this.#failureIn(outcome) ?? (await this.#untilCommitted(this.#status.lastIndex));
+  }
+
+  #failureIn(outcome: ControlOutcome): Failure | null {
+    switch (outcome.kind) {
+      case 'done':
+        return null;
+      case 'stopped':
+        // The replica of a node that heals stops too.
+        if (!this.#options.isStopped()) return failed('leadershipLost', true, lostOnTheWay);
+        return failed('stopped', true, doubts.stopped);
+      case 'refused': {
+        const { refusal } = outcome;
+        return failed(refusal.kind, !refusal.definite, describe(refusal));
+      }
+    }
   }
 
   get #status(): RaftStatus {
@@ -108,19 +123,6 @@ export class LeaderControls {
       });
     }
     return null;
-  }
-}
-
-function failureIn(outcome: ControlOutcome): Failure | null {
-  switch (outcome.kind) {
-    case 'done':
-      return null;
-    case 'stopped':
-      return failed('stopped', true, doubts.stopped);
-    case 'refused': {
-      const { refusal } = outcome;
-      return failed(refusal.kind, !refusal.definite, describe(refusal));
-    }
   }
 }
 

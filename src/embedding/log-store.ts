@@ -3,9 +3,10 @@
 import { messageOf } from '../common/message-of.ts';
 import type { LogIndex } from '../raft/index.ts';
 import {
+  type Disk,
+  type FileDamage,
   FileStore,
   MemoryStore,
-  nodeDisk,
   type Store,
   type StoredState,
 } from '../storage/index.ts';
@@ -13,23 +14,27 @@ import { withLoading } from '../storage/with-loading.ts';
 import type { Instruments } from './instruments.ts';
 import { hasLedger } from './ledger-snapshot.ts';
 import { type LoggedCommand, loggedCommandFormat } from './logged-command.ts';
-import type { NodeOptions, Storage } from './node-options.ts';
+import { type CommonOptions, clusterOf, type Storage } from './node-options.ts';
 
 /** A store, with a function to close it if it needs one. */
 export type ClosableLogStore = Store<LoggedCommand> & { close?(): Promise<void> };
 
-export function createLogStore<C, Q, R, S>(
-  { id, storage, observer }: NodeOptions<C, Q, R, S>,
-  cluster: string,
+/** @param disk that of `storage.directory` */
+export function createLogStore(
+  options: CommonOptions,
+  disk: Disk | undefined,
   wal: Instruments['wal'],
+  onDamage: (damage: FileDamage) => void,
 ): ClosableLogStore {
-  if (storage === 'memory') return new MemoryStore();
-  if ('store' in storage) return storage.store;
-  const { directory, segmentBytes } = storage;
+  const { id, storage, observer } = options;
+  if (storage !== 'memory' && 'store' in storage) return storage.store;
+  if (storage === 'memory' || disk === undefined) return new MemoryStore();
+  const { segmentBytes } = storage;
   const store = new FileStore({
-    disk: nodeDisk(directory, wal),
+    disk,
     node: id,
-    cluster,
+    cluster: clusterOf(options),
+    onDamage,
     format: loggedCommandFormat,
     onRepair(repair) {
       wal.onRepair?.(repair);

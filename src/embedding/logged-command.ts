@@ -8,7 +8,7 @@ import type { SessionMachine } from '../machine/sessions.ts';
 import type { CommandFormat } from '../storage/index.ts';
 import { type BinaryFormat, isBinaryCommand, sessionFormat } from '../transport/index.ts';
 import { parseText, type Text, textBytes, textBytesFormat, textFormat } from './text.ts';
-import type { Question, TextMachine } from './text-machine.ts';
+import type { AnyTextMachine, Question } from './text-machine.ts';
 
 /** A command in a node's log: a session command with the encoded client command as text. */
 export type LoggedCommand = SessionCommand<Text>;
@@ -32,8 +32,8 @@ export const loggedCommandFormat: CommandFormat<LoggedCommand> = {
 };
 
 /** Wraps the machine with sessions, so that a retried command takes effect only once. */
-export function inSessions<Command, Query, Result, Snapshot>(
-  machine: TextMachine<Command, Query, Result, Snapshot>,
+export function inSessions<Query>(
+  machine: AnyTextMachine<Query>,
 ): SessionMachine<Text, Question<Query>, Text> {
   return exactlyOnce(machine, {
     sizeOf: textBytes,

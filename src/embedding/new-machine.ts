@@ -17,7 +17,10 @@ const taken = new WeakSet<object>();
 export function newMachine<Command, Query, Result, Snapshot>(
   create: () => StateMachine<Command, Query, Result, Snapshot>,
   formats: Formats<Command, Result, Snapshot>,
-): StateMachine<Command, Query, Result, Snapshot> {
+): {
+  readonly machine: StateMachine<Command, Query, Result, Snapshot>;
+  readonly firstSnapshot: Uint8Array;
+} {
   const isClass = typeof create?.prototype?.apply === 'function';
   if (typeof create !== 'function' || isClass) {
     throw new TypeError('machine must be a function that makes one: () => new Counter()');
@@ -46,7 +49,7 @@ export function newMachine<Command, Query, Result, Snapshot>(
   }
   checkParts(new EncodedSnapshots(other, formats.snapshot), first);
   taken.add(machine);
-  return machine;
+  return { machine, firstSnapshot: Uint8Array.from(first) };
 }
 
 const methods = ['apply', 'query', 'snapshot', 'restore'] as const;

@@ -1,26 +1,25 @@
 /** The guard of a node with a directory. */
 
 import { randomBytes } from 'node:crypto';
-import { Guard } from '../identity/index.ts';
-import type { Clock } from '../replica/index.ts';
-import { nodeDisk } from '../storage/index.ts';
-import type { NodeOptions } from './node-options.ts';
+import { Guard, type GuardOptions } from '../identity/index.ts';
+import type { CommonOptions } from './node-options.ts';
 
-/**
- * Null for a node without a directory.
- *
- * @param halt stops the node
- */
-export function createGuard<C, Q, R, S>(
-  { id, nodes, storage, observer, rejoinAs }: NodeOptions<C, Q, R, S>,
-  clock: Clock,
-  halt: (reason: string) => void,
-): Guard | null {
-  if (storage === 'memory' || !('directory' in storage)) return null;
+export interface NodeGuardOptions
+  extends Required<Pick<GuardOptions, 'disk' | 'clock' | 'checkFiles'>> {
+  /** Stops the node. */
+  readonly halt: (reason: string) => void;
+  readonly onAdmitted: () => void;
+}
+
+export function createGuard(
+  { id, nodes, observer, rejoinAs }: CommonOptions,
+  { disk, clock, checkFiles, halt, onAdmitted }: NodeGuardOptions,
+): Guard {
   const guard: Guard = new Guard({
     node: id,
     first: nodes,
-    disk: nodeDisk(storage.directory),
+    disk,
+    checkFiles,
     clock,
     createId: () => randomBytes(16).toString('hex'),
     // A node may keep the option `backup`, and then restores it again after it was wiped.
@@ -28,6 +27,7 @@ export function createGuard<C, Q, R, S>(
     rejoinsAs: rejoinAs ?? null,
     onChange(standing) {
       observer?.onStanding?.(standing);
+      if (standing.kind === 'admitted') onAdmitted();
       if (standing.kind === 'lost' && guard.leadsAlone) halt(standing.reason);
     },
     onSaveFailed: (reason) => reason !== null && halt(reason),

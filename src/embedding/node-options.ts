@@ -7,6 +7,7 @@ import type { RoleChange, Settings } from '../raft/index.ts';
 import type { Clock, Outcome } from '../replica/index.ts';
 import type { Store, StoreRepair } from '../storage/index.ts';
 import type { Network } from '../transport/index.ts';
+import type { DamageEvent } from './damage-reports.ts';
 import type { Divergence } from './divergence.ts';
 import type { Formats } from './formats.ts';
 import type { NodeMetrics } from './instruments.ts';
@@ -39,12 +40,14 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and come back
    * in this role. A majority must agree, and that incarnation must be silent. It needs a directory and `TcpNetwork`.
    * Default: such a node takes no part until it is removed and added again.
+   *
+   * It also lets a node with damaged files heal itself, at its start or later: see docs/library/damage.md.
    */
   readonly rejoinAs?: RejoinRole;
   /**
    * The path of a file that `RaftNode.backup` has written. The first nodes of a *new* cluster begin
-   * with its state. Give each of them the same file. Ignored when the node already has data.
-   * Default: the machine's first state.
+   * with its state. Give each of them the same file. Ignored when the node already has data,
+   * or heals itself. Default: the machine's first state.
    */
   readonly backup?: string;
   /** Returns a new machine in its initial state at each call. */
@@ -103,6 +106,9 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly seed?: number;
 }
 
+/** The options that do not depend on the types of the machine. */
+export type CommonOptions = Omit<NodeOptions<never, never, never, never>, 'machine' | 'formats'>;
+
 /**
  * Receives the events of a node. Each function is called after the event. It must not throw and
  * must not call the node.
@@ -138,6 +144,8 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
    * the node has `rejoinAs`. Called only for a node with a directory and `TcpNetwork`.
    */
   onStanding?(standing: Standing): void;
+  /** A file is damaged, or a healing has made a step. Log each event: a person should check the disk. */
+  onDamage?(event: DamageEvent): void;
   /** The node has stopped because of a failure; see `RaftNode.stopped`. */
   onHalted?(reason: string): void;
 }
@@ -169,7 +177,11 @@ function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
+export const hasLeaseReads = ({ leaseReads, settings }: CommonOptions): boolean =>
+  leaseReads ?? settings?.leaseReads ?? false;
+
 /** The name between nodes. It includes the options that must be the same on all nodes. */
-export function clusterOnNetwork(cluster: string, leaseReads: boolean, relaying: boolean): string {
-  return `${cluster}${leaseReads ? ', lease reads' : ''}${relaying ? '' : ', no relaying'}`;
+export function clusterOnNetwork(options: CommonOptions): string {
+  const { relaying = true } = options;
+  return `${clusterOf(options)}${hasLeaseReads(options) ? ', lease reads' : ''}${relaying ? '' : ', no relaying'}`;
 }

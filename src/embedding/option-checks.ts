@@ -70,6 +70,7 @@ const observer: OptionKinds<NodeObserver> = {
   onRepair: 'function',
   onDiverged: 'function',
   onStanding: 'function',
+  onDamage: 'function',
   onHalted: 'function',
 };
 

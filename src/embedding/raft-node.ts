@@ -3,20 +3,22 @@
 import { messageOf } from '../common/message-of.ts';
 import { checkOptionalsOf, checkOptionsOf, nearest, shown } from '../common/options.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import type { Operation, Outcome, Replica } from '../replica/index.ts';
+import type { Operation, Outcome } from '../replica/index.ts';
 import type { Backups } from './backups.ts';
 import type { ControlRequest } from './control-request.ts';
+import type { Controls } from './controls.ts';
+import type { DamageEvent } from './damage-reports.ts';
 import {
   atNode,
   doubts,
   errorOf,
-  type Failure,
   failed,
   type OperationError,
   refusals,
   whyRefused,
 } from './errors.ts';
 import type { Formats } from './formats.ts';
+import type { NodeLife } from './node-life.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
 import { asText, bytesOf, faultOf, type Text, writtenFor } from './text.ts';
 import type { Question } from './text-machine.ts';
@@ -33,27 +35,24 @@ export type Asking<Query> = undefined extends Query
   ? [query?: Query, options?: OperationOptions]
   : [query: Query, options?: OperationOptions];
 
+/** The state of a node. */
+export interface NodeStatus extends RaftStatus {
+  /** What the node has last reported about damage to its files; null while it is intact. */
+  readonly damage: DamageEvent | null;
+}
+
 /** The parts of a node. */
 export interface NodeParts<Command, Query, Result> {
-  readonly replica: Replica<Text, Question<Query>, Text>;
+  readonly life: NodeLife<Query>;
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
   readonly backups: Pick<Backups<Query>, 'write'>;
+  readonly controls: Pick<Controls, 'ask'>;
+  readonly damage: () => DamageEvent | null;
   /** The node's option. */
   readonly timeoutMs: number | undefined;
   readonly maxCommandBytes: number;
-  /** Resolves when the replica has stopped for any reason and everything is closed. */
-  readonly stopped: Promise<string | null>;
-  /** The machine version that commands are currently written for. */
-  readonly commandVersion: () => number;
-  /** Has the leader carry out a request, on whichever node it is. Null: it is done. */
-  readonly control: (request: ControlRequest) => Promise<Failure | null>;
-  readonly isStopped: () => boolean;
-  /** The failure that stopped the replica, or null. */
-  readonly haltReason: () => string | null;
-  /** Why the node takes no part in its cluster, or null. */
-  readonly exclusion: () => string | null;
 }
 
 /** A running node, created by `startNode`. It keeps the process alive until it has stopped. */
@@ -71,7 +70,7 @@ export class RaftNode<Command, Query, Result> {
   constructor(id: string, parts: NodeParts<Command, Query, Result>) {
     this.id = id;
     this.#parts = parts;
-    this.stopped = parts.stopped;
+    this.stopped = parts.life.ending.ended;
   }
 
   /**
@@ -102,12 +101,15 @@ export class RaftNode<Command, Query, Result> {
    * off from the others. After a normal stop, the copy does not change any more.
    *
    * @throws OperationError when the node has stopped after a failure, because its state is then
-   * unknown
+   * unknown; and while it heals, because its copy is then empty or incomplete
    * @throws whatever the machine throws
    */
   queryStale(...[query]: Asking<Query>): Result {
-    const { answer, formats, haltReason } = this.#parts;
-    if (haltReason() !== null) throw this.#error('stopped', false, refusals.stopped);
+    const { answer, formats, life } = this.#parts;
+    if (life.ending.reason !== null || !life.recovery.hasState) {
+      if (life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
+      throw this.#error('noLeader', false, life.exclusion ?? 'this node heals');
+    }
     return formats.result.decode(bytesOf(answer(query as Query)));
   }
 
@@ -139,7 +141,7 @@ export class RaftNode<Command, Query, Result> {
       question = { query: operation.query, failure: null };
       asked = { kind: 'query', query: question };
     }
-    const outcome = await this.#parts.replica.submit(asked, timeoutMs, undefined, limitMs);
+    const outcome = await this.#parts.life.replica.submit(asked, timeoutMs, limitMs);
     if (question?.failure) throw question.failure.error;
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, result: this.#read(outcome.result, operation.kind) };
@@ -150,7 +152,7 @@ export class RaftNode<Command, Query, Result> {
     checkOptionalsOf('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
-    return timeLimits(timeoutMs, this.#parts.replica);
+    return timeLimits(timeoutMs, this.#parts.life.replica);
   }
 
   /** @throws TypeError which says, for a command, that it has already taken effect */
@@ -186,25 +188,26 @@ export class RaftNode<Command, Query, Result> {
    * version does not support.
    */
   get commandVersion(): number {
-    return this.#parts.commandVersion();
+    return this.#parts.life.commandVersion;
   }
 
   /** The leader, or null when none was heard recently or this node has stopped. */
   get leader(): string | null {
-    return this.status().leader;
+    return this.#parts.life.replica.status().leader;
   }
 
   /**
    * The node's role, term, membership and log positions, for people and metrics. A stopped node is
    * shown as a follower without a leader, with the reason in `haltReason`.
    */
-  status(): RaftStatus {
-    return this.#parts.replica.status();
+  status(): NodeStatus {
+    return { ...this.#parts.life.replica.status(), damage: this.#parts.damage() };
   }
 
   /** Explains in plain text what this node is waiting for, and why. */
   explain(): string {
-    return this.#parts.exclusion() ?? this.#parts.replica.explain();
+    const { life, damage } = this.#parts;
+    return life.exclusion ?? [damage()?.message, life.replica.explain()].filter(Boolean).join('\n');
   }
 
   /**
@@ -236,8 +239,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   async #control(request: ControlRequest): Promise<void> {
-    if (this.#parts.isStopped()) throw this.#error('stopped', false, refusals.stopped);
-    const failure = await this.#parts.control(request);
+    if (this.#parts.life.ending.hasBegun) throw this.#error('stopped', false, refusals.stopped);
+    const failure = await this.#parts.controls.ask(request);
     if (failure !== null) throw errorOf(failure);
   }
 
@@ -261,13 +264,13 @@ export class RaftNode<Command, Query, Result> {
 
   /** Stops the node. A leader first hands over, so that clients need not wait for an election. */
   async leave(): Promise<void> {
-    await this.#parts.replica.leave();
-    await this.stopped;
+    if (this.leader === this.id) await this.#parts.life.replica.transferLeadership();
+    await this.stop();
   }
 
   /** Stops the node and closes everything. Open operations end as refused or unknown. */
   async stop(): Promise<void> {
-    this.#parts.replica.stop();
+    this.#parts.life.stop();
     await this.stopped;
   }
 
@@ -276,7 +279,7 @@ export class RaftNode<Command, Query, Result> {
       case 'done':
         return outcome.result;
       case 'refused': {
-        const why = this.#parts.exclusion() ?? whyRefused(outcome.reason, this.status());
+        const why = this.#parts.life.exclusion ?? whyRefused(outcome.reason, this.status());
         throw this.#error(outcome.reason, false, why);
       }
       case 'unknown':
@@ -286,7 +289,7 @@ export class RaftNode<Command, Query, Result> {
 
   #error(reason: OperationError['reason'], mayHaveHappened: boolean, what: string): OperationError {
     const failure = failed(reason, mayHaveHappened, what);
-    return errorOf(atNode(this.id, this.#parts.haltReason(), failure));
+    return errorOf(atNode(this.id, this.#parts.life.ending.reason, failure));
   }
 }
 

@@ -1,53 +1,38 @@
 /** Starts a node: connects a machine, a store and a network with a replica. */
 
 import { randomInt } from 'node:crypto';
-import { Ending } from '../common/ending.ts';
 import { asNodeId, createRandom } from '../raft/index.ts';
 import { drawLife } from '../raft/life.ts';
-import {
-  type Clock,
-  joinObservers,
-  type Observer,
-  type Replica,
-  realClock,
-} from '../replica/index.ts';
-import { startReplica } from '../startup/start-replica.ts';
-import type { Connection } from '../transport/index.ts';
-import { Backups, type BackupsOptions } from './backups.ts';
-import { Controls, type ControlsOptions } from './controls.ts';
+import { type Clock, realClock } from '../replica/index.ts';
+import { nodeDisk } from '../storage/index.ts';
+import { Backups } from './backups.ts';
+import { Controls } from './controls.ts';
+import { DamageReports } from './damage-reports.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import { createInstruments } from './instruments.ts';
-import { LedgerMachine } from './ledger-machine.ts';
-import { type ClosableLogStore, checkedWhenLoaded, createLogStore } from './log-store.ts';
-import {
-  inSessions,
-  type LoggedCommand,
-  type LoggedResult,
-  loggedFormat,
-} from './logged-command.ts';
-import { settingsWithin } from './message-sizes.ts';
 import { newMachine } from './new-machine.ts';
-import { createGuard, exclusionOf } from './node-guard.ts';
+import { NodeDirectory } from './node-directory.ts';
+import { NodeLife } from './node-life.ts';
 import {
+  type CommonOptions,
   clusterOf,
-  clusterOnNetwork,
   defaultMaxCommandBytes,
   type NodeObserver,
   type NodeOptions,
 } from './node-options.ts';
 import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
-import { withStartingState } from './starting-state.ts';
-import { bytesOf, faultOf, type Text, textBytes } from './text.ts';
-import { noted, type Question, TextMachine } from './text-machine.ts';
-import { Upkeep } from './upkeep.ts';
+import { bytesOf, faultOf, type Text } from './text.ts';
+import { TextMachine } from './text-machine.ts';
 
 /**
  * Starts a node of a cluster that replicates `machine`. Resolves when the stored data is loaded and
- * the node takes part. There may be no leader yet.
+ * the node takes part. There may be no leader yet. A damaged node with `rejoinAs` also starts, and
+ * waits for the others to heal.
  *
  * @throws TypeError when the options or the machine are not valid
- * @throws StoreRefusal when the directory is in use, damaged, or belongs to another node
+ * @throws StoreRefusal when the directory is in use, belongs to another node, or is damaged and
+ * cannot heal
  * @throws Error when the node's name or address is in use, the directory cannot be used, or the
  * backup cannot be read
  */
@@ -55,114 +40,52 @@ export async function startNode<Command, Query, Result, Snapshot>(
   options: NodeOptions<Command, Query, Result, Snapshot>,
 ): Promise<RaftNode<Command, Query, Result>> {
   checkOptions(options);
-  const { id, clock = realClock, observer = {}, maxOpenRequests } = options;
-  const { leaseReads = options.settings?.leaseReads ?? false, relaying = true } = options;
+  const { id, clock = realClock, observer = {}, storage, machineVersion = 0 } = options;
   const seed = options.seed ?? randomInt(2 ** 32);
-  const cluster = clusterOf(options);
   const formats = withDefaults(options.formats);
-  const prepared = prepareMachine(options, formats, clock, () => instruments.onDiverged());
-  const { machine, ledger, upkeep } = prepared;
-  const { storage } = options;
-  const hasLog = typeof storage === 'object' && 'directory' in storage;
-  const instruments = createInstruments(options.metrics, clock, hasLog);
-  let store: ClosableLogStore | null = null;
-  const ending = new Ending();
-  let replica: Replica<Text, Question<Query>, Text> | null = null;
-  let connection: Connection<LoggedCommand, LoggedResult> | null = null;
+  const created = newMachine(options.machine, formats);
+  const onApplied = commandEvents(observer, formats, () => appliedIndexOf(life));
+  const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
+  const path = typeof storage === 'object' && 'directory' in storage ? storage.directory : null;
+  const reports = new DamageReports((event) => observer.onDamage?.(event));
+  const damage = path === null ? null : () => reports.current?.message ?? null;
+  const instruments = createInstruments(options.metrics, clock, damage);
+  const directory =
+    path === null
+      ? null
+      : new NodeDirectory({
+          disk: nodeDisk(path, instruments.wal),
+          machineFiles: machine.files,
+          mayRejoin: Boolean(options.rejoinAs),
+        });
   let tools: OperatorTools<Query> | null = null;
-  const guard = createGuard(options, clock, (reason) => {
-    ending.note(reason);
-    replica?.stop(reason);
-  });
-  const end = (): Promise<string | null> =>
-    ending.end([
-      async () => upkeep.stop(),
-      async () => tools?.controls.stop(),
-      async () => tools?.backups.stop(),
-      async () => connection?.close(),
-      () => guard?.close(),
-      () => store?.close?.(),
-      async () => instruments.end(),
-    ]);
-  try {
-    store = createLogStore(options, cluster, instruments.wal);
-    const { backup = null, nodes, machineVersion = 0 } = options;
-    const starting = { id, backup, nodes, machineVersion, machine, ledger };
-    replica = await startReplica<Text, Question<Query>, Text>({
-      node: id,
-      first: nodes,
-      guard,
-      seed,
-      clock,
-      settings: { ...settingsWithin(options.network, options.settings), leaseReads },
-      machine: ledger,
-      sizeOf: textBytes,
-      store: checkedWhenLoaded(withStartingState(store, starting), storage, (stored) =>
-        ledger.checkStored(stored),
-      ),
-      links: {
-        ...(options.network && { network: options.network }),
-        isDurable: storage !== 'memory',
-        format: loggedFormat,
-        cluster: clusterOnNetwork(cluster, leaseReads, relaying),
-        relaying,
-        checkCommand(command) {
-          if (command.kind === 'command') ledger.checkCommand(command.command, formats.command);
-        },
-        onTold: (from, bytes) => tools?.controls.receive(from, bytes),
-        onMalformed(from, fault) {
-          instruments.onMalformedMessage();
-          observer.onMalformedMessage?.(from, fault);
-        },
-      },
-      onConnected(opened) {
-        connection = opened;
-      },
-      onStopped: () => void end(),
-      observer: joinObservers(withoutNotes(joinObservers(instruments.observer, observer)), {
-        onDrain: (effects) => ledger.expect(effects),
-        onRoleChange: () => upkeep.checkSoon(),
-        onHalted: (reason) => ending.note(reason),
-      }),
-      readConsistency: leaseReads ? 'linearizableByLease' : 'linearizable',
-      ...(maxOpenRequests === undefined ? {} : { maxOpenRequests }),
-    });
-  } catch (error) {
-    await end();
-    throw error;
-  }
-  instruments.attach(replica);
-  upkeep.begin(replica);
-  const { timeoutMs } = options;
-  const isStopped = (): boolean => ending.hasBegun;
-  const haltReason = (): string | null => ending.reason;
-  const { controls, backups } = createTools({
-    id,
-    replica,
+  const life: NodeLife<Query> = new NodeLife({
+    node: options,
+    machine,
+    commandFormat: formats.command,
+    directory,
+    reports,
+    instruments,
     clock,
     seed,
-    timeoutMs,
-    cluster,
-    ledger,
-    isStopped,
-    haltReason,
-    machineVersion: options.machineVersion ?? 0,
-    connection: () => connection,
+    resetMachine: () => machine.restore(Uint8Array.from(created.firstSnapshot)),
+    onTold: (from, bytes) => tools?.controls.receive(from, bytes),
+    onEnding() {
+      tools?.controls.stop();
+      return tools?.backups.stop();
+    },
   });
-  tools = { controls, backups };
+  await life.start();
+  instruments.attach(life.replica);
+  tools = createTools(options, life, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
-    replica,
+    ...tools,
+    life,
     formats,
     answer: (query) => machine.answer(query),
-    timeoutMs,
+    damage: () => reports.current,
+    timeoutMs: options.timeoutMs,
     maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,
-    backups,
-    control: (request) => controls.ask(request),
-    commandVersion: () => upkeep.commandVersion,
-    stopped: ending.ended,
-    exclusion: () => exclusionOf(guard),
-    isStopped,
-    haltReason,
   });
 }
 
@@ -172,69 +95,40 @@ interface OperatorTools<Query> {
   readonly backups: Backups<Query>;
 }
 
-type ToolsOptions<Query> = Omit<ControlsOptions, 'life' | 'knows' | 'reaches' | 'tell'> &
-  Omit<BackupsOptions<Query>, 'appliedIndex'> & {
-    readonly seed: number;
-    readonly ledger: LedgerMachine<Query>;
-    readonly connection: () => Connection<LoggedCommand, LoggedResult> | null;
-  };
-
-function createTools<Query>(options: ToolsOptions<Query>): OperatorTools<Query> {
-  const { seed, ledger, connection } = options;
+function createTools<Query>(
+  options: CommonOptions,
+  life: NodeLife<Query>,
+  clock: Clock,
+  seed: number,
+): OperatorTools<Query> {
+  const { id, timeoutMs, machineVersion = 0 } = options;
+  const { replica, ending } = life;
+  const connection = () => life.incarnation?.connection;
   return {
     controls: new Controls({
-      ...options,
+      id,
+      replica,
+      clock,
+      timeoutMs,
       life: drawLife(createRandom(seed)),
+      isStopped: () => ending.hasBegun,
+      haltReason: () => ending.reason,
       knows: (node) => connection()?.knows(node) ?? false,
       reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
       tell: (to, bytes) => connection()?.tell(to, bytes),
     }),
-    backups: new Backups({ ...options, appliedIndex: () => ledger.appliedIndex }),
+    backups: new Backups({
+      replica,
+      machineVersion,
+      cluster: clusterOf(options),
+      appliedIndex: () => appliedIndexOf(life),
+    }),
   };
 }
 
-/** Creates the machine for a replica, and its automatic tasks. */
-function prepareMachine<Command, Query, Result, Snapshot>(
-  options: NodeOptions<Command, Query, Result, Snapshot>,
-  formats: Formats<Command, Result, Snapshot>,
-  clock: Clock,
-  onDiverged: () => void,
-) {
-  const { id, machineVersion: version = 0, compareStates = true, observer } = options;
-  const machine = new TextMachine(
-    newMachine(options.machine, formats),
-    formats,
-    version > 0,
-    observer === undefined
-      ? null
-      : commandEvents(observer, formats, (): number => ledger.appliedIndex),
-  );
-  const ledger: LedgerMachine<Query> = new LedgerMachine({
-    id,
-    machine: inSessions(machine),
-    version,
-    clock,
-    onDiverged: (divergence) => {
-      onDiverged();
-      observer?.onDiverged?.(divergence);
-    },
-  });
-  const upkeep = new Upkeep({ id, machine: ledger, version, compareStates, clock });
-  return { machine, ledger, upkeep };
-}
-
-/** Hides the notes that nodes write for themselves from `onAnswered`. */
-function withoutNotes(observer: Observer): Observer {
-  const { onAnswered } = observer;
-  if (onAnswered === undefined) return observer;
-  return {
-    ...observer,
-    onAnswered(kind, outcome, durationMs) {
-      if (outcome.kind !== 'done' || outcome.result !== noted)
-        onAnswered(kind, outcome, durationMs);
-    },
-  };
-}
+/** The index of the command that was applied last, or is being applied. */
+const appliedIndexOf = <Query>(life: NodeLife<Query>): number =>
+  life.incarnation?.ledger.appliedIndex ?? 0;
 
 /**
  * Returns what to call after each command, or null if the observer does not want to know.
@@ -247,13 +141,18 @@ function commandEvents<Command, Result>(
   indexOf: () => number,
 ): ((command: Text, result: Text) => void) | null {
   if (observer.onCommand === undefined) return null;
-  // Both are decoded again, because the machine may keep the command and a part of its result.
-  return (command, result) =>
+  let lastIndex = 0;
+  return (command, result) => {
+    // A node that heals applies the log again.
+    if (indexOf() <= lastIndex) return;
+    lastIndex = indexOf();
+    // Both are decoded again, because the machine may keep the command and a part of its result.
     observer.onCommand?.(
       formats.command.decode(bytesOf(command)),
       resultIn(result, formats),
-      indexOf(),
+      lastIndex,
     );
+  };
 }
 
 /** Undefined if the result cannot be written or read. That is no reason to stop the node. */

@@ -16,7 +16,7 @@ import { BackupFault } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { LedgerMachine } from './ledger-machine.ts';
 import type { LoggedCommand } from './logged-command.ts';
-import type { TextMachine } from './text-machine.ts';
+import type { AnyTextMachine } from './text-machine.ts';
 
 export interface StartingState {
   readonly id: string;
@@ -27,7 +27,7 @@ export interface StartingState {
   /** The version of this node's machine; 0 for none. */
   readonly machineVersion: number;
   /** Takes the state from the backup. */
-  readonly machine: Pick<TextMachine<never, never, never, never>, 'restore' | 'restoreParts'>;
+  readonly machine: Pick<AnyTextMachine<never>, 'restore' | 'restoreParts'>;
   /** Wraps the machine, and gives the snapshots of this node. */
   readonly ledger: Pick<LedgerMachine<never>, 'snapshotParts'>;
 }

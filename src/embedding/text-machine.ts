@@ -30,9 +30,10 @@ export const noted: Text = 'n' as Text;
 /** If the machine has a version, `apply` also gets the version that a command was written for. */
 type Apply<Command, Result> = (command: Command, version?: number) => Result;
 
-export class TextMachine<Command, Query, Result, Snapshot>
-  implements StateMachine<Text, Question<Query>, Text, Uint8Array>
-{
+/** A `TextMachine`, whatever the types of the user's machine are. */
+export type AnyTextMachine<Query> = StateMachine<Text, Question<Query>, Text, Uint8Array>;
+
+export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMachine<Query> {
   readonly #machine: StateMachine<Command, Query, Result, Snapshot>;
   readonly #formats: Formats<Command, Result, Snapshot>;
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;

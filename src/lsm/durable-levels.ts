@@ -27,6 +27,8 @@ import { type TableInfo, tableName } from './table-format.ts';
 /** The names of files that belong to an engine. Others are never touched. */
 const ownFile = /^(\d{10,}\.table|manifest-\d+\.tmp)$/;
 
+export const isOwnFile = (name: string): boolean => ownFile.test(name);
+
 export const emptyManifest: Manifest = {
   nextNumber: 1,
   position: { index: 0, metadata: new Uint8Array(0) },

@@ -6,20 +6,40 @@
  * the replica applies the log from there on.
  */
 
+import type { HealableFiles } from '../machine/machine.ts';
 import type { Disk } from '../storage/disk.ts';
+import type { FileDamage } from '../storage/file-damage.ts';
+import { isOwnFile } from './durable-levels.ts';
 import { Engine } from './engine.ts';
 import type { Receiving, Snapshot } from './handles.ts';
-import type { EngineOptions } from './options.ts';
+import { manifestName } from './manifest.ts';
+import { type EngineOptions, withDefaults } from './options.ts';
 
 /** The engine of a replicated state machine: give it to the machine as `files`. */
 export class MachineEngine {
   readonly #disk: Disk;
   readonly #options: EngineOptions;
   #engine: Engine | null = null;
+  #onDamage: (damage: FileDamage) => void = () => {};
+  /** For the node: see `HealableFiles`. */
+  readonly healable: HealableFiles;
 
   constructor(disk: Disk, options: EngineOptions = {}) {
     this.#disk = disk;
     this.#options = options;
+    this.healable = {
+      directory: disk.path,
+      owns: (name) => name === manifestName || isOwnFile(name),
+      scrub: (stepBytes) => this.engine.scrub(stepBytes),
+      watch: (onDamage) => {
+        this.#onDamage = onDamage;
+      },
+      close: async () => {
+        const engine = this.#engine;
+        this.#engine = null;
+        await engine?.close();
+      },
+    };
   }
 
   /**
@@ -35,7 +55,15 @@ export class MachineEngine {
   /** For the replica: begins with the contents of a snapshot; null for none. */
   async open(manifest: Uint8Array | null): Promise<Snapshot> {
     if (this.#engine !== null) return this.#engine.restore(manifest);
-    const { engine, snapshot } = await Engine.openAt(this.#disk, manifest, this.#options);
+    const options = withDefaults(this.#options);
+    const onDamage = (damage: FileDamage): void => {
+      this.#onDamage(damage);
+      options.onDamage(damage);
+    };
+    const { engine, snapshot } = await Engine.openAt(this.#disk, manifest, {
+      ...options,
+      onDamage,
+    });
     this.#engine = engine;
     return snapshot;
   }

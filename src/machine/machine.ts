@@ -58,6 +58,25 @@ export interface MachineFiles {
   save(): Promise<StateFiles | null>;
   /** Begins to receive files, or goes on with it. The present state stays as it is. */
   receive(manifest: Uint8Array): Promise<ReceivingFiles>;
+  /** Without it, `startNode` does not check these files, and its node does not heal itself. */
+  readonly healable?: HealableFiles;
+}
+
+/** What a node needs in order to find damage in the files of its machine, and to set them aside. */
+export interface HealableFiles {
+  /** The path of the directory with the files. */
+  readonly directory: string;
+  /** Whether the file with this name holds state. Others stay in the directory. */
+  owns(name: string): boolean;
+  /**
+   * Reads all open files, about `stepBytes` in each step. At the first damage, it throws an error with `problem:
+   * 'damaged'`, `where` and `what`.
+   */
+  scrub(stepBytes: number): AsyncIterable<{ readonly bytes: number }>;
+  /** Sets the function to call when other work meets damage, before that work fails. */
+  watch(onDamage: (damage: { readonly where: string; readonly what: string }) => void): void;
+  /** Closes the files. `MachineFiles.open` may follow. */
+  close(): Promise<void>;
 }
 
 /**
@@ -95,8 +114,8 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
    * Like `restore`, in parts, for a snapshot so large that it should not be in memory twice. The
    * parts may be cut differently from those of `snapshotParts`. After `finish`, the machine has the
    * snapshot's state. Until then it gets no commands or queries, so it may drop its old state at
-   * once. If a restore fails, the machine is not used any more. Without this function, the parts
-   * are joined first.
+   * once. If a restore fails or is given up, only `restore` may follow. Without this function, the
+   * parts are joined first.
    *
    * @param bytes the size of all parts together
    */

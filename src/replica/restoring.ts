@@ -70,7 +70,8 @@ export async function restoreParts(
   isWanted: () => boolean = () => true,
 ): Promise<void> {
   try {
-    await snapshot.openFiles?.();
+    if (isWanted()) await snapshot.openFiles?.();
+    if (!isWanted()) return;
     const restoring = machine.restoreParts?.(snapshot.bytes);
     for (let at = 0; at < snapshot.bytes && isWanted(); at += partBytes) {
       restoring?.add(await snapshot.read(at, partBytes));

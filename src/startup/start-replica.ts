@@ -92,7 +92,11 @@ export async function startReplica<Command, Query, Result>(
       }),
     }),
     transport: {
-      send: (message) => connection?.transport.send(message),
+      send(message) {
+        // Otherwise the leader would hand leadership back to a damaged node that is preferred.
+        const isUnfit = message.kind === 'heartbeatResponse' && guard?.damageOf(node);
+        connection?.transport.send(isUnfit ? { ...message, priority: 0 } : message);
+      },
       reaches: (peer) => connection?.transport.reaches(peer) ?? false,
       measures: (peer) => connection?.measures(peer) ?? null,
       stop: () => onStopped?.(),

@@ -81,6 +81,11 @@ export class TcpNetwork implements Network {
     for (const address of options.listen?.split(',') ?? []) parseAddress(address, 'listen');
   }
 
+  /** The names of all nodes that have an address. */
+  get nodes(): readonly string[] {
+    return [...this.#addresses.keys()];
+  }
+
   /**
    * Sets the address of a new node. Call it on every node, before the new one becomes a member.
    *

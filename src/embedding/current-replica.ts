@@ -1,0 +1,152 @@
+/**
+ * The replica of a node, as its operations see it. A node that heals gets a new replica, and has none for a while.
+ * Operations wait for the new one, within their time limits.
+ */
+
+import { statusAfter } from '../raft/explaining/status.ts';
+import type { NodeId, RaftStatus } from '../raft/index.ts';
+import type {
+  Clock,
+  ControlOutcome,
+  LinkMeasures,
+  Observer,
+  Operation,
+  Outcome,
+  Replica,
+} from '../replica/index.ts';
+import type { Text } from './text.ts';
+import type { Question } from './text-machine.ts';
+
+export type TextReplica<Query> = Replica<Text, Question<Query>, Text>;
+
+export interface CurrentReplicaOptions {
+  readonly clock: Clock;
+  /** The status of a node that has had no replica yet. */
+  readonly blank: RaftStatus;
+  /** Hears of the operations that end here, and not in a replica. */
+  readonly observer: Pick<Observer, 'onAnswered'>;
+}
+
+export class CurrentReplica<Query> {
+  readonly #options: CurrentReplicaOptions;
+  #replica: TextReplica<Query> | null = null;
+  /** What `status` returns while there is no replica. It has a reason when the node has stopped. */
+  #lastStatus: RaftStatus;
+  /** Wakes the operations that wait for a replica, in their order. */
+  readonly #waiting = new Set<() => void>();
+
+  constructor(options: CurrentReplicaOptions) {
+    this.#options = options;
+    this.#lastStatus = options.blank;
+  }
+
+  /** Null while the node waits for a new one. */
+  get replica(): TextReplica<Query> | null {
+    return this.#replica;
+  }
+
+  set(replica: TextReplica<Query>): void {
+    this.#replica = replica;
+    const { haltReason } = this.#lastStatus;
+    if (haltReason !== null) replica.stop(haltReason);
+    this.#wake();
+  }
+
+  /** Stops the replica, in order to replace it. Its operations that have surely not happened wait for the next one. */
+  retire(): void {
+    const replica = this.#replica;
+    if (replica === null) return;
+    this.#replica = null;
+    replica.stop();
+    this.#lastStatus = { ...replica.status(), haltReason: this.#lastStatus.haltReason };
+  }
+
+  stop(reason = 'it was asked to'): void {
+    this.#lastStatus = statusAfter(reason, this.#lastStatus);
+    this.#replica?.stop(reason);
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiting) wake();
+  }
+
+  /** See `Replica.submit`. */
+  async submit(
+    operation: Operation<Text, Question<Query>>,
+    timeoutMs: number,
+    limitMs: number,
+  ): Promise<Outcome<Text>> {
+    const { clock, observer } = this.#options;
+    const startMs = clock.now();
+    const end = (outcome: Outcome<Text>): Outcome<Text> => {
+      observer.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
+      return outcome;
+    };
+    for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
+      const replica = this.#replica;
+      if (replica !== null) {
+        const outcome = await replica.submit(
+          operation,
+          timeoutMs - usedMs,
+          undefined,
+          limitMs - usedMs,
+        );
+        if (replica === this.#replica || !isOfStop(outcome)) return outcome;
+        // The node has not stopped, but the answer will never come.
+        if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
+      } else if (this.#lastStatus.haltReason !== null)
+        return end({ kind: 'refused', reason: 'stopped' });
+      else if (!(await this.#nextWithin(timeoutMs - usedMs))) {
+        return end({ kind: 'refused', reason: 'noLeader' });
+      }
+    }
+  }
+
+  /** Resolves with false if the node neither gets a replica nor stops within this time. */
+  #nextWithin(ms: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (isInTime: boolean): void => {
+        cancel();
+        this.#waiting.delete(wake);
+        resolve(isInTime);
+      };
+      const wake = (): void => end(true);
+      const cancel = this.#options.clock.after(Math.max(0, ms), () => end(false));
+      this.#waiting.add(wake);
+    });
+  }
+
+  status(): RaftStatus {
+    return this.#replica?.status() ?? this.#lastStatus;
+  }
+
+  explain(): string {
+    const { id, haltReason } = this.#lastStatus;
+    if (this.#replica !== null) return this.#replica.explain();
+    return haltReason === null ? `${id} heals` : `${id} has stopped: ${haltReason}`;
+  }
+
+  patienceMs(): number {
+    return this.#replica?.patienceMs() ?? 0;
+  }
+
+  measures(node: NodeId): LinkMeasures | null {
+    return this.#replica?.measures(node) ?? null;
+  }
+
+  async changeMembership(
+    voters: readonly NodeId[],
+    learners?: readonly NodeId[],
+  ): Promise<ControlOutcome> {
+    return this.#replica?.changeMembership(voters, learners) ?? { kind: 'stopped' };
+  }
+
+  async transferLeadership(target?: NodeId | null): Promise<ControlOutcome> {
+    return this.#replica?.transferLeadership(target) ?? { kind: 'stopped' };
+  }
+}
+
+/** Whether an operation has ended because its replica has stopped. */
+export const isOfStop = (outcome: Outcome<unknown>): boolean =>
+  outcome.kind !== 'done' && outcome.reason === 'stopped';

@@ -1,0 +1,67 @@
+/** Follows a node from the end of a damaged replica until the next one has caught up. */
+
+import type { Guard } from '../identity/index.ts';
+import type { RaftStatus } from '../raft/index.ts';
+import type { Cancel, Clock } from '../replica/index.ts';
+import type { DamageReports } from './damage-reports.ts';
+import type { DamageWatch } from './damage-watch.ts';
+
+/** How often to look whether the node has caught up, in milliseconds. */
+const lookMs = 100;
+
+interface Followed {
+  readonly guard: Guard | null;
+  readonly watch: DamageWatch | null;
+}
+
+export class Recovery {
+  /** False while the machine may be empty, or older than what the node has shown before. */
+  hasState = true;
+  /** The version for commands until then, because an empty ledger would say 0. */
+  commandVersion = 0;
+  readonly #clock: Clock;
+  readonly #reports: DamageReports;
+  #appliedIndex = 0;
+  #stopLooking: Cancel = () => {};
+  #isStopped = false;
+
+  constructor(clock: Clock, reports: DamageReports) {
+    this.#clock = clock;
+    this.#reports = reports;
+  }
+
+  /** The machine is about to lose its state, which it has up to this index. */
+  begin(appliedIndex: number, commandVersion: number): void {
+    this.#stopLooking();
+    this.hasState = false;
+    this.commandVersion = commandVersion;
+    this.#appliedIndex = Math.max(this.#appliedIndex, appliedIndex);
+  }
+
+  /** A replica has started. */
+  follow({ guard, watch }: Followed, replica: { status(): RaftStatus }): void {
+    if (this.hasState || this.#isStopped || guard === null || watch === null) return;
+    // A start does not read the tables of a machine. So it may have succeeded with damaged files.
+    let isChecked = false;
+    void watch.scrub.checkNow().then(() => {
+      isChecked = true;
+    });
+    let goal: number | null = null;
+    this.#stopLooking = this.#clock.every(lookMs, () => {
+      const { leader, commitIndex, appliedIndex } = replica.status();
+      const isBack = leader !== null && commitIndex > 0 && !guard.isRejoining;
+      if (isBack) goal ??= Math.max(commitIndex, this.#appliedIndex);
+      if (goal === null || appliedIndex < goal) return;
+      this.hasState = true;
+      this.commandVersion = 0;
+      if (!isChecked) return;
+      this.#stopLooking();
+      if (watch.damage === null) this.#reports.healed();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopLooking();
+  }
+}

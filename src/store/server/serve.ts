@@ -14,6 +14,7 @@ import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
 import { maxOpenFiles } from './net/descriptors.ts';
 import { openAuditFile } from './request-log/audit-file.ts';
+import { ClientPorts } from './start/client-ports.ts';
 import { startIncarnations } from './start/incarnations.ts';
 import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
@@ -36,19 +37,21 @@ export interface RunningMember {
 
 /**
  * @param wrapNetwork comes between this member and the others, for partitions in tests
+ * @param onPetition called when the member is too damaged to start, and waits for the others. It will listen at these URLs
  * @throws Error when an address or the data cannot be used
  */
 export async function serve(
   flags: MemberFlags,
   log: Log,
   wrapNetwork: (network: Network) => Network = (network) => network,
+  onPetition: (clientUrls: readonly string[]) => void = () => {},
 ): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
     onReady = resolve;
   });
-  let clientUrls: readonly string[] = [];
+  const ports = new ClientPorts(flags.listenClientUrls);
   const start = async (callers: readonly string[]): Promise<Running> => {
     // It comes first, because a start that it refuses must leave no certificates or logs behind.
     await prepareDirectory(flags, log);
@@ -60,8 +63,8 @@ export async function serve(
     const registry = new Registry();
     registerNodejsFamilies(registry);
     const shared = { flags: whole, log, registry, ...keyMaterial };
-    const front = new Listeners(shared);
-    const running = await startMember({
+    const front = new Listeners({ ...shared, ports });
+    return await startMember({
       ...shared,
       host,
       front,
@@ -71,8 +74,6 @@ export async function serve(
       auditFile,
       onReady,
     });
-    clientUrls = front.clientUrls;
-    return running;
   };
   const member = await startIncarnations({
     flags,
@@ -81,6 +82,7 @@ export async function serve(
     wrapNetwork,
     start,
     readPeerTls: async () => (await readKeyMaterial(flags)).peerTls,
+    onPetition: () => ports.choose().then(() => onPetition(ports.urls)),
     discard: () => discardStore(flags.dataDir),
   });
   const ended = member.ended.catch((error: unknown) => {
@@ -97,7 +99,7 @@ export async function serve(
       return member.running.problems;
     },
     get clientUrls() {
-      return clientUrls;
+      return ports.urls;
     },
     leads: (timeoutMs) => member.running.leads(timeoutMs),
     stop: () => member.stop(),

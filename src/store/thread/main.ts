@@ -31,7 +31,7 @@ function flagsOf(args: readonly string[]): MemberFlags {
   }
 }
 
-function accessTo({ clientUrls }: RunningMember, { clientTls }: MemberFlags): Access {
+function accessTo(clientUrls: readonly string[], { clientTls }: MemberFlags): Access {
   const endpoints = clientUrls.map((url) =>
     url.replace(/\/\/(?:0\.0\.0\.0|\[::]):/, '//127.0.0.1:'),
   );
@@ -52,22 +52,18 @@ const log = logAbove(
 for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
 
 const partitions = new Partitions(data.cutFrom);
-const member = await serve(flags, log, partitions.wrap).catch((error: unknown) =>
-  end({ kind: 'failed', reason: withAdvice(error, flags.dataDir) }),
-);
-surviveSystemErrors(member, (reason) => {
-  log('fatal', 'the member has stopped', { reason });
-  end({ kind: 'failed', reason });
-});
+/** Null until it has started. */
+let member: RunningMember | null = null;
 
 async function carryOut(request: Request): Promise<boolean> {
   switch (request.kind) {
     case 'leads':
-      return member.leads(confirmationMs);
+      return member?.leads(confirmationMs) ?? false;
     case 'cut':
       partitions.cut(request.from);
       return true;
     case 'stop':
+      if (member === null) end(null);
       await member.stop();
       return true;
   }
@@ -79,7 +75,17 @@ program.on('message', (request: Request) => {
   answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
 });
 
-report({ kind: 'listening', access: accessTo(member, flags) });
+// A damaged member needs the others in order to start, and the program may start those only after this one.
+const announce = (clientUrls: readonly string[]): void =>
+  report({ kind: 'listening', access: accessTo(clientUrls, flags) });
+member = await serve(flags, log, partitions.wrap, announce).catch((error: unknown) =>
+  end({ kind: 'failed', reason: withAdvice(error, flags.dataDir) }),
+);
+surviveSystemErrors(member, (reason) => {
+  log('fatal', 'the member has stopped', { reason });
+  end({ kind: 'failed', reason });
+});
+announce(member.clientUrls);
 void member.ready.then(() => report({ kind: 'ready' }));
 const reason = await member.ended;
 end(reason === null ? null : { kind: 'failed', reason: withAdvice(reason, flags.dataDir) });

@@ -24,6 +24,8 @@ export interface PetitioningOptions {
   readonly host: Host;
   readonly log: Log;
   readonly readPeerTls: () => Promise<Certificates | null>;
+  /** Awaited before each petition that may get a consent. */
+  readonly onPetition?: () => Promise<void>;
   readonly wrapNetwork?: (network: Network) => Network;
 }
 
@@ -60,7 +62,10 @@ export class Petitioning {
     );
     if (node === undefined || name === undefined || prospect === 'alone') throw refusal;
     const subject = { node, name, remains, damage };
-    if (prospect === 'heals') return await this.#petitionAs(subject, true);
+    if (prospect === 'heals') {
+      await this.#options.onPetition?.();
+      return await this.#petitionAs(subject, true);
+    }
     // The doctor can then name the file at the other members.
     await this.#petitionAs(subject, false).catch(() => {});
     throw refusal;

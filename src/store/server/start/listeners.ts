@@ -12,6 +12,7 @@ import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
+import type { ClientPorts } from './client-ports.ts';
 import type { KeyMaterial } from './key-material.ts';
 import type { Front, Offer } from './setup.ts';
 
@@ -22,28 +23,27 @@ export interface ListenersOptions extends KeyMaterial {
   readonly flags: MemberFlags;
   readonly log: Log;
   readonly registry: Registry;
+  readonly ports: ClientPorts;
 }
 
 export class Listeners implements Front {
   readonly #options: ListenersOptions;
   readonly #listeners: Listener[] = [];
   #patienceMs = (): number => 0;
-  /** The addresses for clients, with the ports that the system has chosen. */
-  readonly clientUrls: string[] = [];
 
   constructor(options: ListenersOptions) {
     this.#options = options;
   }
 
   async open(offer: Offer): Promise<readonly string[]> {
-    const { flags, log, registry } = this.#options;
+    const { flags, log, registry, ports } = this.#options;
     const { services, peers, clock, problems } = offer;
     const recent = new RecentFigures(registry, clock);
     this.#patienceMs = () => offer.member.replica.patienceMs();
     let advertised = flags.advertiseClientUrls;
-    for (const at of bindingsOf(flags.listenClientUrls)) {
+    for (const at of ports.bindings) {
       const port = await this.#listen(at, services.methods, offer, recent);
-      this.clientUrls.push(withPort(at.url, port));
+      ports.note(at.url, port);
       if (hasAnyPort(at.url)) advertised = advertised.map((url) => withPort(url, port));
     }
     for (const at of bindingsOf(flags.listenMetricsUrls))

@@ -1,0 +1,50 @@
+/**
+ * The ports at which a member serves clients. A port that the system has chosen stays the same while the process runs,
+ * so that clients find the member again after it has healed.
+ */
+
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { everyHost } from '../../../common/socket-address.ts';
+import { type Binding, bindingsOf, hasAnyPort, withPort } from '../config/urls.ts';
+
+export class ClientPorts {
+  readonly #bindings: readonly Binding[];
+  readonly #chosen = new Map<string, number>();
+
+  constructor(urls: readonly string[]) {
+    this.#bindings = bindingsOf(urls);
+  }
+
+  /** Where to listen. Only the addresses have the chosen ports. */
+  get bindings(): Binding[] {
+    return this.#bindings.map(({ url, address, ...rest }) => ({
+      ...rest,
+      url,
+      address: { ...address, port: this.#chosen.get(url) ?? address.port },
+    }));
+  }
+
+  /** The addresses for clients, with the chosen ports. */
+  get urls(): string[] {
+    return this.#bindings.map(({ url }) => withPort(url, this.#chosen.get(url) ?? 0));
+  }
+
+  note(url: string, port: number): void {
+    if (hasAnyPort(url) && port > 0) this.#chosen.set(url, port);
+  }
+
+  /** Lets the system choose now, for a member that will listen later. */
+  async choose(): Promise<void> {
+    for (const { url, address } of this.#bindings) {
+      if (!hasAnyPort(url) || this.#chosen.has(url)) continue;
+      const server = createServer().listen(
+        0,
+        address.host === everyHost ? undefined : address.host,
+      );
+      await once(server, 'listening');
+      this.note(url, (server.address() as AddressInfo).port);
+      await once(server.close(), 'close');
+    }
+  }
+}

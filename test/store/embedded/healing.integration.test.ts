@@ -1,0 +1,71 @@
+/** The handle and the client of `startStore` outlive a healing of their member. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { type Store, startStore } from '../../../src/store/embedded/index.ts';
+import { changeBit, firstOf } from '../../embedding/damaged-site.ts';
+import { hangMs } from '../../process.ts';
+import { freeAddresses, until } from '../../transport/tcp-world.ts';
+
+async function site(t: TestContext) {
+  const root = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
+  const peers = await freeAddresses('a', 'b', 'c');
+  const stores: Store[] = [];
+  const lines: string[] = [];
+  const stopAll = (): Promise<unknown> => Promise.all(stores.map((store) => store.stop()));
+  t.after(async () => {
+    await stopAll();
+    rmSync(root, { recursive: true });
+  });
+  const start = async (name: string, flags = ['--rejoin']): Promise<Store> => {
+    const store = await startStore({
+      name,
+      peers,
+      flags,
+      directory: join(root, name),
+      rootPassword: 'secret',
+      timeoutMs: hangMs,
+      log: ({ msg }) => lines.push(`${name}: ${msg}`),
+    });
+    stores.push(store);
+    return store;
+  };
+  const [a, b, c] = [await start('a'), await start('b'), await start('c')];
+  await Promise.all([a.ready, b.ready, c.ready]);
+  await a.client.put('key', 'first');
+  const damageA = (): Promise<void> => changeBit(firstOf(join(root, 'a'), '.wal'), 250);
+  return { a, b, start, stopAll, damageA, lines };
+}
+
+test('a running member heals at the same endpoint, and its client and a watch go on', async (t) => {
+  const { a, b, damageA, lines } = await site(t);
+  const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
+  assert.equal((await changes.next()).value?.value, 'first');
+  await damageA();
+  await until('a sets its files aside', () => lines.some((line) => /^a: .*files aside/.test(line)));
+  assert.equal(await a.client.get('key'), 'first');
+  await b.client.put('key', 'second');
+  assert.equal((await changes.next()).value?.value, 'second');
+  await a.client.put('key', 'third');
+  await changes.return?.();
+  await a.stop();
+  assert.equal(await a.ended, null);
+});
+
+test('a damaged member can be started before the others, and stopped while it waits', async (t) => {
+  const { start, stopAll, damageA } = await site(t);
+  await stopAll();
+  await damageA();
+  await assert.rejects(start('a', []), /\.wal.* is damaged.*--rejoin/);
+  const waiting = await start('a');
+  await waiting.stop();
+  assert.equal(await waiting.ended, null);
+  const a = await start('a');
+  await start('b');
+  await start('c');
+  await a.ready;
+  assert.equal(await a.client.get('key'), 'first');
+});

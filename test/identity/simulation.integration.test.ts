@@ -13,7 +13,13 @@ test('no history mixes and no write is lost, whatever happens to directories and
     assert.equal(violation, null, `seed ${seed}`);
     stories.push(...story);
   }
-  for (const accident of [/an empty disk/, /its older copy/, /-clone\d+ starts/, /leads to b/]) {
+  for (const accident of [
+    /an empty disk/,
+    /its older copy/,
+    /-clone\d+ starts/,
+    /leads to b/,
+    /files aside/,
+  ]) {
     assert.match(stories.join('\n'), accident);
   }
 });

@@ -7,14 +7,23 @@
 
 import { holdings } from '../../identity/positions.ts';
 import { bindingOf, type ClusterRecord, isBefore, type Position } from '../../identity/record.ts';
-import { type GuardState, stateFile } from '../../identity/state-file.ts';
+import { type GuardState, stateFile, writeState } from '../../identity/state-file.ts';
 import { asNodeId, majority, nextFraction, nextInteger } from '../../raft/index.ts';
+import { mountDisk } from '../simulation/mounted-disk.ts';
 import type { SimulatedDisk } from '../simulation/simulated-disk.ts';
 import { nothingSurvives } from '../simulation/survival.ts';
 import { shuffle } from '../testbed/targets.ts';
 import { Machine, type World } from './site.ts';
 
-export const accidents = ['crash', 'partition', 'wipe', 'rollback', 'clone', 'stranger'] as const;
+export const accidents = [
+  'crash',
+  'partition',
+  'wipe',
+  'rollback',
+  'clone',
+  'stranger',
+  'damage',
+] as const;
 export type Accident = (typeof accidents)[number];
 
 interface Copy {
@@ -73,6 +82,9 @@ export class Accidents {
         return this.#clone(machine);
       case 'stranger':
         return this.#confuse(machine);
+      case 'damage':
+        for (const each of some) this.#damage(each);
+        return;
     }
   }
 
@@ -172,7 +184,9 @@ export class Accidents {
   }
 
   #mayForget(machine: Machine, copy: Copy | null): boolean {
-    if (machine.hasForgotten) return false;
+    // A consent may be on its way.
+    const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
+    if (machine.hasForgotten || isAnyDamaged) return false;
     const isFounded = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
     if (!isFounded) return copy === null;
     const records = this.#site
@@ -186,6 +200,31 @@ export class Accidents {
     };
     const isOne = records.every(({ id }) => id === records[0]?.id);
     return records.length >= majority(this.#site.length) && isOne && records.every(isOutdated);
+  }
+
+  /** Also in a careful run, any number may be damaged: only the consent keeps a majority of the copies. */
+  #damage(machine: Machine): void {
+    const { tell } = this.#world;
+    const { process } = machine;
+    // A clone could consent in the place of a member that has forgotten, and then vanish.
+    const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
+    if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
+    tell(`${machine.address} finds damage`);
+    process.guard.noteDamage('a file is damaged');
+    process.guard.petition(async (consent) => {
+      const disk = machine.newDisk();
+      await writeState(mountDisk(disk), {
+        cluster: consent.cluster,
+        pledge: null,
+        isRejoining: true,
+      });
+      if (machine.process !== process) return;
+      const generation = generationOf(machine) + 1;
+      this.#stopForAWhile(machine);
+      tell(`${machine.address} sets its files aside`);
+      this.#losses.set(machine, { original: null, generation });
+      Object.assign(machine, { disk, hasForgotten: true, mayRejoin: true });
+    });
   }
 
   #noteRecoveries(): void {

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { messageOf } from '../common/message-of.ts';
 import { type Consent, examineState } from '../identity/index.ts';
 import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
 import { DamagedFiles, damagedFolder } from '../startup/damaged-files.ts';
@@ -76,13 +77,16 @@ export class NodeDirectory {
   /**
    * Returns the folder that has the files afterwards. Other files in the directories stay.
    *
-   * @throws StoreRefusal when another process has taken a directory
+   * @throws Error when the disk fails, or another process has taken a directory
    */
   async setAside(consent: Consent): Promise<string> {
     const disks = [this.#home, ...this.#others].map((path) => nodeDisk(path));
     try {
       for (const disk of disks) await disk.acquire();
       return await this.#damagedFiles.setAside(await this.#paths(), consent);
+    } catch (error) {
+      const what = `${consent.damage}. The files cannot be set aside: ${messageOf(error)}`;
+      throw new Error(what, { cause: error });
     } finally {
       for (const disk of disks) await disk.release();
     }

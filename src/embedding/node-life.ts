@@ -6,7 +6,7 @@
 import { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
 import type { Consent } from '../identity/index.ts';
-import { asNodeId, membershipOf, Raft } from '../raft/index.ts';
+import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
 import { joinObservers, type Observer } from '../replica/index.ts';
 import { damageOf, type FileDamage } from '../storage/file-damage.ts';
 import { CurrentReplica, isOfStop } from './current-replica.ts';
@@ -28,7 +28,7 @@ export interface NodeLifeOptions<Query> extends Lasting<Query> {
 /** Why an incarnation has ended, if the node goes on. */
 type Cause =
   | { readonly kind: 'consent'; readonly consent: Consent }
-  /** @param error of a start */
+  /** `error` is that of a start. */
   | { readonly kind: 'damage'; readonly damage: FileDamage; readonly error?: unknown };
 
 export class NodeLife<Query> {
@@ -41,6 +41,8 @@ export class NodeLife<Query> {
   #cause: Cause | null = null;
   #petitioning: Petitioning | null = null;
   #running: Promise<void> | undefined;
+  /** The last one that the replica has reported. */
+  #role: RoleChange | null = null;
   #hasStarted = false;
   #onStarted = (): void => {};
 
@@ -151,7 +153,11 @@ export class NodeLife<Query> {
       onHalted: _,
       onAnswered,
       ...rest
-    } = joinObservers(instruments.observer, node.observer ?? {});
+    } = joinObservers(instruments.observer, node.observer ?? {}, {
+      onRoleChange: (change) => {
+        this.#role = change;
+      },
+    });
     if (onAnswered === undefined) return rest;
     return {
       ...rest,
@@ -192,15 +198,15 @@ export class NodeLife<Query> {
   /** Stops the replica, if one runs, while the node goes on. */
   #retire(cause: Cause): void {
     const { node, instruments } = this.#options;
-    const { role, leader, currentTerm: term, appliedIndex } = this.replica.status();
     this.#cause = cause;
-    this.recovery.begin(appliedIndex, this.commandVersion);
+    this.recovery.begin(this.replica.status().appliedIndex, this.commandVersion);
     if (this.replica.replica === null) return;
     instruments.observer.onHalted?.('it heals', null);
     this.replica.retire();
-    if (role === 'follower' && leader === null) return;
-    const change = { role: 'follower', term, leader: null, previousRole: role } as const;
-    node.observer?.onRoleChange?.({ kind: 'roleChange', ...change, reason: 'removed' });
+    if (this.#role === null) return;
+    const { role: previousRole } = this.#role;
+    this.#role = { ...this.#role, role: 'follower', leader: null, previousRole, reason: 'removed' };
+    node.observer?.onRoleChange?.(this.#role);
   }
 
   /** @throws Error with the remedy, when the node cannot heal */

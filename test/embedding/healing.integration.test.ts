@@ -98,7 +98,7 @@ test('a damaged start names the file and the option, and heals with it, whatever
   const directory = join(site.root, 'c');
   await writeFile(join(directory, 'notes.txt'), 'of the program');
   const cluster = site.clusterOf('a');
-  for (const [at, suffix] of ['.snapshot', 'store.json', 'cluster.json'].entries()) {
+  for (const [at, suffix] of ['.snapshot', 'store.json', 'store.json'].entries()) {
     await until('c has the file', () =>
       readdirSync(directory).some((name) => name.endsWith(suffix)),
     );

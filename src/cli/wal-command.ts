@@ -4,9 +4,9 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../common/escape-controls.ts';
 import { withRemedy } from '../common/system-remedy.ts';
-import { examineState } from '../identity/index.ts';
 import type { Disk } from '../storage/disk.ts';
 import { type Examination, examineStore } from '../storage/examine.ts';
+import { damageOf, type FileDamage } from '../storage/file-damage.ts';
 import { identityFile } from '../storage/identity.ts';
 import { userOf } from '../storage/node-disk.ts';
 import { StoreRefusal } from '../storage/refusal.ts';
@@ -17,17 +17,20 @@ import { DataFault } from '../store/server/directory/data-fault.ts';
 import { dataDirectoryOf, logStoreDisk } from '../store/server/directory/log-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag, parseFlags } from './flags.ts';
-import { examinationJson, recordJson } from './wal-json.ts';
+import { type DirectoryExamination, examineDirectory } from './wal-directory.ts';
+import { examinationJson, recordJson, unreadableJson } from './wal-json.ts';
 import {
   adviceLines,
   findingLines,
+  harmlessLines,
   keptLines,
   lossLines,
   repairStepLines,
   tornTailLines,
+  unreadableLines,
   warning,
 } from './wal-repair-text.ts';
-import { tablesLine, type WithTables, withTables } from './wal-tables.ts';
+import { tablesLine } from './wal-tables.ts';
 import { fileLines, recordLine, summaryLines } from './wal-text.ts';
 
 export const walHelp = `Usage: raftwright wal inspect|verify|repair DIR [flags]
@@ -40,13 +43,14 @@ docs/library/troubleshooting.md#when-a-node-refuses-to-start.
       --from INDEX    print only entries from this index on
       --to INDEX      print only entries up to this index
       --json          print one JSON object per line, for programs
-  verify      read everything as a starting node does, and print each problem. Changes nothing
+  verify      read every file, and print each damage and what to do. Changes nothing
+      --json          print one JSON object, the first of inspect
   repair      print how a damaged store can be repaired, and what the repair loses. Changes nothing
       --yes           repair it; the old files are kept in DIR, with names that end in .damaged
 
 Exit status: 0 a node can start on it (also with an incomplete last write after a crash: the next
-start removes it), 1 a node refuses to start on it, 254 DIR is not a data directory, or cannot be
-read.
+start removes it), 1 it is damaged, or a node refuses it, 254 DIR is not a data directory, or cannot
+be read.
 `;
 
 export async function walCommand(args: readonly string[]): Promise<number> {
@@ -67,10 +71,25 @@ export async function walCommand(args: readonly string[]): Promise<number> {
         throw new UsageError(`wal needs inspect, verify or repair, and not ${action}; see --help`);
     }
   } catch (error) {
+    const damage = damageOf(error);
+    if (damage !== null) return sayUnreadable(damage, rest);
     const isOfFileSystem = (error as NodeJS.ErrnoException).code !== undefined;
     if (!isOfFileSystem) throw error;
     throw new UsageError(withRemedy((error as Error).message));
   }
+}
+
+/** For damage that ends the examination, such as a file that the system cannot read. */
+function sayUnreadable(damage: FileDamage, args: readonly string[]): number {
+  const finding = {
+    problem: 'damaged',
+    file: damage.where,
+    offset: null,
+    what: damage.what,
+  } as const;
+  if (args.includes('--json')) say([unreadableJson(finding)]);
+  else say([...findingLines(finding, { point: null, later: null }), '', ...unreadableLines]);
+  return exitStatus.invalid;
 }
 
 async function inspect(args: readonly string[]): Promise<number> {
@@ -110,9 +129,17 @@ async function inspect(args: readonly string[]): Promise<number> {
 }
 
 async function verify(args: readonly string[]): Promise<number> {
-  const { positionals } = parseFlags({ args: [...args], allowPositionals: true });
+  const { values, positionals } = parseFlags({
+    args: [...args],
+    allowPositionals: true,
+    options: { json: { type: 'boolean', default: false } },
+  });
   const { disk, user } = await storeIn(positionals);
   const examination = await examine(disk, user);
+  if (values.json) {
+    say(examinationJson(examination, disk.path, user).slice(0, 1));
+    return statusOf(examination);
+  }
   say([...headLines(examination, disk), ...summaryLines(examination), ...tablesLine(examination)]);
   say(findingsAndTail(examination));
   if (examination.findings.length > 0) {
@@ -152,20 +179,27 @@ async function repair(args: readonly string[]): Promise<number> {
 }
 
 async function repairNow(disk: Disk): Promise<number> {
-  const examination = await examineOnce(disk);
+  const examination = await examineDirectory(disk);
   const plan = await planRepair(disk);
   sayPlan(plan, examination, disk);
   if (plan.kind === 'notNeeded') return statusOf(examination);
   if (plan.kind === 'impossible') return exitStatus.invalid;
   const kept = await repairStore(disk, plan.repairSteps);
-  say(['', 'Repaired and verified: the node can start.']);
+  const [left] = (await examineDirectory(disk)).findings;
+  if (left === undefined) say(['', 'Repaired and verified: the node can start.']);
+  else
+    say([
+      '',
+      'The log is repaired, but this is left:',
+      ...findingLines(left, { point: null, later: null }),
+    ]);
   say([...keptLines(kept), '', ...summaryLines(await examineStore(disk))]);
   const losses = plan.repairSteps.flatMap(({ loss }) => loss ?? []);
   if (losses.length > 0) process.stderr.write(`\n${warning(losses, disk.path)}\n`);
-  return exitStatus.valid;
+  return left === undefined ? exitStatus.valid : exitStatus.invalid;
 }
 
-function sayPlan(plan: RepairPlan, examination: Examination, disk: Disk): void {
+function sayPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Disk): void {
   say([...headLines(examination, disk), ...summaryLines(examination)]);
   say(findingsAndTail(examination));
   switch (plan.kind) {
@@ -223,18 +257,11 @@ function noStore(directory: string): string {
   return `${directory} has the data directories of several nodes; name one: ${stores.join(', ')}`;
 }
 
-async function examineOnce(disk: Disk): Promise<WithTables> {
-  const examination = await withTables(await examineStore(disk), disk);
-  const state = await examineState(disk);
-  if (!('problem' in state)) return examination;
-  return { ...examination, findings: [...examination.findings, state] };
-}
-
 const attemptsInUse = 3;
 const retry = 'try again, or stop the process that uses it';
 
 /** Examines a store, again if that fails, because a running node may be writing to it. */
-async function examine(disk: Disk, user: number | null): Promise<WithTables> {
+async function examine(disk: Disk, user: number | null): Promise<DirectoryExamination> {
   if (user !== null) {
     const { path } = disk;
     process.stderr.write(
@@ -244,16 +271,20 @@ async function examine(disk: Disk, user: number | null): Promise<WithTables> {
   for (let attempt = 1; ; attempt++) {
     const isLast = user === null || attempt === attemptsInUse;
     try {
-      const examination = await examineOnce(disk);
+      const examination = await examineDirectory(disk);
       if (isLast || examination.findings.length === 0) return examination;
     } catch (error) {
-      if (user === null || (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      const { code, problem } = error as NodeJS.ErrnoException & Partial<StoreRefusal>;
+      if (user === null || (code !== 'ENOENT' && problem !== 'missing')) throw error;
       if (isLast) throw new UsageError(`${disk.path} changes faster than it can be read: ${retry}`);
     }
   }
 }
 
-function headLines({ contents, findings, tornTail }: Examination, { path }: Disk): string[] {
+function headLines(
+  { contents, findings, harmless, tornTail }: DirectoryExamination,
+  { path }: Disk,
+): string[] {
   if (contents === 'unfinished') {
     return [`${path}: its creation was interrupted; the next start creates it again`];
   }
@@ -263,14 +294,23 @@ function headLines({ contents, findings, tornTail }: Examination, { path }: Disk
   if (findings.length > 0) {
     return [`${path}: DAMAGED, a start refuses it. What can be read up to the damage:`];
   }
+  if (harmless.length > 0)
+    return [`${path}: DAMAGED, but nothing is lost, and a node can start on it`];
   return [
     `${path}: sound${tornTail === null ? '' : '; its last write is incomplete because of a crash'}`,
   ];
 }
 
-function findingsAndTail({ findings, tornTail, later, point }: Examination): string[] {
+function findingsAndTail({
+  findings,
+  harmless,
+  tornTail,
+  later,
+  point,
+}: DirectoryExamination): string[] {
   return [
     ...findings.flatMap((finding) => findingLines(finding, { point, later })),
+    ...harmless.flatMap(harmlessLines),
     ...(tornTail === null ? [] : tornTailLines(tornTail)),
   ];
 }

@@ -1,14 +1,15 @@
 /** The output of `raftwright wal inspect --json`: one object a line, with a `kind`. */
 
-import type { Examination } from '../storage/examine.ts';
-import type { RecordPlace } from '../storage/log-reading.ts';
+import { problemText } from '../storage/file-damage.ts';
+import type { Damage, RecordPlace } from '../storage/log-reading.ts';
 import type { LogRecord } from '../storage/log-record.ts';
 import type { OpaqueCommand } from '../storage/opaque-command.ts';
-import { entriesOf, printable } from './wal-text.ts';
+import type { DirectoryExamination } from './wal-directory.ts';
+import { entriesOf, placeText, printable } from './wal-text.ts';
 
 /** The store, then each segment, then each snapshot. */
 export function examinationJson(
-  examination: Examination,
+  examination: DirectoryExamination,
   directory: string,
   user: number | null,
 ): string[] {
@@ -23,7 +24,8 @@ export function examinationJson(
     entries: entriesOf(examination),
     snapshot: replay?.snapshot ?? null,
     tornTail,
-    findings,
+    findings: findings.map(withMessage),
+    harmless: examination.harmless.map(withMessage),
     beyondDamage: later,
   };
   return [
@@ -32,6 +34,15 @@ export function examinationJson(
     ...snapshots.map((facts) => ({ kind: 'snapshot', ...facts })),
   ].map((value) => JSON.stringify(value));
 }
+
+/** The store, if only its damage is known. */
+export const unreadableJson = (finding: Damage): string =>
+  JSON.stringify({ kind: 'store', isSound: false, findings: [withMessage(finding)] });
+
+const withMessage = (finding: Damage): Damage & { readonly message: string } => ({
+  ...finding,
+  message: problemText(finding.problem, placeText(finding), finding.what),
+});
 
 export function recordJson(
   record: LogRecord<OpaqueCommand>,

@@ -1,6 +1,6 @@
 /** The text of `raftwright wal` about damages, their repair, and the loss. */
 
-import { afterDamage, stateFile } from '../identity/index.ts';
+import { stateFile } from '../identity/index.ts';
 import type { Examination } from '../storage/examine.ts';
 import type { Damage } from '../storage/log-reading.ts';
 import type { StoreRepair } from '../storage/opening.ts';
@@ -9,13 +9,25 @@ import type { KeptAside } from '../storage/repair.ts';
 import type { RepairPlan } from '../storage/repair-plan.ts';
 import type { Loss, RepairStep } from '../storage/repair-step.ts';
 import { segmentName } from '../storage/segment-file.ts';
+import { membersFile } from '../store/server/directory/files.ts';
+import { logPointer } from '../store/server/directory/log-directory.ts';
+import type { DirectoryExamination } from './wal-directory.ts';
 import { count, hardStateText, placeText, range } from './wal-text.ts';
 
 export function tornTailLines({ file, offset, bytes }: StoreRepair): string[] {
   return [
     `torn      ${file}, byte ${offset}: ${count(bytes, 'byte')} of a write that a crash has cut short.`,
     '          The next start cuts them off. The write was never acknowledged: nothing is lost.',
+    '          (Damaged bytes in the unused rest of a segment look the same, and are as harmless.)',
   ];
+}
+
+const findingLine = (finding: Damage): string =>
+  `${finding.problem === 'newerFormat' ? 'refused' : 'damaged'}   ${placeText(finding)}: ${finding.what}`;
+
+export function harmlessLines(finding: Damage): string[] {
+  const cost = finding.file === stateFile ? 'An only member gets new IDs' : 'Nothing is lost';
+  return [findingLine(finding), `          The node writes it again. ${cost}.`];
 }
 
 /** Describes a damage, and the log before and after it. */
@@ -23,7 +35,7 @@ export function findingLines(
   finding: Damage,
   { point, later }: Pick<Examination, 'point' | 'later'>,
 ): string[] {
-  const lines = [`damage    ${placeText(finding)}: ${finding.what}`];
+  const lines = [findingLine(finding)];
   if (point === null || later === null || !finding.file?.endsWith('.wal')) return lines;
   const before = point.number === 0 ? 'no record' : `the log up to record ${point.number}`;
   const { found, lost, numbers, indices } = later;
@@ -43,36 +55,96 @@ export function findingLines(
 /** Tells the operator what to do about a store that a start refuses. */
 export function adviceLines(
   plan: RepairPlan,
-  { findings }: Examination,
+  examination: DirectoryExamination,
   directory: string,
 ): string[] {
+  const { findings } = examination;
   if (findings[0]?.problem === 'newerFormat') {
     return ['Nothing can be done here. Use the version that wrote it, or a newer one.'];
   }
-  if (findings[0]?.file === stateFile) return [`${afterDamage}.`];
-  if (plan.kind === 'possible' && plan.repairSteps.every(({ loss }) => loss === null)) {
+  if (findings[0]?.file === logPointer) {
     return [
-      `This can be repaired without any loss: raftwright wal repair ${directory}`,
-      'Ask why the disk has lost it: it will do so again.',
+      'Start the member with the --wal-dir that has its log. It then writes this file again.',
     ];
   }
-  const safe = [
-    'The safe way: remove this node from the membership, and add it again with an empty directory.',
-    'The other members send it everything that was committed. Keep this directory until then.',
-  ];
-  if (plan.kind === 'possible') {
+  const safe = safeLines(examination);
+  const isLossless =
+    plan.kind === 'possible' && plan.repairSteps.every(({ loss }) => loss === null);
+  const local = findings.map(({ file }) => localRemedies.get(file ?? ''));
+  const isTable = ({ file }: Damage): boolean => file?.endsWith('.table') === true;
+  if (findings.some(isTable)) {
+    return [
+      'This cannot be repaired: what a table has lost is not in the log. Nothing was changed.',
+      ...safe,
+    ];
+  }
+  if (plan.kind === 'impossible') {
+    return [`This cannot be repaired: ${plan.why}. Nothing was changed.`, ...safe];
+  }
+  if (plan.kind === 'possible' && !isLossless) {
     return [
       ...safe,
       `Where that is not possible: raftwright wal repair ${directory} says what it can do, and at`,
       'what cost. It makes the node forget what it has promised to the others.',
     ];
   }
-  const why =
-    plan.kind === 'impossible'
-      ? plan.why
-      : 'the log is sound, and what a table has lost is not in it';
-  return [`This cannot be repaired: ${why}. Nothing was changed.`, ...safe];
+  return [
+    ...((examination.memberCount ?? 0) > 2 ? [...safe, 'Or, by hand:'] : []),
+    ...(isLossless
+      ? [`This can be repaired without any loss: raftwright wal repair ${directory}`]
+      : []),
+    ...local.flatMap((lines) => lines ?? []),
+    'Ask why the disk has lost it: it will do so again.',
+  ];
 }
+
+/** For the files that a node can get back without a repair. */
+const localRemedies = new Map([
+  [
+    stateFile,
+    [`Delete ${stateFile}: the other members have its contents. An only member gets new IDs.`],
+  ],
+  [
+    membersFile,
+    [
+      `Delete ${membersFile} if it is there, and start the member with the --name and --initial-cluster`,
+      'of its first start. If its cluster has changed since, the start refuses, and says what to do.',
+    ],
+  ],
+]);
+
+/** How to go on without this directory. */
+function safeLines({ memberCount, isOfStore }: DirectoryExamination): string[] {
+  if (memberCount === 1) {
+    return [
+      `No other member has a copy. The safe way: restore a backup${isOfStore ? ' (raftwright restore --help)' : ''}.`,
+    ];
+  }
+  if (memberCount === 2) {
+    const how = isOfStore
+      ? 'start that one with --force-new-cluster'
+      : 'start a new cluster from its backup';
+    return [
+      `The other member is no majority, so this one cannot be replaced. The safe way: ${how}.`,
+    ];
+  }
+  const replace = 'remove this node from the membership, and add it again with an empty directory.';
+  if (memberCount === null && !isOfStore) {
+    return [
+      `The safe way: ${replace}`,
+      'The other members send it everything that was committed. Keep this directory until then.',
+    ];
+  }
+  return [
+    `The safe way: start it with ${isOfStore ? '--rejoin' : 'the option rejoinAs'}. When an intact majority consents, it sets`,
+    'its files aside, and gets a new copy from the others.',
+  ];
+}
+
+export const unreadableLines: readonly string[] = [
+  'The rest was not examined. If other members have the data, start this one with --rejoin (the',
+  'library: rejoinAs). An only member needs a backup.',
+];
 
 /** Describes one step of a repair, and the files that it changes. */
 export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {

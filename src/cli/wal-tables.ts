@@ -5,8 +5,10 @@ import { type CheckedTable, checkSnapshot, nodeDisk } from '../lsm/index.ts';
 import { partsOf } from '../replica/files-format.ts';
 import type { Disk } from '../storage/disk.ts';
 import type { Examination } from '../storage/examine.ts';
+import { identityFile } from '../storage/identity.ts';
 import type { Damage } from '../storage/log-reading.ts';
 import { SnapshotReader } from '../storage/snapshot-file.ts';
+import { membersFile } from '../store/server/directory/files.ts';
 import { stateDirectory } from '../store/server/directory/state-directory.ts';
 
 export interface WithTables extends Examination {
@@ -17,16 +19,24 @@ export interface WithTables extends Examination {
 export async function withTables(examination: Examination, disk: Disk): Promise<WithTables> {
   const reference = examination.replay?.snapshot ?? null;
   const none = { ...examination, tables: [] };
-  if (reference === null || examination.findings.length > 0) return none;
+  const isReadable = examination.findings.every(({ file }) => file === identityFile);
+  if (reference === null || !isReadable) return none;
   const reader = await SnapshotReader.open(disk, reference);
   const { manifest } = await partsOf({
     bytes: reference.bytes,
     read: (offset, maxBytes) => reader.read(offset, maxBytes),
   });
   // Machines of other programs have their files elsewhere.
-  if (manifest === null || !(await disk.list()).includes(stateDirectory)) return none;
+  const isHere = (await disk.list()).some(
+    (name) => name === stateDirectory || name === membersFile,
+  );
+  if (manifest === null || !isHere) return none;
   const tables = await checkSnapshot(nodeDisk(join(disk.path, stateDirectory)), manifest);
-  return { ...examination, tables, findings: tables.flatMap(damageOf) };
+  return {
+    ...examination,
+    tables,
+    findings: [...examination.findings, ...tables.flatMap(damageOf)],
+  };
 }
 
 function damageOf({ file, fault }: CheckedTable): Damage[] {

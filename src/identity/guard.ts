@@ -18,6 +18,7 @@
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Disk } from '../storage/disk.ts';
+import type { ScrubStep } from '../storage/file-damage.ts';
 import { readIdentity } from '../storage/identity.ts';
 import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
@@ -111,7 +112,7 @@ export class Guard implements Gate {
   /**
    * Reads the directory. Call it when the store is loaded, and before the network is opened.
    *
-   * @throws Error when the guard's file is damaged
+   * @throws StoreRefusal when the guard's file is damaged
    */
   async load(log: StoredLog<unknown>): Promise<void> {
     const { disk, onSaveFailed } = this.#options;
@@ -148,6 +149,11 @@ export class Guard implements Gate {
     const { knowledge, saver } = this.#parts;
     knowledge.noteProgress(this.#core);
     await saver.saveLast(knowledge.state);
+  }
+
+  /** Reads the guard's file, and writes it again if it is damaged. End the loop before `close`. */
+  async *scrub(): AsyncIterable<ScrubStep> {
+    yield await this.#parts.saver.scrub();
   }
 
   get #parts(): Loaded {

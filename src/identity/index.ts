@@ -6,4 +6,4 @@ export { Guard, type GuardOptions } from './guard.ts';
 export type { Standing } from './knowledge.ts';
 export { Petition, type Remains, readRemains } from './petition.ts';
 export { bindingOf, type ClusterRecord } from './record.ts';
-export { afterDamage, examineState, stateFile, writeState } from './state-file.ts';
+export { examineState, readState, stateFile, writeState } from './state-file.ts';

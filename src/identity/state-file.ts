@@ -3,8 +3,10 @@
 import { messageOf } from '../common/message-of.ts';
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk } from '../storage/disk.ts';
+import type { ScrubStep } from '../storage/file-damage.ts';
 import type { Damage } from '../storage/log-reading.ts';
-import { StoreRefusal } from '../storage/refusal.ts';
+import { readOrRefuse, StoreRefusal } from '../storage/refusal.ts';
+import { differenceOf, replaceSmallFile } from '../storage/small-file.ts';
 import type { Pledge } from './founding.ts';
 import type { ClusterRecord } from './record.ts';
 
@@ -24,12 +26,10 @@ const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 
-export const afterDamage: string = `Delete ${stateFile}: the other members have its contents. An only member gets new IDs`;
-
 /** Reads the file, or says what is wrong with it. */
 export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   if (!(await disk.list()).includes(stateFile)) return blankState;
-  const text = Buffer.from(await disk.read(stateFile)).toString();
+  const text = Buffer.from(await readOrRefuse(disk, stateFile)).toString();
   const damage = { problem: 'damaged', file: stateFile, offset: null } as const;
   let file: { readonly format?: number; readonly state?: GuardState; readonly checksum?: number };
   try {
@@ -37,37 +37,28 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   } catch {
     return { ...damage, what: 'it is not JSON' };
   }
-  if ((file.format ?? 0) > format) {
-    const what = `it is of format ${file.format}, and this version knows those up to ${format}`;
-    return { ...damage, problem: 'newerFormat', what };
-  }
-  if (file.state !== undefined && file.checksum === checksumOf(file.state)) return file.state;
-  return { ...damage, what: 'its checksum is wrong' };
+  const { format: stated = 0, state, checksum } = file;
+  const isWhole = state !== undefined && checksum === checksumOf(state);
+  if (isWhole && stated === format) return state;
+  // The checksum of a later format must cover its number, to differ from a changed digit.
+  if (isWhole) return { ...damage, what: 'the number of its format has changed' };
+  if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
+  const what = `it is of format ${stated}, and this version knows those up to ${format}`;
+  return { ...damage, problem: 'newerFormat', what };
 }
 
-/** @throws Error when the file is damaged, StoreRefusal when it has a newer format */
+/** @throws StoreRefusal when the file is damaged, or has a newer format */
 export async function readState(disk: Disk): Promise<GuardState> {
   const found = await examineState(disk);
   if (!('problem' in found)) return found;
-  const where = `${disk.path}/${stateFile}`;
-  if (found.problem === 'newerFormat')
-    throw new StoreRefusal(found.problem, where, found.what, disk.path);
-  throw new Error(`${where} is damaged: ${found.what}. ${afterDamage}`);
+  throw new StoreRefusal(found.problem, `${disk.path}/${stateFile}`, found.what, disk.path);
 }
 
-export async function writeState(disk: Disk, state: GuardState): Promise<void> {
-  // A longer draft would keep its end.
-  if ((await disk.list()).includes(draft)) await disk.remove(draft);
-  const file = await disk.open(draft);
-  try {
-    const text = JSON.stringify({ format, state, checksum: checksumOf(state) });
-    await file.write(Buffer.from(`${text}\n`), 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(draft, stateFile);
-  await disk.syncNames();
+const written = (state: GuardState): Buffer =>
+  Buffer.from(`${JSON.stringify({ format, state, checksum: checksumOf(state) })}\n`);
+
+export function writeState(disk: Disk, state: GuardState): Promise<void> {
+  return replaceSmallFile(disk, stateFile, written(state), draft);
 }
 
 /** Saves states one after the other. */
@@ -77,6 +68,8 @@ export class StateSaver {
   readonly #disk: Disk;
   readonly #onDone: (failure: string | null) => void;
   #saving: Promise<void> | null = null;
+  /** Whether the file may differ from `saved`. */
+  #isStale = false;
 
   constructor(disk: Disk, saved: GuardState, onDone: (failure: string | null) => void) {
     this.#disk = disk;
@@ -86,9 +79,12 @@ export class StateSaver {
 
   /** Does nothing while another state is being saved, or if nothing has changed. */
   save(state: GuardState): void {
-    if (this.#saving !== null || JSON.stringify(state) === JSON.stringify(this.saved)) return;
+    if (this.#saving !== null) return;
+    if (!this.#isStale && JSON.stringify(state) === JSON.stringify(this.saved)) return;
+    this.#isStale = true;
     const done = (failure: string | null): void => {
       this.#saving = null;
+      this.#isStale = failure !== null;
       if (failure === null) this.saved = state;
       this.#onDone(failure);
     };
@@ -96,6 +92,21 @@ export class StateSaver {
       () => done(null),
       (error) => done(messageOf(error)),
     );
+  }
+
+  /** Writes the file again if it is damaged. */
+  async scrub(): Promise<ScrubStep> {
+    const { saved } = this;
+    if (saved === blankState) return { bytes: 0 };
+    const expected = written(saved);
+    const bytes = expected.length;
+    const repaired = await differenceOf(this.#disk, stateFile, expected);
+    // A save replaces the file anyway.
+    if (repaired === null || this.#isStale || this.saved !== saved) return { bytes };
+    this.#isStale = true;
+    this.save(saved);
+    await this.#saving;
+    return { bytes, repaired };
   }
 
   async saveLast(state: GuardState): Promise<void> {

@@ -4,12 +4,12 @@
  */
 
 import type { Disk } from '../storage/disk.ts';
-import type { ScrubStep } from '../storage/file-damage.ts';
-import { differenceOf } from '../storage/small-file.ts';
+import { damageOf, type FileDamage, type ScrubStep } from '../storage/file-damage.ts';
+import { differenceOf, scrubLock } from '../storage/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { checkTable } from './checking.ts';
 import { removeTables } from './compaction.ts';
-import { EngineFault, placeIn } from './fault.ts';
+import type { EngineFault } from './fault.ts';
 import { bytesOf, Levels, type Tables } from './levels.ts';
 import {
   encodeManifest,
@@ -57,6 +57,8 @@ export class DurableLevels {
   #current: Levels;
   /** As it is in its file. */
   #manifest: Manifest;
+  /** The damage of the manifest that the opening has replaced, until a scrub reports it. */
+  #repaired: FileDamage | null = null;
   #nextNumber: number;
   /** The last commit. Each waits for the one before. */
   #committing: Promise<unknown> = Promise.resolve();
@@ -87,10 +89,6 @@ export class DurableLevels {
     const names = await disk.list();
     if (kept !== undefined) return DurableLevels.#openKept(disk, cache, kept, names);
     const stored = await readManifest(disk, names);
-    if (stored === null && names.some((name) => name.endsWith('.table'))) {
-      const where = placeIn(disk.path, manifestName);
-      throw new EngineFault('missing', where, 'the file is missing, and there are tables');
-    }
     const manifest = stored ?? emptyManifest;
     const tables = await openTables(disk, cache, manifest.levels);
     await removeOthers(disk, names, manifest);
@@ -108,12 +106,18 @@ export class DurableLevels {
     const numbers = names.map((name) => (ownFile.test(name) ? Number(/\d+/.exec(name)) : 0));
     const manifest = { ...(kept ?? emptyManifest), nextNumber: Math.max(0, ...numbers) + 1 };
     const tables = await openTables(disk, cache, manifest.levels);
-    const present = await readManifest(disk, names).catch(() => null);
+    let repaired: FileDamage | null = null;
+    const present = await readManifest(disk, names).catch((error: unknown) => {
+      repaired = damageOf(error);
+      return null;
+    });
     // The disk may be full.
     const left = present === null ? names : await removeOthers(disk, names, manifest, present);
     await installManifest(disk, await prepareManifest(disk, manifest));
     await removeOthers(disk, left, manifest);
-    return new DurableLevels(disk, cache, manifest, tables);
+    const levels = new DurableLevels(disk, cache, manifest, tables);
+    levels.#repaired = repaired;
+    return levels;
   }
 
   #add(table: Table): void {
@@ -169,6 +173,9 @@ export class DurableLevels {
 
   /** See `Engine.scrub`. */
   async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
+    const repaired = this.#repaired;
+    this.#repaired = null;
+    if (repaired !== null) yield { bytes: 0, repaired };
     for (const table of [...this.#open]) {
       try {
         for await (const step of checkTable(this.#disk, table.info, stepBytes)) {
@@ -180,6 +187,7 @@ export class DurableLevels {
         if (this.#open.has(table)) throw error;
       }
     }
+    yield scrubLock(this.#disk);
     yield await this.#afterCommits(() => this.#scrubManifest());
   }
 

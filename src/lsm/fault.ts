@@ -1,5 +1,7 @@
 /** What goes wrong with files, as errors that name the file and the place. */
 
+import { problemText } from '../storage/file-damage.ts';
+
 /** The kind of problem, for programs. */
 export type EngineProblem =
   /** A file has changed, or a part of it is missing. */
@@ -21,7 +23,7 @@ export class EngineFault extends Error {
   readonly what: string;
 
   constructor(problem: EngineProblem, where: string, what: string, cause?: unknown) {
-    super(`${where}: ${what}`, cause === undefined ? {} : { cause });
+    super(problemText(problem, where, what), cause === undefined ? {} : { cause });
     this.name = 'EngineFault';
     this.problem = problem;
     this.where = where;

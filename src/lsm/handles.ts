@@ -82,8 +82,8 @@ export interface Snapshot {
   /** The number of entries in them, replaced and deleted ones included. */
   readonly entries: number;
   /**
-   * Reads a part of a file, both numbers in bytes; less at its end. The first part is given out only
-   * if the whole file is as it was written.
+   * Reads a part of a file, both numbers in bytes; less at its end. The first and the last part are
+   * given out only if the whole file is as it was written.
    *
    * @throws RangeError when the snapshot has no such file
    * @throws EngineFault when the file is damaged

@@ -20,6 +20,7 @@
 
 import { crc32c } from '../storage/crc32c.ts';
 import type { Disk } from '../storage/disk.ts';
+import { readingOrDamage } from '../storage/file-damage.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
 import { EngineFault, placeIn } from './fault.ts';
 import type { TableInfo } from './table-format.ts';
@@ -136,20 +137,34 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
 }
 
 /**
- * Reads the manifest of a directory. Null when there is none.
+ * Reads the manifest of a directory. Null for a new one.
  *
- * @throws EngineFault when it cannot be read
+ * @throws EngineFault when it is missing or cannot be read
  */
 export async function readManifest(disk: Disk, names: readonly string[]): Promise<Manifest | null> {
-  if (!names.includes(manifestName)) return null;
-  const bytes = await disk.read(manifestName);
+  const where = placeIn(disk.path, manifestName);
+  if (!names.includes(manifestName)) {
+    if (!names.some((name) => name.endsWith('.table'))) return null;
+    throw new EngineFault('missing', where, 'the file is missing, and there are tables');
+  }
+  const bytes = await readingOrDamage(
+    () => disk.read(manifestName),
+    (problem, what) => new EngineFault(problem, where, what),
+  );
   try {
     return decodeManifest(bytes);
   } catch (error) {
     const { message } = error as Error;
-    const where = placeIn(disk.path, manifestName);
-    throw new EngineFault(message.includes('format') ? 'newerFormat' : 'damaged', where, message);
+    throw new EngineFault(isOfLaterFormat(bytes) ? 'newerFormat' : 'damaged', where, message);
   }
+}
+
+/** The checksum of a later format must cover its number, to differ from a changed bit. */
+function isOfLaterFormat(bytes: Uint8Array): boolean {
+  if (bytes.length < headerBytes) return false;
+  const stated = readUint32(bytes, 0);
+  const isLater = stated > format && stated % 2 ** 24 === format % 2 ** 24;
+  return isLater && readUint32(bytes, 4) !== crc32c(bytes, headerBytes);
 }
 
 /**

@@ -43,8 +43,8 @@ export class StoredSnapshot implements Snapshot {
       .read(name, offset, length)
       .catch((error: unknown) => error as Error);
     const isWhole = !(data instanceof Error) && data.length >= Math.min(length, bytes - offset);
-    // If a later part has changed, the receiver notices it, and asks for the first part again.
-    if (isWhole && offset > 0) return data;
+    // The check before the first part saves a useless transfer. The one before the last part covers the time between.
+    if (isWhole && offset > 0 && offset + length < bytes) return data;
     const fault = await faultOf(this.#disk, table.info);
     if (fault !== null) table.onDamage(fault);
     if (fault !== null || data instanceof Error) throw fault ?? data;

@@ -38,10 +38,10 @@ export interface ScrubOptions {
 /** A step of a slow pass rests this many times as long as it took. So a busy or slow machine scrubs less. */
 const stepRests = 9;
 
-/** A longer step has waited, as for a stopped process, and counts as this long. In milliseconds. */
-const longestStepMs = 50;
+/** A longer step has mostly waited for others, and counts as this long. In milliseconds. */
+const longestStepMs = 20;
 
-/** The pause after a slow pass is this many times as long as the pass, but at most `longestPauseMs`. */
+/** The pause after a pass is this many times as long as its bytes take at the highest rate, but at most an hour. */
 const passRests = 3;
 const longestPauseMs = 3600_000;
 
@@ -54,6 +54,7 @@ export class Scrub {
   #isStopped = false;
   #wake = (): void => {};
   #readBytes = 0;
+  #passes = 0;
   #lastPassMs: number | null = null;
 
   constructor(options: ScrubOptions) {
@@ -66,7 +67,12 @@ export class Scrub {
     return this.#readBytes;
   }
 
-  /** When the last pass ended that found all files intact, by the clock. Null before the first. */
+  /** How many passes have found all files intact. */
+  get passes(): number {
+    return this.#passes;
+  }
+
+  /** When the last of these has ended, by the clock. Null before the first. */
   get lastPassMs(): number | null {
     return this.#lastPassMs;
   }
@@ -99,19 +105,21 @@ export class Scrub {
   }
 
   async #run(checks: readonly FileCheck[]): Promise<void> {
-    const { clock } = this.#options;
     const { scrubPauseMs } = this.#pace;
     if (this.#callers.length === 0) await this.#rest(scrubPauseMs / 10);
     while (!this.#isStopped) {
       const callers = this.#callers.splice(0);
-      const startMs = clock.now();
+      const bytesBefore = this.#readBytes;
       const hasResult = await this.#pass(checks, callers.length > 0);
       if (hasResult) for (const resolve of callers.splice(0)) resolve();
       if (callers.length > 0) {
         this.#callers.push(...callers);
         await this.#rest(scrubPauseMs / 10);
       } else if (this.#callers.length === 0) {
-        const restMs = Math.min(longestPauseMs, passRests * (clock.now() - startMs));
+        const restMs = Math.min(
+          longestPauseMs,
+          passRests * this.#msFor(this.#readBytes - bytesBefore),
+        );
         await this.#rest(Math.max(scrubPauseMs, restMs));
       }
     }
@@ -120,21 +128,25 @@ export class Scrub {
   /** @returns whether it has read all files, or found damage */
   async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
     const { clock, onDamage, onRepaired, onFailure } = this.#options;
-    const { scrubStepBytes, scrubBytesPerSecond } = this.#pace;
+    const { scrubStepBytes } = this.#pace;
     const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
+    let rested = { atMs: clock.now(), atBytes: this.#readBytes };
     try {
       for (const check of checks) {
-        let startMs = clock.now();
         for await (const { bytes, repaired } of check(scrubStepBytes)) {
           this.#readBytes += bytes;
           if (repaired !== undefined) onRepaired(repaired);
-          const tookMs = Math.min(clock.now() - startMs, longestStepMs);
-          const restMs = Math.max(stepRests * tookMs, (1000 * bytes) / scrubBytesPerSecond);
-          if (!isQuick && !isOver()) await this.#rest(restMs);
+          // Small files share a step.
+          const stepBytes = this.#readBytes - rested.atBytes;
+          if (!isQuick && !isOver() && stepBytes >= scrubStepBytes) {
+            const tookMs = Math.min(clock.now() - rested.atMs, longestStepMs);
+            await this.#rest(Math.max(stepRests * tookMs, this.#msFor(stepBytes)));
+            rested = { atMs: clock.now(), atBytes: this.#readBytes };
+          }
           if (isOver()) return false;
-          startMs = clock.now();
         }
       }
+      this.#passes++;
       this.#lastPassMs = clock.now();
       return true;
     } catch (error) {
@@ -144,6 +156,10 @@ export class Scrub {
       else onDamage(damage);
       return damage !== null;
     }
+  }
+
+  #msFor(bytes: number): number {
+    return (1000 * bytes) / this.#pace.scrubBytesPerSecond;
   }
 
   /** `checkNow` and `stop` end it early. */

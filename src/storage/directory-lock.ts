@@ -13,12 +13,14 @@
  *
  * The lock does not exclude processes on other hosts. But a process that takes a directory replaces
  * the lock file before it reads anything else, so the previous owner notices at its next write: see
- * `isHeld`.
+ * `check`.
  */
 
 import { randomInt } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { FileDamage } from './file-damage.ts';
 import { hasBytesAt } from './has-bytes-at.ts';
 import { isListening, LivenessSocket, removeSocket } from './liveness-socket.ts';
 import { StoreRefusal } from './refusal.ts';
@@ -44,7 +46,8 @@ export class DirectoryLock {
   readonly #socket: LivenessSocket | null;
   readonly #line: Buffer;
   /** Where the line is in the file, in bytes. */
-  readonly #position: number;
+  #position: number;
+  #repaired: FileDamage | null = null;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
     this.#path = path;
@@ -85,6 +88,48 @@ export class DirectoryLock {
   /** False when a process on another host has taken the directory, or it was replaced. */
   isHeld(): boolean {
     return hasBytesAt(this.#path, this.#position, this.#line);
+  }
+
+  /**
+   * Adds the line again if the file has lost it, and no other process has come meanwhile.
+   *
+   * @throws StoreRefusal when the directory does not belong to this process any more
+   */
+  check(): void {
+    if (this.isHeld() || this.#repair()) return;
+    const directory = dirname(this.#path);
+    const what = `it does not belong to this process any more, as ${this.#path} shows`;
+    throw new StoreRefusal('replaced', directory, what, directory);
+  }
+
+  /** The damage that `check` has repaired since the last call, or null. */
+  takeRepaired(): FileDamage | null {
+    const repaired = this.#repaired;
+    this.#repaired = null;
+    return repaired;
+  }
+
+  #repair(): boolean {
+    const [path, own] = [this.#path, this.#claim];
+    // The socket is gone if the directory was replaced, or another host has taken it.
+    if (!held.has(nameOf(own)) || !existsSync(socketOf(path, own))) return false;
+    // What is left of this process's line still has its number, or its id and start.
+    const isOther = (claim: Claim): boolean =>
+      claim.number !== own.number &&
+      (claim.pid !== own.pid || claim.started !== own.started || existsSync(socketOf(path, claim)));
+    try {
+      appendFileSync(path, this.#line);
+      const text = readFileSync(path, 'latin1');
+      if (parseClaims(text).some(isOther)) {
+        appendFileSync(path, `\n${givenUp}${nameOf(own)}\n`);
+        return false;
+      }
+      this.#position = text.lastIndexOf(this.#line.toString());
+    } catch {
+      return false;
+    }
+    this.#repaired = { where: path, what: 'the line of this process is gone' };
+    return true;
   }
 
   /** Removes the file while this process is still alive: see `firstAlive`. */

@@ -10,6 +10,8 @@
  * success.
  */
 
+import type { FileDamage } from './file-damage.ts';
+
 export interface Disk {
   /** The path of the directory, for messages. */
   readonly path: string;
@@ -23,6 +25,13 @@ export interface Disk {
    * @throws Error naming the process that holds it
    */
   acquire(): Promise<void>;
+  /**
+   * Checks the lock, and repairs it if that is safe. Optional.
+   *
+   * @returns the damage that was repaired since the last call, or null
+   * @throws Error when the directory does not belong to this process any more
+   */
+  checkLock?(): FileDamage | null;
   /** Releases the lock. */
   release(): Promise<void>;
   /** The names of all files. */

@@ -18,6 +18,7 @@ export function failStopDisk(disk: Disk): Disk {
     path: disk.path,
     pathOf: (name) => pathIn(disk, name),
     acquire: () => disk.acquire(),
+    checkLock: () => disk.checkLock?.() ?? null,
     release: () => disk.release(),
     list: () => disk.list(),
     read: (...where) => disk.read(...where),

@@ -8,6 +8,8 @@ export interface FileDamage {
   readonly what: string;
 }
 
+const isDamage = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
+
 /**
  * The damage that an error or one of its causes reports, or null. The errors of the log store and of the engine say
  * so in the same fields.
@@ -15,12 +17,15 @@ export interface FileDamage {
 export function damageOf(error: unknown): FileDamage | null {
   if (!(error instanceof Error)) return null;
   const { problem, where, what } = error as Partial<FileDamage> & { readonly problem?: string };
-  const isDamage = problem === 'damaged' || problem === 'missing';
-  if (isDamage && where !== undefined && what !== undefined) return { where, what };
+  if (isDamage(problem) && where !== undefined && what !== undefined) return { where, what };
   return damageOf(error.cause);
 }
 
 export const damageText = ({ where, what }: FileDamage): string => `${where} is damaged: ${what}`;
+
+/** The beginning of an error's message. */
+export const problemText = (problem: string, where: string, what: string): string =>
+  isDamage(problem) ? damageText({ where, what }) : `${where}: ${what}`;
 
 /** A step of a check of files that are in use. */
 export interface ScrubStep {
@@ -30,11 +35,17 @@ export interface ScrubStep {
   readonly repaired?: FileDamage;
 }
 
-/** The codes by which a system says that a file's contents are lost. */
-const unreadableCodes = ['EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'];
+const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 
-/** How often a read is tried before its file counts as damaged. */
-const attempts = 3;
+/** Whether the system says that a file's contents are lost. */
+export const isUnreadable = (error: unknown): boolean =>
+  ['EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'].includes(codeOf(error));
+
+export const unreadableText = (error: unknown): string =>
+  `the system cannot read it (${codeOf(error)})`;
+
+/** How often such a read is tried before its file counts as damaged. */
+export const readAttempts = 3;
 
 /**
  * Reads a file that must exist. A failure that says nothing about the file, such as a limit, passes unchanged.
@@ -49,10 +60,9 @@ export async function readingOrDamage<Result>(
     try {
       return await read();
     } catch (error) {
-      const { code = '' } = error as NodeJS.ErrnoException;
-      if (code === 'ENOENT') throw damaged('missing', 'the file is missing');
-      if (!unreadableCodes.includes(code)) throw error;
-      if (attempt === attempts) throw damaged('damaged', `the system cannot read it (${code})`);
+      if (codeOf(error) === 'ENOENT') throw damaged('missing', 'the file is missing');
+      if (!isUnreadable(error)) throw error;
+      if (attempt === readAttempts) throw damaged('damaged', unreadableText(error));
     }
   }
 }

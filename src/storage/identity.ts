@@ -2,7 +2,7 @@
 
 import { crc32c } from './crc32c.ts';
 import type { Disk, DiskReading } from './disk.ts';
-import { StoreRefusal } from './refusal.ts';
+import { readOrRefuse, StoreRefusal } from './refusal.ts';
 
 /** The format that docs/internals/log-on-disk.md describes. */
 export const formatVersion = 1;
@@ -50,7 +50,7 @@ export async function publishIdentity(disk: Disk): Promise<void> {
 /** @throws StoreRefusal when the identity cannot be read, or has a newer format */
 export async function readIdentity(disk: DiskReading): Promise<Identity> {
   const where = `${disk.path}/${identityFile}`;
-  const text = Buffer.from(await disk.read(identityFile)).toString();
+  const text = Buffer.from(await readOrRefuse(disk, identityFile)).toString();
   let value: Partial<Identity & { readonly checksum: string }>;
   try {
     value = JSON.parse(text) as typeof value;
@@ -58,7 +58,9 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
     throw new StoreRefusal('damaged', where, 'it is not JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
-  if (typeof format === 'number' && format > formatVersion) {
+  // The checksum shows whether only the digit has changed.
+  const isKnown = checksum === checksumOf({ ...value, format: formatVersion } as Identity);
+  if (typeof format === 'number' && format > formatVersion && !isKnown) {
     const what = `it is of format ${format}, and this version knows those up to ${formatVersion}`;
     throw new StoreRefusal('newerFormat', where, what, disk.path);
   }

@@ -9,7 +9,7 @@ import {
   type SegmentStart,
 } from './log-record.ts';
 import { type ChainEnd, overheadBytes } from './record.ts';
-import type { StoreProblem } from './refusal.ts';
+import { readOrRefuse, type StoreProblem } from './refusal.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { type SegmentEnding, scanSegment } from './segment-scan.ts';
 
@@ -71,7 +71,8 @@ export async function readLog<Command>(
     const file = segmentName(number);
     const expected = (segments.at(-1)?.number ?? number - 1) + 1;
     if (number !== expected) return broken(missing(expected));
-    const bytes = Buffer.from(await disk.read(file));
+    const bytes = Buffer.from(await readOrRefuse(disk, file));
+    let filledBytes = 0;
     let lastWrite = { from: 0, to: 0 };
     const scan = scanSegment(bytes, {
       seed: seedOf(identity),
@@ -79,23 +80,60 @@ export async function readLog<Command>(
       onRecord: (code, body, offset, header) => {
         const record = readRecord(code, body, format);
         checkPlace(record, offset, number, identity);
+        if (record.kind === 'segmentStart') filledBytes = record.start.fileBytes ?? 0;
         onRecord(record, { segment: number, offset, number: header.number });
         lastWrite = { from: header.durableBytes, to: offset + overheadBytes + header.length };
         return record.kind === 'segmentEnd';
       },
     });
-    const { ending } = scan;
+    const ending = unlessCut(
+      scan.ending,
+      bytes.length,
+      filledBytes,
+      current === null && number < (numbers.at(-1) ?? 0),
+    );
     const reading = { number, fileBytes: bytes.length, ending, lastWrite };
     segments.push(reading);
+    // A blank segment is prepared after the one before it.
+    if (number > 1 && numbers.length === 1 && isBlank(ending)) return broken(missing(number - 1));
     const damage = damageOf(reading, scan.chainEnd !== null, current);
     // A segment that is out of place does not continue the records before it.
-    if (damage === null || scan.ending.kind === 'damaged') chainEnd = scan.chainEnd;
+    if (damage === null || ending.kind === 'damaged') chainEnd = scan.chainEnd;
     if (damage !== null) return broken({ ...damage, file });
-    if (scan.ending.kind === 'open') current ??= reading;
+    if (ending.kind === 'open') current ??= reading;
   }
   if (current === null) return broken(missing((segments.at(-1)?.number ?? 0) + 1));
   return { segments, chainEnd, damage: null, current };
 }
+
+/**
+ * Tells a segment that was cut from one whose last write is torn. A crash never shortens a file.
+ *
+ * @param filledBytes the length that the file has had, according to its first record
+ * @param hasNext whether a later segment exists. That is prepared only when this one has a durable record
+ */
+function unlessCut(
+  ending: SegmentEnding,
+  fileBytes: number,
+  filledBytes: number,
+  hasNext: boolean,
+): SegmentEnding {
+  if (ending.kind !== 'open') return ending;
+  const { offset, tornBytes } = ending;
+  if (offset === 0 && hasNext)
+    return { kind: 'damaged', offset, problem: 'its beginning is missing' };
+  // If zeros follow the last record, only unused space is lost.
+  const isLossless = tornBytes === 0 && offset < fileBytes;
+  if (fileBytes >= filledBytes || isLossless) return ending;
+  return {
+    kind: 'damaged',
+    offset,
+    problem: `the file ends too early: it has had ${filledBytes} bytes`,
+  };
+}
+
+const isBlank = (ending: SegmentEnding): boolean =>
+  ending.kind === 'open' && ending.offset === 0 && ending.tornBytes === 0;
 
 function missing(segment: number): Damage {
   const what = 'this segment of the log is missing';
@@ -132,8 +170,7 @@ function damageOf(
 ): Omit<Damage, 'file'> | null {
   const problem = 'damaged';
   if (ending.kind === 'damaged') return { problem, offset: ending.offset, what: ending.problem };
-  const isBlank = ending.kind === 'open' && ending.offset === 0 && ending.tornBytes === 0;
-  if (current !== null && !isBlank) {
+  if (current !== null && !isBlank(ending)) {
     const what = `it has records, although segment ${current.number} is not complete`;
     return { problem, offset: 0, what };
   }

@@ -42,6 +42,8 @@ export interface SegmentStart {
   readonly node: string;
   readonly cluster: string;
   readonly segment: number;
+  /** The length that its file had at least, before any record. Earlier versions and repairs leave it out. */
+  readonly fileBytes?: number;
   readonly hardState: HardState;
   /** The last index in the segments before this one; 0 when they have no entries left. */
   readonly lastIndex: LogIndex;

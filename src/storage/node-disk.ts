@@ -67,6 +67,10 @@ export function nodeDisk(
       await createDirectory(directory);
       lock = await DirectoryLock.acquire(at(lockFile), path);
     },
+    checkLock() {
+      lock?.check();
+      return lock?.takeRepaired() ?? null;
+    },
     async release() {
       await lock?.release();
       lock = null;

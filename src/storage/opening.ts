@@ -220,12 +220,19 @@ async function create<Command>(
   }
   const identity: Identity = { format: formatVersion, store: createId(), node, cluster };
   await draftIdentity(disk, identity);
-  const file = await prepareSegment(disk, 1, segmentBytes);
+  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);
   const batch = new RecordBatch(seedOf(identity));
   batch.begin({ number: 0, checksum: 0 }, 0);
   const hardState = { currentTerm: 0 as Term, votedFor: null };
   const lastIndex = 0 as LogIndex;
-  addSegmentStart(batch, { segment: 1, ...identity, hardState, lastIndex, snapshot: null });
+  addSegmentStart(batch, {
+    segment: 1,
+    fileBytes,
+    ...identity,
+    hardState,
+    lastIndex,
+    snapshot: null,
+  });
   await file.write(batch.bytes, 0);
   await file.sync();
   await file.close();

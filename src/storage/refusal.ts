@@ -2,7 +2,7 @@
 
 import { systemRemedy } from '../common/system-remedy.ts';
 import { type DiskReading, pathIn } from './disk.ts';
-import { readingOrDamage } from './file-damage.ts';
+import { isUnreadable, problemText, readingOrDamage } from './file-damage.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =
@@ -36,7 +36,7 @@ export class StoreRefusal extends Error {
   readonly what: string;
 
   constructor(problem: StoreProblem, where: string, what: string, directory: string) {
-    super(`${where}: ${what}. ${adviceFor(problem, what, directory)}`);
+    super(`${problemText(problem, where, what)}. ${adviceFor(problem, what, directory)}`);
     this.name = 'StoreRefusal';
     this.problem = problem;
     this.where = where;
@@ -49,8 +49,8 @@ export class StoreRefusal extends Error {
  * permission. Such a file is not damaged, and a repair must not give it up.
  */
 export function isSystemRefusal(error: unknown): boolean {
-  const { code = '', syscall } = error as NodeJS.ErrnoException;
-  return syscall !== undefined && !['ENOENT', 'EIO', 'EISDIR', 'EBADMSG', 'EUCLEAN'].includes(code);
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  return syscall !== undefined && code !== 'ENOENT' && !isUnreadable(error);
 }
 
 /**
@@ -75,9 +75,10 @@ function adviceFor(problem: StoreProblem, what: string, directory: string): stri
     case 'damaged':
     case 'missing':
       return (
-        `Nothing was changed. \`raftwright wal verify ${directory}\` says what can be read and ` +
-        'done; the safe way is to remove this node from the membership and add it again with an ' +
-        'empty directory. See docs/library/troubleshooting.md#when-a-node-refuses-to-start.'
+        'Nothing was changed. If other nodes have the data, start this one with `rejoinAs` (the store: ' +
+        '`--rejoin`), or remove it from the membership and add it again with an empty directory. An only ' +
+        `node needs a backup or a repair. \`raftwright wal verify ${directory}\` says what can be read ` +
+        'and done. See docs/library/troubleshooting.md#when-a-node-refuses-to-start.'
       );
     case 'otherNode':
       return (

@@ -46,7 +46,8 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
   const oldBytes = old === undefined ? null : Buffer.from(await disk.read(file));
-  const length = old?.fileBytes ?? 0;
+  // A zero after the last record shows a start that the file was not cut.
+  const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);
   const asides = later.reverse().map(({ file }): Change => ({ kind: 'setAside', file }));
@@ -59,7 +60,10 @@ export async function cutLog(found: Found, point: BreakingPoint): Promise<Repair
   if (kept.chainEnd === null && added.snapshot === null) {
     return 'nothing of the log can be read before the damage, and there is no snapshot';
   }
-  const newBytes = filledUp([bytes, recordsFor(found, point, kept, added)], length);
+  const newBytes = filledUp(
+    [bytes, recordsFor(found, point, kept, added), Buffer.alloc(1)],
+    length,
+  );
   // Write this first. Until the later segments are gone, a start refuses the store, so nothing is
   // lost.
   const writes: Change[] =

@@ -86,9 +86,13 @@ function findLostEnd({ examination }: Found): BreakingPoint | null {
   return { segment, offset: ending.offset, number: log.chainEnd?.number ?? 0, hardState };
 }
 
+/** Whether all segments can be read, and entries before them are missing. */
+const hasGap = ({ point, replay }: Examination): boolean =>
+  point === null && Boolean(replay?.gap());
+
 function explainUnrepairable({ examination }: Found): string {
-  const { replay, findings } = examination;
-  if (findings[0]?.file === null)
+  const { replay } = examination;
+  if (hasGap(examination))
     return 'the missing entries are in no segment that is here, and in no snapshot';
   const [first] = replay?.entries ?? [];
   const rest = first === undefined ? 'no entry' : `no entry before ${first.index}`;
@@ -133,9 +137,8 @@ async function clearAfterEnd({ disk, examination }: Found): Promise<RepairStep |
  */
 async function setOldSegmentsAside(found: Found): Promise<RepairStep | null> {
   const { disk, identity, examination } = found;
-  const { segments, point, findings } = examination;
-  const isGap = findings[0]?.file === null;
-  let lastAside = isGap ? segments[0]?.number : point?.segment;
+  const { segments, point } = examination;
+  let lastAside = hasGap(examination) ? segments[0]?.number : point?.segment;
   while (lastAside !== undefined) {
     const last = lastAside;
     if (!segments.some(({ number }) => number > last)) return null;
@@ -145,7 +148,7 @@ async function setOldSegmentsAside(found: Found): Promise<RepairStep | null> {
     const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
     if (reading.kind === 'sound') return { kind: 'oldSegments', changes, loss: null };
     // If entries are missing already, fewer segments cannot help.
-    [lastAside] = segmentNumbers([reading.log.damage?.file ?? '']);
+    lastAside = segmentNumbers([reading.log.damage?.file ?? '']).find((number) => number > last);
   }
   return null;
 }

@@ -6,7 +6,7 @@ import { type Identity, identityFile, seedOf, writtenIdentity } from './identity
 import type { ChainEnd } from './record.ts';
 import { SegmentCheck } from './segment-check.ts';
 import type { SegmentedLog } from './segmented-log.ts';
-import { scrubSmallFile } from './small-file.ts';
+import { scrubLock, scrubSmallFile } from './small-file.ts';
 import type { SnapshotFiles } from './snapshot-files.ts';
 
 interface OpenStore {
@@ -21,6 +21,7 @@ export async function* scrubStore(
   { disk, identity, log, snapshots }: OpenStore,
   stepBytes: number,
 ): AsyncIterable<ScrubStep> {
+  yield scrubLock(disk);
   let after: ChainEnd | null = null;
   for (const segment of log.segments) {
     const extent = () => log.extentOf(segment);

@@ -49,20 +49,20 @@ export async function fillIfPossible(file: DiskFile, from: number, to: number): 
   }
 }
 
-/**
- * Creates a blank segment of this size, or as large as the disk allows.
- *
- * @param onPrepared gets the length that it has at least
- */
+export interface BlankSegment {
+  readonly file: DiskFile;
+  /** The length that it has at least. */
+  readonly fileBytes: number;
+}
+
+/** Creates a blank segment of this size, or as large as the disk allows. */
 export async function prepareSegment(
   disk: Disk,
   number: number,
   bytes: number,
-  onPrepared: (bytes: number) => void = () => {},
-): Promise<DiskFile> {
+): Promise<BlankSegment> {
   const file = await disk.open(segmentName(number));
-  const filledBytes = await fillIfPossible(file, 0, bytes);
+  const fileBytes = await fillIfPossible(file, 0, bytes);
   await disk.syncNames();
-  onPrepared(filledBytes);
-  return file;
+  return { file, fileBytes };
 }

@@ -174,6 +174,7 @@ export class SegmentedLog<Command> {
     if (isFirst) {
       addSegmentStart(batch, {
         segment: this.#segment,
+        fileBytes: this.#sizes.of(this.#segment),
         ...identity,
         hardState: this.#hardState,
         lastIndex: this.#lastIndex,
@@ -262,8 +263,11 @@ export class SegmentedLog<Command> {
     if (this.#next !== null) return;
     this.#nextBytes = segmentBytesOf(this.#options);
     const segment = this.#segment + 1;
-    this.#next = prepareSegment(this.#options.disk, segment, this.#nextBytes, (bytes) =>
-      this.#sizes.note(segment, bytes),
+    this.#next = prepareSegment(this.#options.disk, segment, this.#nextBytes).then(
+      ({ file, fileBytes }) => {
+        this.#sizes.note(segment, fileBytes);
+        return file;
+      },
     );
     // `#completeSegment` reports the failure. The preparation is not tried again.
     this.#next.catch(() => {});

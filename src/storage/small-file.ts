@@ -58,3 +58,9 @@ export async function replaceSmallFile(
   await disk.rename(draft, name);
   await disk.syncNames();
 }
+
+/** @throws Error when the directory does not belong to this process any more. Its files may then change at any time */
+export function scrubLock(disk: Disk): ScrubStep {
+  const repaired = disk.checkLock?.() ?? null;
+  return repaired === null ? { bytes: 0 } : { bytes: 0, repaired };
+}

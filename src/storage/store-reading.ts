@@ -15,7 +15,7 @@ import {
 import type { CommandReading } from './log-record.ts';
 import { isSystemRefusal, StoreRefusal } from './refusal.ts';
 import { Replay } from './replay.ts';
-import { segmentNumbers } from './segment-file.ts';
+import { segmentName, segmentNumbers } from './segment-file.ts';
 import { SnapshotReader, snapshotFileSuffix } from './snapshot-file.ts';
 import { damagedSnapshot } from './snapshot-files.ts';
 
@@ -79,7 +79,9 @@ export async function readStore<Command>(
   const { current } = log;
   if (current === null) return damaged(log.damage);
   const gap = replay.gap();
-  if (gap !== null) return damaged({ problem: 'missing', file: null, offset: null, what: gap });
+  // The oldest segments are gone.
+  const before = segmentName(Math.max(1, (log.segments[0]?.number ?? 1) - 1));
+  if (gap !== null) return damaged({ problem: 'missing', file: before, offset: null, what: gap });
   const { snapshot: reference } = replay;
   if (reference === null) return { kind: 'sound', log, replay, current };
   try {

@@ -35,17 +35,18 @@ export class WriteWitness {
    * @throws StoreRefusal when the write must not be acknowledged
    */
   check(data: Uint8Array, position: number): void {
-    if (this.#lock()?.isHeld() === false) {
-      throw this.#refusal(this.#directory, 'it does not belong to this process any more');
-    }
-    if (this.#last !== null && !hasBytesAt(this.#file, this.#last.position, this.#last.bytes)) {
-      throw this.#refusal(this.#file, 'what this process has written there before is gone');
-    }
+    this.#lock()?.check();
     const bytes = Buffer.from(data.subarray(-maxEndBytes));
-    this.#last = { bytes, position: position + data.length - bytes.length };
-  }
-
-  #refusal(where: string, what: string): StoreRefusal {
-    return new StoreRefusal('replaced', where, what, this.#directory);
+    const written = { bytes, position: position + data.length - bytes.length };
+    // The file may have been deleted before the first write.
+    const last = this.#last ?? written;
+    if (!hasBytesAt(this.#file, last.position, last.bytes)) {
+      const what = 'what this process has written there before is gone';
+      const refusal = new StoreRefusal('replaced', this.#file, what, this.#directory);
+      // The directory is still this process's, so the file has lost data.
+      refusal.cause = new StoreRefusal('damaged', this.#file, what, this.#directory);
+      throw refusal;
+    }
+    this.#last = written;
   }
 }

@@ -35,7 +35,7 @@ function temporary(t: TestContext): string {
 }
 
 function storeIn(path: string): FileStore<string> {
-  return new FileStore({ disk: nodeDisk(path), node: 'n1', format: textFormat, segmentBytes: 540 });
+  return new FileStore({ disk: nodeDisk(path), node: 'n1', format: textFormat, segmentBytes: 556 });
 }
 
 function entry(index: number): Entry<string> {
@@ -90,7 +90,7 @@ test('inspect says whose store it is, what it promised, and what is in each file
   assert.equal(status, 0, err);
   assert.match(out, /^.*n1: sound\nnode {6}n1, store [0-9a-f]{32}, format 1$/m);
   assert.match(out, /^promised {2}term 2, vote for n3\nentries {3}1 to 12\nsnapshot {2}none$/m);
-  assert.match(out, /^0000000001\.wal +540 +1 to \d+ +1 to \d+ +complete$/m);
+  assert.match(out, /^0000000001\.wal +556 +1 to \d+ +1 to \d+ +complete$/m);
 });
 
 test('inspect --records shows each record; nothing that is stored reaches a terminal', async (t) => {
@@ -129,7 +129,7 @@ test('a torn write is no damage: verify says what the next start cuts off, and l
   const path = join(temporary(t), 'n1');
   await writeStore(path);
   const { file, offset } = placeOf(path, 12);
-  writeFileSync(file, readFileSync(file).subarray(0, offset + 3));
+  writeFileSync(file, readFileSync(file).fill(0, offset + 3));
   const before = filesIn(path);
   const { status, out } = wal('verify', path);
   assert.equal(status, 0);
@@ -148,7 +148,7 @@ test('verify says what is damaged, where, what is readable around it, and what t
   const { status, out } = wal('verify', path);
   assert.equal(status, 1);
   assert.match(out, /n1: DAMAGED, a start refuses it/);
-  assert.match(out, /^damage {4}0000000001\.wal, byte \d+: a record /m);
+  assert.match(out, /^damaged {3}0000000001\.wal, byte \d+: a record /m);
   assert.match(out, /readable before it: the log up to record 4$/m);
   assert.match(
     out,

@@ -63,6 +63,8 @@ test('no operation on a file is as long as Node.js refuses', async (t) => {
   const large = new Uint8Array(2 ** 31 + 10);
   const counts: number[] = [];
   const { file, path } = await quickFile(t);
+  // The check after a write looks for its end.
+  fs.truncateSync(path, large.length);
   for (const name of ['write', 'read'] as const) {
     t.mock.method(fs, name, ((
       ...[, , , count, , done]: [

@@ -87,6 +87,8 @@ export interface KnownMember {
   readonly isOutgoing: boolean;
   /** Whether it has the alarm CORRUPT. */
   readonly isCorrupt: boolean;
+  /** The damage that it has told of, with the file's name. Empty if there is none. */
+  readonly damage?: string;
   /** Whether the author's connection to it is open. */
   readonly isConnected: boolean;
   /** Of raftwright. Empty if it has not connected to the author. */
@@ -110,6 +112,7 @@ export const knownMember: MessageType<KnownMember> = new MessageType(
     level: int(8),
     isFollowing: bool(9),
     matchIndex: int(10),
+    damage: text(11),
   },
   'as here',
 );

@@ -38,6 +38,7 @@ import { Locks } from './locks/locks.ts';
 import type { OpenFile } from './log/line-file.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
+import { noteRepairedFile } from './log/repaired-file.ts';
 import { type CommandKind, commandKinds } from './machine/commands.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
@@ -192,7 +193,12 @@ export class Services {
         compact,
         keyspace: () => machine.keyspace,
         isLeader: () => member.replica.leader === member.node,
-        file: new SampleFile(flags.dataDir, () => guard.cluster?.id ?? null, host.files),
+        file: new SampleFile(
+          flags.dataDir,
+          () => guard.cluster?.id ?? null,
+          host.files,
+          (damage) => noteRepairedFile(problems, damage),
+        ),
       });
     }
     this.hub = hub;

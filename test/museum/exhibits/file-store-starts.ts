@@ -178,7 +178,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'a directory of a newer version is used',
     note: 'Data in an unknown format is read as if it were known.',
     file: 'storage/identity.ts',
-    find: "if (typeof format === 'number' && format > formatVersion) {",
+    find: "if (typeof format === 'number' && format > formatVersion && !isKnown) {",
     replace: "if (typeof format !== 'number') {",
     caughtBy: {
       stories:
@@ -193,11 +193,11 @@ export const fileStoreStarts: readonly Exhibit[] = [
     seen: 'https://github.com/apache/incubator-pegasus/issues/1450',
     file: 'storage/opening.ts',
     find: `  await draftIdentity(disk, identity);
-  const file = await prepareSegment(disk, 1, segmentBytes);`,
+  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);`,
     replace: `  await draftIdentity(disk, identity);
   await publishIdentity(disk);
   await draftIdentity(disk, identity);
-  const file = await prepareSegment(disk, 1, segmentBytes);`,
+  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);`,
     caughtBy: { crashes: 'crash' },
   },
   {

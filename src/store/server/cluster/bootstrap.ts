@@ -4,16 +4,20 @@
  */
 
 import { join } from 'node:path';
+import { type ClusterRecord, readState, stateFile } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import { identityFile, readIdentity } from '../../../storage/identity.ts';
+import type { FileDamage } from '../../../storage/file-damage.ts';
+import { type Identity, identityFile, readIdentity } from '../../../storage/identity.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
 import { checkLevel } from '../config/version.ts';
 import { membersFile } from '../directory/files.ts';
-import { realFiles, type TextFiles } from '../directory/text-files.ts';
+import { sealed, unsealed } from '../directory/sealed-json.ts';
+import { damagedFile, realFiles, type TextFiles } from '../directory/text-files.ts';
 import type { Host } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
+import { logRepairedFile } from '../log/repaired-file.ts';
 import { wait } from '../pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
@@ -62,7 +66,7 @@ export function saveBootstrap(
   bootstrap: Bootstrap,
   files: TextFiles = realFiles,
 ): void {
-  files.replace(join(directory, membersFile), `${JSON.stringify(bootstrap, null, 2)}\n`);
+  files.replace(join(directory, membersFile), sealed(bootstrap, 2));
 }
 
 /**
@@ -78,7 +82,7 @@ export async function findBootstrap(
   log: Log = () => {},
   callers: readonly string[] = [],
 ): Promise<Bootstrap> {
-  const stored = await storedBootstrap(flags, host);
+  const stored = await storedBootstrap(flags, host, log);
   if (stored !== null) return stored;
   const timers = new TimerScope(host.clock);
   const search = new Search(flags, timers, new Problems(timers, log));
@@ -137,7 +141,11 @@ async function searchCluster(
 }
 
 /** Null for a directory without a log store. Once there is one, the token in the flags has no effect. */
-async function storedBootstrap(flags: MemberFlags, host: Host): Promise<Bootstrap | null> {
+async function storedBootstrap(
+  flags: MemberFlags,
+  host: Host,
+  log: Log,
+): Promise<Bootstrap | null> {
   const { name, dataDir, initialCluster } = flags;
   const stored = asRestored(readBootstrap(flags, host.files), statedAddresses(initialCluster));
   if (stored?.isRemoved)
@@ -145,11 +153,42 @@ async function storedBootstrap(flags: MemberFlags, host: Host): Promise<Bootstra
   if (stored !== null) {
     checkLevel(stored.level ?? 0);
     checkIsOwn(stored, flags);
-    return stored;
   }
-  if (host.files.read(join(dataDir, identityFile)) === null) return null;
-  const { cluster } = await readIdentity(host.disk(dataDir, undefined, false));
-  return { ...statedBootstrap(flags), cluster };
+  if (host.files.read(join(dataDir, identityFile)) === null) return stored;
+  const disk = host.disk(dataDir, undefined, false);
+  const identity = await readIdentity(disk);
+  const { cluster: record } = await readState(disk);
+  const damage = damageAmong(dataDir, { stored, identity, record });
+  if (damage === null) return stored ?? { ...statedBootstrap(flags), cluster: identity.cluster };
+  // Otherwise the member could take itself for the whole cluster.
+  const areFlagsEnough =
+    identity.node === flags.founder &&
+    record?.bindings.every(({ node }) => initialCluster.has(node));
+  const isHarmless = stored === null ? areFlagsEnough : damage.where.endsWith(stateFile);
+  if (!isHarmless) throw damagedFile(damage.where, damage.what);
+  logRepairedFile(log, damage);
+  return stored ?? { ...statedBootstrap(flags), cluster: identity.cluster };
+}
+
+interface SmallFacts {
+  readonly stored: Bootstrap | null;
+  readonly identity: Identity;
+  readonly record: ClusterRecord | null;
+}
+
+/** What members.json, store.json and cluster.json reveal about each other, although each is readable or absent. */
+export function damageAmong(
+  dataDir: string,
+  { stored, identity, record }: SmallFacts,
+): FileDamage | null {
+  const damage = (file: string, what: string): FileDamage => ({ where: join(dataDir, file), what });
+  if (stored === null) return record === null ? null : damage(membersFile, 'the file is missing');
+  if (stored.node !== identity.node || stored.cluster !== identity.cluster) {
+    return damage(membersFile, `it names another node or cluster than ${identityFile}`);
+  }
+  // A member publishes its details only when its cluster has admitted it.
+  const isLost = record === null && stored.published !== undefined;
+  return isLost ? damage(stateFile, 'the file is missing') : null;
 }
 
 function statedBootstrap({
@@ -202,17 +241,30 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   );
 }
 
-/** Null if the directory has none. */
-export function readBootstrap(flags: MemberFlags, files: TextFiles = realFiles): Bootstrap | null {
-  const path = join(flags.dataDir, membersFile);
+/**
+ * Null if the directory has none.
+ *
+ * @throws StoreRefusal when the file is damaged
+ */
+export function readBootstrap(
+  { dataDir }: Pick<MemberFlags, 'dataDir'>,
+  files: TextFiles = realFiles,
+): Bootstrap | null {
+  const path = join(dataDir, membersFile);
   const text = files.read(path);
-  try {
-    return text === null ? null : (JSON.parse(text) as Bootstrap);
-  } catch {
-    throw new Error(
-      `${path} is damaged: it is not JSON. To replace the member, ${replacement(flags)}`,
-    );
-  }
+  if (text === null) return null;
+  const fields = unsealed(path, text);
+  if (!isBootstrap(fields)) throw damagedFile(path, 'a field is missing, or has another type');
+  return fields;
+}
+
+const isText = (value: unknown): boolean => typeof value === 'string';
+
+/** Earlier versions write no checksum. */
+function isBootstrap(fields: object): fields is Bootstrap {
+  const { cluster, node, first, addresses } = fields as Partial<Bootstrap>;
+  if (!Array.isArray(first) || typeof addresses !== 'object' || addresses === null) return false;
+  return [cluster, node, ...first, ...Object.values(addresses)].every(isText);
 }
 
 function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberFlags): Bootstrap {

@@ -41,6 +41,8 @@ export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
+  /** See `GuardOptions`. */
+  readonly checkFiles: () => Promise<void>;
   /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
   /** Stops this member because it must not take part. */
@@ -98,6 +100,7 @@ export class Peers {
       hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
       // Membership sync makes it a voter again.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
+      checkFiles: options.checkFiles,
       onChange: (standing) => this.#noteStanding(standing),
       onSaveFailed: (reason) =>
         problems.set('cluster-file', reason === null ? null : unsaved(reason)),

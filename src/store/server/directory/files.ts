@@ -23,6 +23,12 @@ import { stateDirectory } from './state-directory.ts';
 /** See cluster/bootstrap.ts. */
 export const membersFile = 'members.json';
 
+/** See kv/sample-file.ts. */
+export const samplesFile = 'compaction.json';
+
+/** Says that the last start had `--force-new-cluster`. Otherwise each restart would drop the members that were added. */
+export const forcedMark = 'force-new-cluster-was-set';
+
 /** The names in a directory, in order. One that does not exist has none. */
 export function namesIn(directory: string): string[] {
   try {

@@ -6,6 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
+import { damageOf, type FileDamage } from '../../../storage/file-damage.ts';
 import { identityDraft, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, nodeDisk } from '../../../storage/index.ts';
 import { DataFault } from './data-fault.ts';
@@ -19,7 +20,7 @@ import {
   sync,
   whileLocked,
 } from './files.ts';
-import { realFiles, type TextFiles } from './text-files.ts';
+import { damagedFile, realFiles, type TextFiles } from './text-files.ts';
 
 /** In the data directory: the path of the log's directory, and a line feed. */
 export const logPointer = 'log-directory';
@@ -27,13 +28,42 @@ export const logPointer = 'log-directory';
 /** In the log's directory: the path of the data directory. */
 export const dataPointer = 'data-directory';
 
+/** Null if the file is missing or damaged. A start with `--wal-dir` then writes it again. */
 function pointerIn(
   directory: string,
   name: string,
   files: Pick<TextFiles, 'read'> = realFiles,
 ): string | null {
-  const text = files.read(join(directory, name));
-  return text === null ? null : resolve(directory, text.slice(0, -1));
+  const path = pathOrDamage(join(directory, name), files);
+  return typeof path === 'string' ? resolve(directory, path) : null;
+}
+
+function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | FileDamage | null {
+  try {
+    const text = files.read(file);
+    if (text === null) return null;
+    const isPath = text.length > 1 && text.endsWith('\n') && !text.includes('\0');
+    return isPath ? text.slice(0, -1) : { where: file, what: 'it has no whole path' };
+  } catch (error) {
+    const damage = damageOf(error);
+    if (damage === null) throw error;
+    return damage;
+  }
+}
+
+/** What is wrong with the files by which the two directories name each other. A changed path looks like a move. */
+export function pointerDamage(
+  dataDir: string,
+  walDir: string | null = pointerIn(dataDir, logPointer),
+): FileDamage[] {
+  const files = [
+    join(dataDir, logPointer),
+    ...(walDir === null ? [] : [join(walDir, dataPointer)]),
+  ];
+  return files.flatMap((file) => {
+    const found = pathOrDamage(file, realFiles);
+    return found === null || typeof found === 'string' ? [] : found;
+  });
 }
 
 /** The data directory whose log is in this directory, or null. */
@@ -58,17 +88,23 @@ export function memberFiles(dataDir: string): string {
   return paths.map(shellWord).join(' ');
 }
 
-const missingLog = (dataDir: string, walDir: string): DataFault =>
-  new DataFault(
+function missingLog(dataDir: string, walDir: string): Error {
+  // This file shows that the right disk is mounted.
+  const isMounted = isSameDirectory(dataDirectoryOf(walDir) ?? walDir, dataDir);
+  if (isMounted && !isSameDirectory(walDir, dataDir)) {
+    return damagedFile(join(walDir, '*.wal'), 'all segments of the log are missing');
+  }
+  return new DataFault(
     `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
-      '--wal-dir that has it. If it is lost, start the member with --rejoin after you have moved ' +
-      `these files away: ${memberFiles(dataDir)}`,
+      `--wal-dir that has it, also if ${join(dataDir, logPointer)} is damaged. If the log is lost, start ` +
+      `the member with --rejoin after you have moved these files away: ${memberFiles(dataDir)}`,
   );
+}
 
 /**
  * The files of a member's log store, wherever its segments are.
  *
- * @throws DataFault when the log's own directory has no log
+ * @throws DataFault or StoreRefusal when the log's own directory has no log
  */
 export function logStoreDisk(
   dataDir: string,
@@ -92,6 +128,7 @@ export function logStoreDisk(
         throw error;
       });
     },
+    checkLock: () => data.checkLock?.() ?? log.checkLock?.() ?? null,
     release: () => log.release().finally(() => data.release()),
     list: async () => [
       ...(await data.list()).filter((name) => !isOfLog(name)),

@@ -2,11 +2,18 @@
 
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { isUnreadable, readAttempts, unreadableText } from '../../../storage/file-damage.ts';
+import { StoreRefusal } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
 import { replaceFile } from './files.ts';
 
 export interface TextFiles {
-  /** Null if there is no such file. */
+  /**
+   * Null if there is no such file.
+   *
+   * @throws StoreRefusal when the system says that its contents are lost
+   */
   read(path: string): string | null;
   /** Replaces a file in one step, and durably. */
   replace(path: string, text: string): void;
@@ -15,16 +22,22 @@ export interface TextFiles {
   createDirectory(path: string): Promise<void>;
 }
 
+export const damagedFile = (path: string, what: string): StoreRefusal =>
+  new StoreRefusal('damaged', path, what, dirname(path));
+
+function read(path: string, attempt = 1): string | null {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    if (!isUnreadable(error)) throw error;
+    if (attempt < readAttempts) return read(path, attempt + 1);
+    throw damagedFile(path, unreadableText(error));
+  }
+}
+
 export const realFiles: TextFiles = {
-  read(path) {
-    try {
-      return readFileSync(path, 'utf8');
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      if (code === 'ENOENT') return null;
-      throw error;
-    }
-  },
+  read: (path) => read(path),
   replace: replaceFile,
   async replaceSoon(path, text) {
     await writeFile(`${path}.tmp`, text);

@@ -3,6 +3,7 @@
 import { durationText } from '../../../common/duration-text.ts';
 import { sizeText } from '../../../common/size-text.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
+import { isAbout } from './member-findings.ts';
 import type { Picture, Seen } from './picture.ts';
 import {
   counted,
@@ -113,14 +114,27 @@ export function fullDiskFindings(_: Picture, take: Take): Finding[] {
 export function corruptionFindings({ members }: Picture, take: Take): Finding[] {
   // The finding on the quota already covers the alarm NOSPACE.
   take(({ kind }) => kind === 'alarm');
-  return members
-    .filter(({ known }) => known.isCorrupt)
-    .map(({ name, ID }) => ({
-      severity: 'attention',
-      what: `${name} has the alarm CORRUPT, and refuses clients`,
-      cause: 'its keys differ from those of a majority',
-      remedy: `check its disk and memory. With --rejoin, it replaces itself. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
-    }));
+  return members.flatMap((one): Finding[] => {
+    const { name, ID, known, damage, state } = one;
+    if (!known.isCorrupt && damage === '') return [];
+    const [own] = take((it) => it.kind === 'damage' && it.name === name);
+    const severity = 'attention';
+    if (known.isCorrupt) {
+      return [
+        {
+          severity,
+          what: `${name} has the alarm CORRUPT, and refuses clients`,
+          cause: 'its keys differ from those of a majority',
+          remedy: `check its disk and memory. With --rejoin, it replaces itself. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
+        },
+      ];
+    }
+    if (state !== 'up') take((complaint) => isAbout(one, complaint));
+    const what = `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'takes no part'}`;
+    const usual =
+      'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority consents. Its log says what it waits for';
+    return [{ severity, what, cause: damage, remedy: own?.remedy ?? usual }];
+  });
 }
 
 const lengthOfHistory = ({ revision, compactRevision }: Report): number =>

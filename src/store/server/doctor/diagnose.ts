@@ -23,10 +23,10 @@ import { type Complaint, counted, groupsOf, namesOf, reasonsOf, type Take } from
 
 const examinations: readonly ((picture: Picture, take: Take) => Finding[])[] = [
   quorumFindings,
+  corruptionFindings,
   absenceFindings,
   linkFindings,
   speedFindings,
-  corruptionFindings,
   quotaFindings,
   fullDiskFindings,
   diskFindings,

@@ -136,6 +136,7 @@ const hidden = {
 /** The causes of problems name files, keys and users. Those of slow links have only figures. */
 const withoutDetails = (full: Report): Report => ({
   ...full,
+  members: full.members.map((known) => (known.damage ? { ...known, damage: hidden.cause } : known)),
   problems: full.problems.map((problem) =>
     problem.kind === 'link' ? problem : { ...problem, ...hidden },
   ),

@@ -54,7 +54,7 @@ export function quorumFindings(picture: Picture, take: Take): Finding[] {
   ];
 }
 
-const isAbout = ({ name, known }: Seen, { kind, peer }: Complaint): boolean =>
+export const isAbout = ({ name, known }: Seen, { kind, peer }: Complaint): boolean =>
   kind === 'peer' && (peer === name || peer === known.node);
 
 const addressOf = ({ known }: Seen): string => known.listed?.peerURLs.join() || 'its peer address';
@@ -62,7 +62,8 @@ const addressOf = ({ known }: Seen): string => known.listed?.peerURLs.join() || 
 const hex = ({ ID }: Seen): string => ID.toString(16);
 
 export function absenceFindings({ members, spareVoters }: Picture, take: Take): Finding[] {
-  const absent = members.filter(({ state }) => state !== 'up');
+  // Damage has a finding of its own.
+  const absent = members.filter(({ state, damage }) => state !== 'up' && damage === '');
   return absent.map((one): Finding => {
     const complaints = take((complaint) => isAbout(one, complaint));
     const removal = `"raftwright ctl member remove ${hex(one)}"`;

@@ -17,6 +17,8 @@ export interface Seen extends MemberHealth {
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly isEarlier: boolean;
+  /** The damage that it reports, or has last told another member of. Empty if there is none. */
+  readonly damage: string;
   /** Whether the connection of any member to it is open. */
   readonly isConnected: boolean;
   /** Whether it lacks entries that were committed some seconds ago. */
@@ -111,6 +113,7 @@ function see(known: KnownMember, { reports, main, leading, leaderNode }: Sources
     known,
     report,
     isConnected,
+    damage: (report ? views[0] : views.find(({ damage }) => damage))?.damage ?? '',
     isEarlier: isEarlier(about),
     isLagging: isLogBehind || (index !== undefined && index < main.earlierCommitIndex),
     works: leading

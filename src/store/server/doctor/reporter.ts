@@ -183,6 +183,7 @@ export class Reporter {
         isVoter: membership.voters.some((voter) => voter === node),
         isOutgoing: membership.outgoing.some((voter) => voter === node),
         isCorrupt: member.machine.roster.corrupt.has(node),
+        damage: member.damageOf(node) ?? '',
         isConnected: guard.connectedMs(node) !== null,
         version: about?.version ?? '',
         level: about?.level ?? 0,

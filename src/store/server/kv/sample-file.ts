@@ -1,6 +1,9 @@
 /** The file in which a member records its revision over time. If it is lost, the next compaction is only delayed. */
 
 import { join } from 'node:path';
+import { damageOf, type FileDamage } from '../../../storage/file-damage.ts';
+import { samplesFile } from '../directory/files.ts';
+import { sealed, unsealed } from '../directory/sealed-json.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {
@@ -13,21 +16,32 @@ export class SampleFile {
   readonly #files: TextFiles;
   readonly #path: string;
   readonly #cluster: () => string | null;
+  readonly #onDamage: (damage: FileDamage) => void;
   #isSaving = false;
 
   /** @param cluster the cluster's id. The revisions of another cluster mean nothing here */
-  constructor(directory: string, cluster: () => string | null, files: TextFiles = realFiles) {
+  constructor(
+    directory: string,
+    cluster: () => string | null,
+    files: TextFiles = realFiles,
+    onDamage: (damage: FileDamage) => void = () => {},
+  ) {
+    this.#onDamage = onDamage;
     this.#files = files;
-    this.#path = join(directory, 'compaction.json');
+    this.#path = join(directory, samplesFile);
     this.#cluster = cluster;
   }
 
   /** None if the file is missing or damaged. */
   load(): readonly Sample[] {
     try {
-      const { cluster, samples } = JSON.parse(this.#files.read(this.#path) ?? '');
-      return cluster === this.#cluster() && samples.every(isSample) ? samples : [];
-    } catch {
+      const text = this.#files.read(this.#path);
+      const { cluster, samples } = text === null ? {} : unsealed(this.#path, text);
+      const isUsable = cluster === this.#cluster() && Array.isArray(samples);
+      return isUsable && samples.every(isSample) ? samples : [];
+    } catch (error) {
+      const damage = damageOf(error);
+      if (damage !== null) this.#onDamage(damage);
       return [];
     }
   }
@@ -37,8 +51,7 @@ export class SampleFile {
     if (this.#isSaving) return;
     this.#isSaving = true;
     try {
-      const text = JSON.stringify({ cluster: this.#cluster(), samples });
-      await this.#files.replaceSoon(this.#path, `${text}\n`);
+      await this.#files.replaceSoon(this.#path, sealed({ cluster: this.#cluster(), samples }));
     } finally {
       this.#isSaving = false;
     }

@@ -192,6 +192,7 @@ export class Locks {
           deliver: () => end(resolve),
           // The events were compacted, so the caller must read the keys again.
           compacted: () => end(resolve),
+          failed: (error) => end(() => reject(error)),
         }),
       );
       const cancel = (): void => end(() => reject(signal.reason));

@@ -8,6 +8,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { reasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
+import { damageOf } from '../../../storage/file-damage.ts';
 import type { Problems } from './problems.ts';
 
 /**
@@ -41,13 +42,17 @@ export function surviveSystemErrors(
   end: (reason: string) => void,
 ): void {
   const handle = (error: unknown): void =>
-    systemCodeOf(error) === null ? end(reasonOf(error)) : noteFailedTask(member.problems, error);
+    systemCodeOf(error) === null && damageOf(error) === null
+      ? end(reasonOf(error))
+      : noteFailedTask(member.problems, error);
   process.on('uncaughtException', handle);
   process.on('unhandledRejection', handle);
 }
 
 /** Reports the error of a task. Errors of one kind are a series. */
 export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
+  // The log store or the engine has reported it, and the remedy is another one.
+  if (damageOf(error) !== null) return;
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;
   problems.note(`task:${code ?? 'error'}`, {

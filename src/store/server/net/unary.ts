@@ -4,6 +4,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { damageOf, damageText } from '../../../storage/file-damage.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 
@@ -26,6 +27,10 @@ export function attempt(call: Pick<UnaryCall, 'fail'>, action: () => void): void
 export function grpcErrorOf(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   if (error instanceof RefusedRequest) return apiError(error.refusal);
+  const damage = damageOf(error);
+  // Clients try another member after this code.
+  if (damage !== null)
+    return new GrpcError(codes.unavailable, `${damageText(damage)}; ask another member`);
   const isMalformed = error instanceof ProtobufFault;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';
   return new GrpcError(codes.internal, `${what}: ${messageOf(error)}`);

@@ -13,6 +13,7 @@ import { readDirectory } from '../backup/read-directory.ts';
 import { clusterOfOne } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import {
+  forcedMark,
   hasStore,
   namesIn,
   removeAll,
@@ -33,20 +34,17 @@ const progressNames = {
   moving: 'new-cluster-moving.snapshot',
 } as const;
 
-/** This file says that the last start had the flag. Otherwise each restart would drop the members that were added. */
-const mark = 'force-new-cluster-was-set';
-
 /** @throws Error when the directory is damaged or in use. It is then unchanged */
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, forcesNewCluster } = flags;
-  if (forcesNewCluster === existsSync(join(dataDir, mark))) {
+  if (forcesNewCluster === existsSync(join(dataDir, forcedMark))) {
     const remedy = 'remove the flag. To use it again, first start once without it';
     if (forcesNewCluster) log('warn', '--force-new-cluster acts only once', { remedy });
     return;
   }
   await whileLocked(dataDir, async () => {
-    if (!forcesNewCluster) return removeAll(dataDir, [mark]);
-    if (!hasStore(dataDir)) return replaceFile(join(dataDir, mark), '');
+    if (!forcesNewCluster) return removeAll(dataDir, [forcedMark]);
+    if (!hasStore(dataDir)) return replaceFile(join(dataDir, forcedMark), '');
     const parts = join(dataDir, progressNames.writing);
     try {
       // This process has the lock already.
@@ -56,7 +54,7 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
       const alone = { ...flags, initialCluster: clusterOfOne(flags) };
       const { cluster, from } = await found(parts, state, state.isRaisePending ? null : 0, alone);
-      replaceFile(join(parts, mark), '');
+      replaceFile(join(parts, forcedMark), '');
       advance(dataDir, 'writing', 'complete');
       const remedy = 'restart all clients: if the other members had more writes, revisions repeat';
       log('warn', 'this member is now a cluster of its own', { cluster, revision: from, remedy });

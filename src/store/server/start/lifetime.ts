@@ -14,7 +14,16 @@ import type { Setup } from './setup.ts';
 const workers = ['services', 'peers', 'timers'] as const;
 
 /** Then these parts close, each when the one before it has closed. */
-const resources = ['backups', 'space', 'links', 'auditLog', 'guard', 'state', 'logStore'] as const;
+const resources = [
+  'scrub',
+  'backups',
+  'space',
+  'links',
+  'auditLog',
+  'guard',
+  'state',
+  'logStore',
+] as const;
 
 type Part = (typeof workers)[number] | 'front' | (typeof resources)[number];
 

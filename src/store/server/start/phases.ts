@@ -4,8 +4,14 @@ import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
 import type { RoleChange } from '../../../raft/index.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
+import type { Scrub } from '../../../startup/scrub.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
-import { type Disk, type DiskObserver, FileStore } from '../../../storage/index.ts';
+import {
+  type Disk,
+  type DiskObserver,
+  type FileDamage,
+  FileStore,
+} from '../../../storage/index.ts';
 import { caughtUp } from '../cluster/caught-up.ts';
 import { DiskWatch } from '../cluster/disk-watch.ts';
 import { Leadership } from '../cluster/leadership.ts';
@@ -13,6 +19,7 @@ import { Peers } from '../cluster/peers.ts';
 import { publish } from '../cluster/publish.ts';
 import { raftSettings } from '../config/raft-settings.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
+import type { SmallFiles } from '../directory/small-files.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { SyncTimes } from '../doctor/sync-times.ts';
 import { checkCommand } from '../machine/check-command.ts';
@@ -29,6 +36,7 @@ import { MemberSpace } from '../space/member-space.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
+import { createScrub } from './scrubbing.ts';
 import type { Offer, Setup } from './setup.ts';
 
 /** What each phase returns. */
@@ -46,6 +54,7 @@ interface Parts {
     readonly disk: Disk;
     readonly space: MemberSpace;
     readonly intake: Intake;
+    readonly scrub: Scrub;
   };
   readonly network: {
     readonly clients: Clients;
@@ -76,11 +85,13 @@ export function createMonitors({ host, log, registry }: Setup, life: Lifetime): 
 
 /** Phase 2: the state and the log store. Phase 4 loads them. */
 export async function createStorage(
-  { flags, log, host, bootstrap }: Setup,
+  setup: Setup,
   life: Lifetime,
   { metrics, syncs, diskWatch }: Parts['monitors'],
 ): Promise<Parts['storage']> {
+  const { flags, log, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
+  const onDamage = (damage: FileDamage): void => life.noteDamage(damage);
   const space = await MemberSpace.open(flags, host, life.timers);
   life.atEnd('space', () => space.close());
   const tablesDir = join(dataDir, stateDirectory);
@@ -94,6 +105,7 @@ export async function createStorage(
     ...thresholds,
     loop: host.loop,
     space: space.data,
+    onDamage,
     onMoved: (isOnDisk) =>
       log(
         'info',
@@ -112,19 +124,29 @@ export async function createStorage(
     segmentBytes: thresholds.segmentBytes,
     segmentLimit: () => space.log.fileBytes,
     createId: () => host.randomBytes(16).toString('hex'),
+    onDamage,
   });
   life.atEnd('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
   space.count({ state, logBytes: () => logStore.logUsage?.bytes ?? 0 });
   const intake = new Intake(space, state, host.clock, thresholds);
-  return { state, machine: state.createMachine(), logStore, disk: diskOf(dataDir), space, intake };
+  const scrub = createScrub(setup, life);
+  return {
+    state,
+    machine: state.createMachine(),
+    logStore,
+    disk: diskOf(dataDir),
+    space,
+    intake,
+    scrub,
+  };
 }
 
 /** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
 export function createNetwork(
   setup: Setup,
   life: Lifetime,
-  { state, machine, disk }: Parts['storage'],
+  { state, machine, disk, scrub }: Parts['storage'],
 ): Parts['network'] {
   const { flags, log, maxFiles } = setup;
   const { timers, problems } = life;
@@ -143,6 +165,7 @@ export function createNetwork(
     disk,
     machine,
     problems,
+    checkFiles: () => scrub.checkNow(),
     leave: () => void life.stop(),
     fail: (reason) => {
       life.noteFailure(reason);
@@ -302,6 +325,19 @@ export function startServices(
   network.leadership.begin(replica);
   monitors.diskWatch.begin(replica);
   return { member, services, maxMessageBytes };
+}
+
+/** Begins to check all files. The log comes first, so that nothing is written into a directory that was emptied. */
+export function startScrub(
+  files: SmallFiles,
+  { storage, network }: Pick<Parts, 'storage' | 'network'>,
+): void {
+  storage.scrub.begin([
+    (stepBytes) => storage.logStore.scrub(stepBytes),
+    () => network.peers.guard.scrub(),
+    () => files.scrub(),
+    (stepBytes) => storage.state.scrub(stepBytes),
+  ]);
 }
 
 /** Transfers leadership to another voter, if this member leads. */

@@ -2,8 +2,9 @@
 
 import type { MemberFlags } from '../config/flags.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
-import { placeLog } from '../directory/log-directory.ts';
+import { placeLog, pointerDamage } from '../directory/log-directory.ts';
 import type { Log } from '../log/logger.ts';
+import { logRepairedFile } from '../log/repaired-file.ts';
 import { finishForcing, forceNewCluster } from '../restore/force-new-cluster.ts';
 import { takeOverRestored } from '../restore/restored-by-etcdutl.ts';
 import { checkEtcdData } from '../takeover/etcd-data.ts';
@@ -15,7 +16,9 @@ export async function prepareDirectory(flags: MemberFlags, log: Log): Promise<vo
   await takeOverRestored(flags, log);
   checkEtcdData(flags, log);
   checkNotInterrupted(dataDir);
+  const damages = walDir === null ? [] : pointerDamage(dataDir, walDir);
   await placeLog(dataDir, walDir);
+  for (const damage of damages) logRepairedFile(log, damage);
   await forceNewCluster(flags, log);
   // The log of a new cluster begins in the data directory.
   await placeLog(dataDir, walDir);

@@ -12,8 +12,10 @@ import {
   createStorage,
   openFront,
   startRaft,
+  startScrub,
   startServices,
 } from './phases.ts';
+import { smallFilesOf } from './scrubbing.ts';
 import type { Setup } from './setup.ts';
 
 /** A member that has started. */
@@ -40,14 +42,17 @@ export async function startMember(setup: Setup): Promise<Running> {
   }
 }
 
-async function runPhases(setup: Setup, life: Lifetime): Promise<Running> {
-  const { auditFile } = setup;
+async function runPhases(given: Setup, life: Lifetime): Promise<Running> {
+  const { auditFile } = given;
   if (auditFile !== null) life.atEnd('auditLog', () => auditFile.handle.close());
+  const files = smallFilesOf(given);
+  const setup = { ...given, host: { ...given.host, files } };
   const monitors = createMonitors(setup, life);
   const storage = await createStorage(setup, life, monitors);
   const network = createNetwork(setup, life, storage);
   const raft = await startRaft(setup, life, { monitors, storage, network });
   const serving = startServices(setup, life, { monitors, storage, network, raft });
+  startScrub(files, { storage, network });
   await openFront(setup, life, { monitors, network, serving });
   // The member may have failed or ended during a phase, before all its parts were open.
   if (life.hasFailed) life.stopReplica();

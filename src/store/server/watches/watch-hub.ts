@@ -9,6 +9,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
+import { damageOf } from '../../../storage/file-damage.ts';
 import {
   allEvents,
   bytesOfEvent,
@@ -46,6 +47,8 @@ export interface Watch extends KeyRange {
   deliver(revision: number, events: readonly KeyEvent[]): void;
   /** Called when the watch's next revision was compacted. The watch has ended. */
   compacted(compactRevision: number): void;
+  /** Called when its events are in a damaged file. The watch has ended. */
+  failed?(error: unknown): void;
 }
 
 export interface WatchHubOptions {
@@ -258,8 +261,15 @@ export class WatchHub {
     this.#kept.dropBefore(first);
   }
 
-  /** Logs only the second failure. A single one may be transient, or come from this member's shutdown. */
-  #noteFailure(error: unknown): null {
+  /**
+   * Damage ends the watches, so that their clients go to another member. Of other failures, it logs only the second: a
+   * single one may be transient, or come from this member's shutdown.
+   */
+  #noteFailure(error: unknown, watches: readonly Watch[]): null {
+    if (damageOf(error) !== null) {
+      for (const watch of watches) if (this.#behind.delete(watch)) watch.failed?.(error);
+      return null;
+    }
     this.#failures++;
     if (this.#failures === 2) {
       const { log } = this.#options;
@@ -310,7 +320,7 @@ export class WatchHub {
       stepByStep(this.#newsFor(index, state, from), pause),
     );
     const read = await reading.catch((error: unknown) =>
-      error instanceof RevisionTooLarge ? error : this.#noteFailure(error),
+      error instanceof RevisionTooLarge ? error : this.#noteFailure(error, watches),
     );
     if (read === null) return false;
     if (read instanceof RevisionTooLarge)

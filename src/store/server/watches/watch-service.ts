@@ -175,6 +175,11 @@ class WatchStream implements MessageReceiver {
     this.send({ watchId: watch.id, canceled: true, compactRevision }, 0);
   }
 
+  /** Ends all watches of the stream. Clients continue them elsewhere. */
+  fail(error: unknown): void {
+    this.#call.abort(grpcErrorOf(error));
+  }
+
   isFull(bytes: number): boolean {
     const { waitingBytes, account } = this.#call;
     const { freeReadBytes, unreadBytes } = this.#member.thresholds;
@@ -307,6 +312,10 @@ class StreamWatch implements Watch {
 
   compacted(compactRevision: number): void {
     this.#stream.ended(this, compactRevision);
+  }
+
+  failed(error: unknown): void {
+    this.#stream.fail(error);
   }
 }
 

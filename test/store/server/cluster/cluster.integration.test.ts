@@ -158,7 +158,7 @@ test('a member without its own data is refused, even if the others have no major
   cpSync(members.dataOf(1), members.dataOf(2), { recursive: true, filter: isData });
   assert.match(await members.refusal(2), /belongs to the member at .*Use the directory of n2/);
   truncateSync(join(members.dataOf(2), 'members.json'), 100);
-  assert.match(await members.refusal(2), /members.json is damaged.*member remove ID/);
+  assert.match(await members.refusal(2), /members.json is damaged.*--rejoin/);
 });
 
 test('a removed leader hands over, ends, and does not come back', async () => {

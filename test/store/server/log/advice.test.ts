@@ -47,7 +47,7 @@ test('a list of members that cannot be opened is not called damaged', async (t) 
       withAdvice(error, path),
     );
   writeFileSync(join(directory, 'members.json'), '{');
-  assert.match(String(await adviceAt(directory)), /is damaged.*member remove/);
+  assert.match(String(await adviceAt(directory)), /is damaged.*--rejoin/);
   assert.match(
     String(await adviceAt(join(directory, 'members.json'))),
     /^ENOTDIR.*correct the path$/,

@@ -1,0 +1,88 @@
+/** Examines all files of a data directory: the log store, the tables, and the small files beside them. */
+
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { examineState, stateFile } from '../identity/index.ts';
+import { nodeDisk } from '../lsm/index.ts';
+import { readManifest } from '../lsm/manifest.ts';
+import type { Disk } from '../storage/disk.ts';
+import { examineStore } from '../storage/examine.ts';
+import { damageOf, type FileDamage } from '../storage/file-damage.ts';
+import type { Identity } from '../storage/identity.ts';
+import type { Damage } from '../storage/log-reading.ts';
+import { damageAmong, readBootstrap } from '../store/server/cluster/bootstrap.ts';
+import { membersFile, samplesFile } from '../store/server/directory/files.ts';
+import { logPointer, pointerDamage } from '../store/server/directory/log-directory.ts';
+import { unsealed } from '../store/server/directory/sealed-json.ts';
+import { stateDirectory } from '../store/server/directory/state-directory.ts';
+import { realFiles } from '../store/server/directory/text-files.ts';
+import { type WithTables, withTables } from './wal-tables.ts';
+
+export interface DirectoryExamination extends WithTables {
+  /** The damage of files that a start writes again. */
+  readonly harmless: readonly Damage[];
+  /** Whether it is the directory of a member of the store. */
+  readonly isOfStore: boolean;
+  /** How many members its cluster has. Null for a node that cannot rejoin, or if no file says it. */
+  readonly memberCount: number | null;
+}
+
+export async function examineDirectory(disk: Disk): Promise<DirectoryExamination> {
+  const { path } = disk;
+  const examination = await withTables(await examineStore(disk), disk);
+  const hasState = existsSync(join(path, stateDirectory));
+  const { identity } = examination;
+  const isOfStore = existsSync(join(path, membersFile)) || (hasState && !isOfLibrary(identity));
+  const [findings, harmless]: [Damage[], Damage[]] = [[...examination.findings], []];
+  /** Undefined after damage. */
+  const reading = async <Read>(
+    list: Damage[],
+    read: () => Read | Promise<Read>,
+  ): Promise<Read | undefined> => {
+    try {
+      return await read();
+    } catch (error) {
+      const damage = damageOf(error);
+      if (damage === null) throw error;
+      list.push(findingOf(damage, path));
+      return undefined;
+    }
+  };
+
+  const state = await examineState(disk);
+  if ('problem' in state) findings.push(state);
+  const record = 'problem' in state ? undefined : state.cluster;
+  const stored = await reading(findings, () => readBootstrap({ dataDir: path }));
+  if (isOfStore && stored !== undefined && record !== undefined && identity !== null) {
+    const damage = damageAmong(path, { stored, identity, record });
+    const finding = damage && findingOf(damage, path);
+    if (finding !== null) (finding.file === stateFile ? harmless : findings).push(finding);
+  }
+  await reading(harmless, () => {
+    const text = realFiles.read(join(path, samplesFile));
+    return text === null || unsealed(join(path, samplesFile), text);
+  });
+  if (hasState) {
+    const tables = nodeDisk(join(path, stateDirectory));
+    await reading(harmless, async () => readManifest(tables, await tables.list()));
+  }
+  for (const finding of pointerDamage(path).map((damage) => findingOf(damage, path))) {
+    // Without its path, the log only seems to be missing.
+    if (finding.file === logPointer) findings.splice(0, findings.length, finding);
+    else harmless.push(finding);
+  }
+
+  const holders = record?.bindings.filter(({ directory }) => directory !== null) ?? [];
+  const memberCount = Math.max(holders.length, Object.keys(stored?.addresses ?? {}).length) || null;
+  return { ...examination, findings, harmless, isOfStore, memberCount };
+}
+
+function findingOf({ where, what }: FileDamage, directory: string): Damage {
+  const [, file = where, byte] = /^(.*), byte (\d+)$/.exec(where) ?? [];
+  const offset = byte === undefined ? null : Number(byte);
+  return { problem: 'damaged', file: relative(directory, file), offset, what };
+}
+
+/** `startNode` names a cluster by its first nodes. Its machine may keep files in a folder `state`, too. */
+const isOfLibrary = (identity: Identity | null): boolean =>
+  identity === null || identity.cluster.includes(' ') || identity.cluster === identity.node;

@@ -1,0 +1,38 @@
+/**
+ * JSON with a checksum, which earlier versions read and write as plain JSON.
+ *
+ * The text begins with `{"checksum":"…",` and a line feed, and the checksum covers all that follows. An earlier version
+ * or a tool such as jq keeps the field, but writes it in another layout. It then does not count.
+ */
+
+import { crc32c } from '../../../storage/crc32c.ts';
+import { damagedFile } from './text-files.ts';
+
+const seal = /^\{"checksum":"(.*)",\n/;
+
+const checksumOf = (text: string): string =>
+  crc32c(Buffer.from(text)).toString(16).padStart(8, '0');
+
+/** @param fields at least one */
+export function sealed(fields: object, indent = 0): string {
+  const rest = `${JSON.stringify(fields, null, indent).slice(1).replace(/^\n/, '')}\n`;
+  return `{"checksum":"${checksumOf(rest)}",\n${rest}`;
+}
+
+/**
+ * The fields of a file's text.
+ *
+ * @throws StoreRefusal when it is damaged
+ */
+export function unsealed(path: string, text: string): { readonly [name: string]: unknown } {
+  const [head, checksum] = seal.exec(text) ?? [];
+  if (head !== undefined && checksum !== checksumOf(text.slice(head.length))) {
+    throw damagedFile(path, 'its checksum is wrong');
+  }
+  try {
+    const { checksum: _, ...fields } = JSON.parse(text);
+    return fields;
+  } catch {
+    throw damagedFile(path, 'it is not JSON');
+  }
+}

@@ -1,0 +1,67 @@
+/** Remembers the small text files of a running member, so that the scrub can write a damaged one again. */
+
+import { damageOf, type FileDamage, type ScrubStep } from '../../../storage/file-damage.ts';
+import type { TextFiles } from './text-files.ts';
+
+export class SmallFiles implements TextFiles {
+  readonly #files: TextFiles;
+  /** What each file must hold. Null while that is not known. */
+  readonly #texts = new Map<string, string | null>();
+
+  /** @param paths the files to check. From now on, only this object may write them */
+  constructor(files: TextFiles, paths: readonly string[]) {
+    this.#files = files;
+    for (const path of paths) {
+      const found = this.#find(path);
+      this.#texts.set(path, typeof found === 'string' ? found : null);
+    }
+  }
+
+  read(path: string): string | null {
+    return this.#files.read(path);
+  }
+
+  replace(path: string, text: string): void {
+    this.#note(path, null);
+    this.#files.replace(path, text);
+    this.#note(path, text);
+  }
+
+  async replaceSoon(path: string, text: string): Promise<void> {
+    this.#note(path, null);
+    await this.#files.replaceSoon(path, text);
+    this.#note(path, text);
+  }
+
+  createDirectory(path: string): Promise<void> {
+    return this.#files.createDirectory(path);
+  }
+
+  #note(path: string, text: string | null): void {
+    if (this.#texts.has(path)) this.#texts.set(path, text);
+  }
+
+  async *scrub(): AsyncIterable<ScrubStep> {
+    for (const [path, text] of this.#texts) {
+      if (text === null) continue;
+      const found = this.#find(path);
+      if (found === text) {
+        yield { bytes: text.length };
+        continue;
+      }
+      this.#files.replace(path, text);
+      const changed = { where: path, what: 'it has changed since it was written' };
+      yield { bytes: text.length, repaired: typeof found === 'string' ? changed : found };
+    }
+  }
+
+  #find(path: string): string | FileDamage {
+    try {
+      return this.#files.read(path) ?? { where: path, what: 'the file is missing' };
+    } catch (error) {
+      const damage = damageOf(error);
+      if (damage === null) throw error;
+      return damage;
+    }
+  }
+}

@@ -1,0 +1,21 @@
+/** Reports the damage of a file that the member can do without, or has in memory. */
+
+import { damageText, type FileDamage } from '../../../storage/file-damage.ts';
+import type { Log } from './logger.ts';
+import type { Problem, Problems } from './problems.ts';
+
+const repairedFile = (damage: FileDamage): Problem => ({
+  what: 'a damaged file is written again, and nothing is lost',
+  cause: damageText(damage),
+  remedy: 'check the disk ("dmesg"), and keep other programs out of the data directory',
+});
+
+export function noteRepairedFile(problems: Pick<Problems, 'note'>, damage: FileDamage): void {
+  problems.note(`repaired:${damage.where}`, repairedFile(damage));
+}
+
+/** For a start, which has no `Problems` yet. */
+export function logRepairedFile(log: Log, damage: FileDamage): void {
+  const { what, cause, remedy } = repairedFile(damage);
+  log('warn', what, { cause, remedy });
+}

@@ -1,0 +1,352 @@
+/** Damages each file of a used directory in each way, and compares a start, the scrub and `wal verify`. */
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { examineDirectory } from '../../../../src/cli/wal-directory.ts';
+import { messageOf } from '../../../../src/common/message-of.ts';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { segmentsIn } from '../../../../src/store/server/directory/files.ts';
+import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
+import { serve } from '../../../../src/store/server/serve.ts';
+import { run } from '../../../process.ts';
+import { post, program } from '../members.ts';
+import { keysAt } from '../operator.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'raftwright-damage-'));
+const [data, original] = [join(root, 'data'), join(root, 'original')];
+const [port] = await freePorts(1);
+const keyCount = 35;
+after(() => rmSync(root, { recursive: true }));
+
+async function start(more: readonly string[] = [], scrubPauseMs = 10) {
+  const flags = parseMemberFlags(
+    [
+      ...['--data-dir', data, '--wal-dir', join(data, 'log'), '--force-new-cluster'],
+      ...['--listen-client-urls', `http://127.0.0.1:${port}`],
+      ...['--listen-peer-urls', 'http://127.0.0.1:0'],
+      ...['--keys-in-memory-bytes=0', '--auto-compaction-retention=1h', '--unsafe-no-fsync'],
+      ...more,
+    ],
+    {},
+  );
+  const thresholds = {
+    ...flags.thresholds,
+    segmentBytes: 20_000,
+    reserveBytes: 1_000_000,
+    cacheBytes: 0,
+    scrubPauseMs,
+  };
+  const lines: string[] = [];
+  const member = await serve({ ...flags, thresholds }, (_, msg, fields) => {
+    lines.push(JSON.stringify({ msg, ...fields }));
+  });
+  return { member, lines };
+}
+
+async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await isDone())) await setTimeout(10);
+}
+
+const get = (path: string): Promise<Response> =>
+  fetch(`http://127.0.0.1:${port}/${path}`, { headers: { connection: 'close' } });
+
+const passes = async (): Promise<number> =>
+  Number(/^raftwright_scrub_passes_total (\d+)/m.exec(await (await get('metrics')).text())?.[1]);
+
+const putKeys = async (from: number, to: number): Promise<void> => {
+  for (let at = from; at < to; at++) {
+    const { status } = await post(port, 'kv/put', {
+      key: btoa(`key ${at}`),
+      value: randomBytes(3000).toString('base64'),
+    });
+    assert.equal(status, 200);
+  }
+};
+
+// The first keys are in tables, and the others in several segments.
+before(async () => {
+  const first = await start(['--snapshot-count=5', '--auto-compaction-retention=10s']);
+  await first.member.ready;
+  await putKeys(0, 20);
+  await until(
+    () =>
+      existsSync(join(data, 'compaction.json')) &&
+      readdirSync(data).some((name) => name.endsWith('.snapshot')),
+  );
+  await until(() => readFileSync(join(data, 'members.json'), 'utf8').includes('published'));
+  await first.member.stop();
+  const { member } = await start();
+  await member.ready;
+  await putKeys(20, keyCount);
+  await member.stop();
+  cpSync(data, original, { recursive: true });
+});
+
+function reset(): void {
+  rmSync(data, { recursive: true });
+  cpSync(original, data, { recursive: true });
+}
+
+const segment = (at: number) => (): string => `log/${segmentsIn(join(data, 'log')).at(at)}`;
+
+async function tableOfSnapshot(): Promise<string> {
+  const { tables } = await examineDirectory(logStoreDisk(data));
+  return `state/${tables.toSorted((a, b) => b.bytes - a.bytes)[0]?.file}`;
+}
+
+const changed = (bytes: Buffer, at: number): Buffer =>
+  bytes.length === 0 ? Buffer.from('x') : Buffer.from(bytes).fill((bytes[at] ?? 0) ^ 1, at, at + 1);
+
+/** The middle of the part that is in use. */
+const middleOf = (bytes: Buffer): number =>
+  Math.floor((bytes.findLastIndex(Boolean) + 1 || bytes.length) / 2);
+
+const ways = {
+  changed: (bytes: Buffer) => changed(bytes, middleOf(bytes)),
+  cut: (bytes: Buffer) => bytes.subarray(0, middleOf(bytes)),
+  empty: () => Buffer.alloc(0),
+  missing: () => null,
+  'changed at its end': (bytes: Buffer) => changed(bytes, bytes.length - 1),
+  'of another format': (bytes: Buffer) =>
+    Buffer.from(bytes.toString('latin1').replace(/(?<="format": ?|^RLM)1/, '3'), 'latin1'),
+};
+
+type Way = keyof typeof ways;
+
+function damage(file: string, way: Way): void {
+  const path = join(data, file);
+  const bytes = ways[way](readFileSync(path));
+  if (bytes === null) rmSync(path);
+  else writeFileSync(path, bytes);
+}
+
+/** `damaged`: it is refused or not ready. `repaired`: it is named, and nothing is lost. `harmless`: it is not named. */
+type Outcome = 'damaged' | 'repaired' | 'harmless';
+
+function outcomeIn(lines: readonly string[], file: string): Outcome {
+  const line = lines.find((it) => /is damaged: /.test(it));
+  if (line === undefined) return 'harmless';
+  assert.ok(line.includes(join(data, file)), line);
+  return line.includes('is written again') ? 'repaired' : 'damaged';
+}
+
+async function atStart(file: string): Promise<Outcome> {
+  const started = await start().catch(messageOf);
+  if (typeof started === 'string') {
+    assert.equal(outcomeIn([started], file), 'damaged', started);
+    return 'damaged';
+  }
+  const { member, lines } = started;
+  try {
+    await until(async () => outcomeIn(lines, file) === 'damaged' || (await passes()) > 0);
+    const outcome = outcomeIn(lines, file);
+    if (outcome !== 'damaged') assert.equal((await keysAt(port)).length, keyCount);
+    return outcome;
+  } finally {
+    await member.stop();
+  }
+}
+
+async function byVerify(file: string): Promise<Outcome> {
+  const { findings, harmless } = await examineDirectory(logStoreDisk(data));
+  const [finding] = [...findings, ...harmless];
+  if (finding === undefined) return 'harmless';
+  assert.notEqual(finding.problem, 'newerFormat');
+  assert.equal(basename(finding.file ?? ''), basename(file));
+  return findings.length > 0 ? 'damaged' : 'repaired';
+}
+
+const usual: readonly Way[] = ['changed', 'cut', 'empty', 'missing'];
+
+interface Row {
+  readonly name: string;
+  readonly file?: () => string | Promise<string>;
+  readonly ways?: readonly Way[];
+  /** Null: it is not tried. */
+  readonly outcomes: readonly [
+    scrub: Outcome | null,
+    start: Outcome | null,
+    verify: Outcome | null,
+  ];
+}
+
+const always = (outcome: Outcome): Row['outcomes'] => [outcome, outcome, outcome];
+const onlyWhileRunning: Row['outcomes'] = ['repaired', 'damaged', 'damaged'];
+
+const rows: readonly Row[] = [
+  { name: 'store.json', ways: [...usual, 'of another format'], outcomes: onlyWhileRunning },
+  {
+    name: 'cluster.json',
+    ways: ['changed', 'cut', 'empty', 'of another format'],
+    outcomes: onlyWhileRunning,
+  },
+  { name: 'cluster.json', ways: ['missing'], outcomes: always('repaired') },
+  { name: 'members.json', ways: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
+  // Only the start knows that the flags say the same.
+  { name: 'members.json', ways: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
+  { name: 'compaction.json', ways: ['changed', 'cut', 'empty'], outcomes: always('repaired') },
+  { name: 'compaction.json', ways: ['missing'], outcomes: ['repaired', 'harmless', 'harmless'] },
+  { name: 'state/manifest', ways: [...usual, 'of another format'], outcomes: always('repaired') },
+  { name: 'log-directory', ways: ['cut', 'empty'], outcomes: ['repaired', 'repaired', 'damaged'] },
+  // A start takes these for a move, and `wal verify` does not find the log.
+  { name: 'log-directory', ways: ['changed', 'missing'], outcomes: ['repaired', 'harmless', null] },
+  { name: 'log/data-directory', ways: ['cut', 'empty'], outcomes: always('repaired') },
+  {
+    name: 'log/data-directory',
+    ways: ['changed', 'missing'],
+    outcomes: ['repaired', 'harmless', 'harmless'],
+  },
+  {
+    name: 'force-new-cluster-was-set',
+    ways: ['changed', 'missing'],
+    outcomes: ['repaired', null, 'harmless'],
+  },
+  ...['lock', 'log/lock', 'state/lock'].map(
+    (name): Row => ({ name, outcomes: ['repaired', null, null] }),
+  ),
+  {
+    name: 'the snapshot',
+    file: () => readdirSync(data).find((name) => name.endsWith('.snapshot')) ?? '',
+    outcomes: always('damaged'),
+  },
+  { name: 'a table', file: tableOfSnapshot, outcomes: always('damaged') },
+  {
+    name: 'a complete segment',
+    file: segment(-3),
+    ways: [...usual, 'changed at its end'],
+    outcomes: always('damaged'),
+  },
+  { name: 'the current segment', file: segment(-2), outcomes: always('damaged') },
+  // It looks like a torn write, and is cleared.
+  {
+    name: 'the current segment',
+    file: segment(-2),
+    ways: ['changed at its end'],
+    outcomes: ['damaged', 'harmless', 'harmless'],
+  },
+  { name: 'the blank segment', file: segment(-1), ways: ['changed'], outcomes: always('damaged') },
+  {
+    name: 'the blank segment',
+    file: segment(-1),
+    ways: ['cut', 'empty', 'missing'],
+    outcomes: ['damaged', 'harmless', 'harmless'],
+  },
+];
+
+for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of rows) {
+  const [scrub, onStart, verify] = outcomes;
+
+  test(`the scrub: ${name}, ${tried.join(' or ')}`, async () => {
+    for (const way of tried) {
+      reset();
+      const { member, lines } = await start();
+      try {
+        await member.ready;
+        const file = await fileOf();
+        const isNamed = (): boolean => outcomeIn(lines, file) !== 'harmless';
+        // The member may replace a small file before a pass reads it.
+        while (!isNamed()) {
+          damage(file, way);
+          const before = await passes();
+          await until(async () => isNamed() || (await passes()) > before + 2);
+        }
+        assert.equal(outcomeIn(lines, file), scrub, way);
+        assert.equal((await get('readyz')).ok, scrub === 'repaired', way);
+        if (scrub === 'repaired') await putKeys(0, 1);
+      } finally {
+        await member.stop();
+      }
+      if (scrub === 'repaired') assert.equal(await byVerify(''), 'harmless', way);
+    }
+  });
+
+  if (onStart === null && verify === null) continue;
+  test(`wal verify and a start: ${name}, ${tried.join(' or ')}`, async () => {
+    for (const way of tried) {
+      reset();
+      const file = await fileOf();
+      damage(file, way);
+      if (verify !== null) assert.equal(await byVerify(file), verify, way);
+      if (onStart !== null) assert.equal(await atStart(file), onStart, way);
+    }
+  });
+}
+
+test('the table has each file of the directory', () => {
+  const files = readdirSync(original, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(original, name)).isFile())
+    .filter((name) => !/\.(wal|snapshot|table)$|^reserve/.test(name));
+  assert.deepEqual(
+    files.filter((file) => !rows.some(({ name }) => name === file)),
+    [],
+  );
+});
+
+test('calls that meet a damaged table end as UNAVAILABLE, and the doctor names it', async () => {
+  reset();
+  const { member, lines } = await start([], 3_600_000);
+  try {
+    await member.ready;
+    for (const name of readdirSync(join(data, 'state')).filter((it) => it.endsWith('.table'))) {
+      writeFileSync(join(data, 'state', name), readFileSync(join(data, 'state', name)).fill(7));
+    }
+    const all = { key: 'AA==', range_end: 'AA==' };
+    const calls = {
+      'kv/range': all,
+      'maintenance/hashkv': {},
+      'maintenance/snapshot': {},
+      watch: { create_request: { ...all, start_revision: 1 } },
+    };
+    for (const [path, request] of Object.entries(calls)) {
+      const url = `http://127.0.0.1:${port}/v3/${path}`;
+      const text = await (
+        await fetch(url, { method: 'POST', body: JSON.stringify(request) })
+      ).text();
+      assert.match(text, /code":14,.*\.table, byte \d+ is damaged: .*ask another member/, path);
+    }
+    assert.equal(outcomeIn(lines, 'state'), 'damaged');
+    const { body } = await post(port, 'maintenance/doctor', {});
+    assert.match(
+      JSON.stringify(body['findings']),
+      /default is damaged, and is not ready.*\.table.*restore a backup/,
+    );
+    assert.doesNotMatch(lines.join(), /as a bug/);
+  } finally {
+    await member.stop();
+  }
+});
+
+test('wal verify names the file as damaged, also in JSON, and its advice for members.json works', async () => {
+  reset();
+  damage('members.json', 'changed');
+  const { status, stdout } = await run(program, ['wal', 'verify', data]);
+  assert.equal(status, 1);
+  assert.match(stdout, /^damaged {3}members\.json: its checksum is wrong$/m);
+  assert.match(stdout, /Delete members\.json/);
+  assert.doesNotMatch(stdout, /--rejoin/);
+  const { findings } = JSON.parse((await run(program, ['wal', 'verify', data, '--json'])).stdout);
+  assert.equal(findings[0].message, 'members.json is damaged: its checksum is wrong');
+  damage('members.json', 'missing');
+  assert.equal(await atStart('members.json'), 'repaired');
+});
+
+test('without members.json, flags that name other members are not believed', async () => {
+  reset();
+  damage('members.json', 'missing');
+  await assert.rejects(start(['--name=other']), /members\.json is damaged: the file is missing/);
+});

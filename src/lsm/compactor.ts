@@ -33,6 +33,9 @@ const farBehind = 8;
 /** A new table overlaps about this many full tables of deeper levels, at most. */
 const overlappedTables = 8;
 
+/** Without space for merges, a table has up to this many times `EngineSpace.fileBytes`. */
+const joinedFiles = 2;
+
 export interface CompactorOptions {
   readonly levels: DurableLevels;
   readonly shape: Shape;
@@ -147,7 +150,7 @@ export class Compactor {
     this.#lacksSpace = due !== null && merging === null;
     if (!this.#lacksSpace) return merging ?? this.#purgeSome() ?? this.#thinSome();
     onProgress();
-    const pair = pickNeighbours(tables, shape, 2 * space.fileBytes);
+    const pair = pickNeighbours(tables, shape, joinedFiles * space.fileBytes);
     const joining = pair && this.#attempt(pair, (bytes) => space.claimUrgently(bytes));
     return joining ?? this.#purgeSome() ?? this.#thinSome();
   }
@@ -249,7 +252,8 @@ export class Compactor {
       let entry = 0;
       const outputs = await writeTables(new RunCursor([table], everything, false, readWhole()), {
         ...tables,
-        tableBytes: Number.POSITIVE_INFINITY,
+        // A table from a time with more space is cut, so that the next steps are smaller.
+        tableBytes: joinedFiles * space.fileBytes,
         cuts: [],
         mayHide: () => true,
         isLeftOut: () => found.dropped[entry++] === 1,

@@ -42,6 +42,14 @@ export const noUsage: Usage = {
   leasedBytes: 0,
 };
 
+/** A write for which the file system had no space. */
+export interface RefusedWrite {
+  readonly bytes: number;
+  readonly isForTable: boolean;
+  /** The account sets it if the file system has reported enough space after the last refusal. */
+  isDoubted?: boolean;
+}
+
 export interface AccountOptions {
   readonly path: string;
   readonly statfs: Host['statfs'];
@@ -88,6 +96,8 @@ export class SpaceAccount implements StateSpace {
   readonly #options: AccountOptions;
   /** The free bytes at the last look, less those written since. */
   #freeBytes = Number.POSITIVE_INFINITY;
+  /** The free bytes that the file system has last reported. */
+  #reportedBytes = 0;
   #grownAtLook = 0;
   #promisedBytes = 0;
   /** At the last look. */
@@ -204,21 +214,27 @@ export class SpaceAccount implements StateSpace {
     if (this.grownBytes - this.#grownAtLook >= this.fileBytes / 2) this.lookSoon();
   }
 
-  /** The file system had no space for a write. Resolves to whether the reserve has made some. */
-  async makeRoom(bytes: number, isForTable = false): Promise<boolean> {
-    await this.#noteRefusal(bytes);
+  /** The file system has refused a write. Resolves to whether to try again, with a piece of the reserve if necessary. */
+  async makeRoom(write: RefusedWrite): Promise<boolean> {
+    if (!(await this.#isReallyFull(write))) return true;
     // A rival would take most of what a table needs. Merges can wait, and the log has what a flush would write.
     const mayWait = this.#promisedBytes > 0 || this.writableBytes < this.deletionFloorBytes;
-    return !(isForTable && this.rival.isThere && mayWait) && this.#giveUp();
+    return !(write.isForTable && this.rival.isThere && mayWait) && this.#giveUp();
   }
 
-  async #noteRefusal(bytes: number): Promise<void> {
+  /** False if space has come back since the refusal. If that seems so twice for one write, the report is wrong. */
+  async #isReallyFull(write: RefusedWrite): Promise<boolean> {
     const { clock, thresholds } = this.#options;
     const { freeBytes } = await this.#measure();
     // Some file systems keep a few blocks that they report as free.
-    if (freeBytes > bytes + 16 * thresholds.leastFileBytes) this.#distrustedMs = clock.now();
-    else this.#compareWith(freeBytes, bytes);
+    const seemsFree = freeBytes > write.bytes + 16 * thresholds.leastFileBytes;
+    const wasDoubted = write.isDoubted === true || this.isDistrusted;
+    write.isDoubted = seemsFree;
+    if (seemsFree && !wasDoubted) return false;
+    if (seemsFree) this.#distrustedMs = clock.now();
+    else this.#compareWith(freeBytes, write.bytes);
     this.#freeBytes = 0;
+    return true;
   }
 
   /**
@@ -286,6 +302,7 @@ export class SpaceAccount implements StateSpace {
     this.#grownAtLook = grownBefore;
     const { freeBytes, totalBytes } = await this.#measure();
     this.totalBytes = totalBytes;
+    this.#reportedBytes = freeBytes;
     this.#compareWith(freeBytes);
     // The last half of the reserve is for the time when a person has stopped the rival.
     if (this.writableBytes >= this.deletionFloorBytes) this.rival.retryIfDue();
@@ -316,7 +333,7 @@ export class SpaceAccount implements StateSpace {
     const ofShare = Math.max(share / 8, Math.min(share / 4, 64 * leastFileBytes));
     const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
     this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
-    this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 8));
+    this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 3));
     this.putFloorBytes = Math.max(this.reserveBytes, this.deletionFloorBytes + leasedBytes);
   }
 
@@ -346,26 +363,27 @@ export class SpaceAccount implements StateSpace {
   }
 
   async #grow(wantedBytes: number): Promise<boolean> {
-    const { reserve, clock, thresholds } = this.#options;
+    const { reserve, thresholds } = this.#options;
     const { leastFileBytes, segmentBytes } = thresholds;
     // Otherwise the next write would give the piece up again.
     const leftBytes = this.#cushionBytes + this.floorBytes + this.#promisedBytes;
-    const mostBytes = this.isDistrusted ? segmentBytes : this.freeBytes - leftBytes;
+    const mostBytes = (this.isDistrusted ? this.#reportedBytes : this.freeBytes) - leftBytes;
     const usualBytes = Math.max(
       leastFileBytes,
       Math.min(wantedBytes / piecesOfReserve, segmentBytes),
     );
     const bytes = Math.floor(Math.min(usualBytes, mostBytes));
     if (bytes < usualBytes / 2) return false;
-    try {
-      await reserve.grow(bytes, (written) => {
-        this.#freeBytes -= written;
-      });
-      return true;
-    } catch (error) {
-      if (isDiskFull(error)) await this.#noteRefusal(bytes);
-      if (this.isDistrusted) this.#distrustedMs = clock.now();
-      return false;
+    const write = { bytes, isForTable: false };
+    for (;;) {
+      try {
+        await reserve.grow(bytes, (written) => {
+          this.#freeBytes -= written;
+        });
+        return true;
+      } catch (error) {
+        if (!isDiskFull(error) || (await this.#isReallyFull(write))) return false;
+      }
     }
   }
 }

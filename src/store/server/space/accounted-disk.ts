@@ -2,23 +2,16 @@
 
 import { isDiskFull } from '../../../storage/disk.ts';
 import type { Disk, DiskFile } from '../../../storage/index.ts';
-import type { SpaceAccount } from './account.ts';
-
-type Account = Pick<SpaceAccount, 'prepareFor' | 'noteGrowth' | 'makeRoom'>;
+import type { RefusedWrite, SpaceAccount } from './account.ts';
 
 export function accountedDisk(disk: Disk, account: SpaceAccount): Disk {
-  const forTables: Account = {
-    prepareFor: (bytes) => account.prepareFor(bytes),
-    noteGrowth: (bytes) => account.noteGrowth(bytes),
-    makeRoom: (bytes) => account.makeRoom(bytes, true),
-  };
+  const withoutBytes = <Result>(attempt: () => Promise<Result>): Promise<Result> =>
+    withReserve(account, { bytes: 0, isForTable: false }, attempt);
   const own: Partial<Disk> = {
-    acquire: () => withReserve(account, 0, () => disk.acquire()),
-    async open(name) {
-      const file = await withReserve(account, 0, () => disk.open(name));
-      return accountedFile(file, name.endsWith('.table') ? forTables : account);
-    },
-    rename: (from, to) => withReserve(account, 0, () => disk.rename(from, to)),
+    acquire: () => withoutBytes(() => disk.acquire()),
+    open: async (name) =>
+      accountedFile(await withoutBytes(() => disk.open(name)), account, name.endsWith('.table')),
+    rename: (from, to) => withoutBytes(() => disk.rename(from, to)),
     remove: (name) => disk.remove(name).then(() => account.lookSoon()),
   };
   return new Proxy(disk, {
@@ -34,20 +27,20 @@ const mayRepeat = (error: unknown): boolean =>
   isDiskFull(error) && !/sync/.test((error as NodeJS.ErrnoException).syscall ?? '');
 
 async function withReserve<Result>(
-  account: Account,
-  bytes: number,
+  account: SpaceAccount,
+  write: RefusedWrite,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
-      if (!mayRepeat(error) || !(await account.makeRoom(bytes))) throw error;
+      if (!mayRepeat(error) || !(await account.makeRoom(write))) throw error;
     }
   }
 }
 
-function accountedFile(file: DiskFile, account: Account): DiskFile {
+function accountedFile(file: DiskFile, account: SpaceAccount, isForTable: boolean): DiskFile {
   /** The file has at least this length. */
   let knownBytes = 0;
   const growthBy = ({ length }: Uint8Array, position: number): number =>
@@ -58,26 +51,25 @@ function accountedFile(file: DiskFile, account: Account): DiskFile {
     knownBytes = position + data.length;
     account.noteGrowth(growth);
   };
-  const persist: DiskFile['persist'] = (data, position, done) =>
-    file.persist(data, position, (failure) => {
-      if (failure === null) note(data, position);
-      if (failure === null || !mayRepeat(failure)) return done(failure);
-      void account
-        .makeRoom(data.length)
-        .then((hasRoom) => (hasRoom ? persist(data, position, done) : done(failure)));
-    });
   return {
     persist(data, position, done) {
+      const write = { bytes: data.length, isForTable };
+      const attempt = (): void =>
+        file.persist(data, position, (failure) => {
+          if (failure === null) note(data, position);
+          if (failure === null || !mayRepeat(failure)) return done(failure);
+          void account.makeRoom(write).then((hasRoom) => (hasRoom ? attempt() : done(failure)));
+        });
       // A segment that was opened again may have zeros beyond what is known.
-      const growth = knownBytes > position ? growthBy(data, position) : 0;
-      const preparing = account.prepareFor(growth);
-      if (preparing === null) persist(data, position, done);
-      else void preparing.then(() => persist(data, position, done));
+      const preparing = account.prepareFor(knownBytes > position ? growthBy(data, position) : 0);
+      if (preparing === null) attempt();
+      else void preparing.then(attempt);
     },
     async write(data, position) {
       const preparing = account.prepareFor(growthBy(data, position));
       if (preparing !== null) await preparing;
-      await withReserve(account, data.length, () => file.write(data, position));
+      const write = { bytes: data.length, isForTable };
+      await withReserve(account, write, () => file.write(data, position));
       note(data, position);
     },
     sync: () => file.sync(),

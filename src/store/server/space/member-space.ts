@@ -2,6 +2,9 @@
 
 import { join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
+import type { FileStore } from '../../../storage/index.ts';
+import type { Store } from '../../../storage/store.ts';
+import { withLoading } from '../../../storage/with-loading.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { reserveDirectory } from '../directory/state-directory.ts';
 import type { Host } from '../host.ts';
@@ -28,7 +31,7 @@ export class MemberSpace {
   readonly log: SpaceAccount;
   readonly accounts: readonly SpaceAccount[];
   onSnapshot: () => void = () => {};
-  /** The size of the entries that are not applied yet. Until the replica runs, it is a guess. */
+  /** The size of the entries that are not applied yet. */
   unappliedBytes: () => number = () => 0;
   /** The size of the last snapshot, without its tables. */
   #snapshotBytes = 0;
@@ -72,7 +75,6 @@ export class MemberSpace {
   /** Tells the accounts what the member has on their file systems. */
   count({ state, logBytes }: SpaceUsers): void {
     const { data, log } = this;
-    this.unappliedBytes = logBytes;
     log.usage = () => ({ ...noUsage, ownBytes: logBytes(), dataBytes: logBytes() });
     data.usage = () => ({
       ownBytes: state.diskBytes + data.replacedBytes() + (log === data ? logBytes() : 0),
@@ -84,6 +86,23 @@ export class MemberSpace {
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
     data.unwrittenBytes = () => state.unwrittenBytes + tableFactor * this.unappliedBytes();
+  }
+
+  /** The log store, which tells the accounts what a start has to apply again, before the state is opened. */
+  counting<Command>(store: FileStore<Command>): Store<Command> {
+    return withLoading(store, {
+      load: () => store.load(),
+      loadLog: async () => {
+        const log = await store.loadLog();
+        const { snapshot, entries } = log;
+        const unapplied = entries.filter(({ index }) => index > (snapshot?.index ?? 0));
+        const bytes = unapplied.reduce((sum, entry) => sum + entry.bytes, 0);
+        this.unappliedBytes = () => bytes;
+        await this.log.look();
+        if (snapshot !== null && this.log.isTight) store.compact(snapshot.index);
+        return log;
+      },
+    });
   }
 
   /** The member has taken or loaded a snapshot. */

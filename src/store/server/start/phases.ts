@@ -211,7 +211,7 @@ export async function startRaft(
     clock: host.clock,
     settings: raftSettings(flags, seed),
     machine: withSessions(storage.machine),
-    store: storage.logStore,
+    store: storage.space.counting(storage.logStore),
     sizeOf: ({ length }) => length,
     isLargeResult: ({ length }) => {
       const isLarge = length > thresholds.sentResultBytes;

@@ -181,15 +181,19 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /**
    * Keys are in memory up to this size. There, one deletion can copy them all, and the next snapshot must write that at
-   * once. So the disk must have that much space.
+   * once. So the disk must have that much space. If it cannot even take the present changes, only memory can hold them.
    */
   get #memoryBytes(): number {
-    return Math.max(0, Math.min(this.#thresholds.keysBytes, this.#space.spareBytes));
+    const { keysBytes } = this.#thresholds;
+    const { spareBytes } = this.#space;
+    if (spareBytes >= keysBytes || this.#space.availableBytes < 0) return keysBytes;
+    return Math.max(0, spareBytes);
   }
 
   /** A keyspace on disk returns to memory below this size. */
   get #returnBytes(): number {
-    return this.#memoryBytes / this.#thresholds.returnDivisor;
+    const { keysBytes, returnDivisor } = this.#thresholds;
+    return Math.min(keysBytes, this.#space.spareBytes) / returnDivisor;
   }
 
   /** Null before it is open. */

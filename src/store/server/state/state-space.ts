@@ -4,7 +4,9 @@ import type { Engine, EngineSpace } from '../../../lsm/index.ts';
 import { endlessSpace } from '../../../lsm/space.ts';
 
 export interface StateSpace extends EngineSpace {
-  /** The space for puts. */
+  /** The space that is left when all changes are written. */
+  readonly availableBytes: number;
+  /** The part of it that is for puts. */
   readonly spareBytes: number;
   /** Whether work that can wait must not take space. */
   readonly isTight: boolean;
@@ -16,6 +18,7 @@ export interface StateSpace extends EngineSpace {
 
 export const endlessStateSpace: StateSpace = {
   ...endlessSpace,
+  availableBytes: Number.POSITIVE_INFINITY,
   spareBytes: Number.POSITIVE_INFINITY,
   isTight: false,
   isAtFloor: false,

@@ -48,6 +48,8 @@ export class DirectoryLock {
   /** Where the line is in the file, in bytes. */
   #position: number;
   #repaired: FileDamage | null = null;
+  /** Whether another process has come. It may have written, so this stays true after it has gone. */
+  #isLost = false;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
     this.#path = path;
@@ -87,7 +89,7 @@ export class DirectoryLock {
 
   /** False when a process on another host has taken the directory, or it was replaced. */
   isHeld(): boolean {
-    return hasBytesAt(this.#path, this.#position, this.#line);
+    return !this.#isLost && hasBytesAt(this.#path, this.#position, this.#line);
   }
 
   /**
@@ -112,7 +114,7 @@ export class DirectoryLock {
   #repair(): boolean {
     const [path, own] = [this.#path, this.#claim];
     // The socket is gone if the directory was replaced, or another host has taken it.
-    if (!held.has(nameOf(own)) || !existsSync(socketOf(path, own))) return false;
+    if (this.#isLost || !existsSync(socketOf(path, own))) return false;
     // What is left of this process's line still has its number, or its id and start.
     const isOther = (claim: Claim): boolean =>
       claim.number !== own.number &&
@@ -121,6 +123,7 @@ export class DirectoryLock {
       appendFileSync(path, this.#line);
       const text = readFileSync(path, 'latin1');
       if (parseClaims(text).some(isOther)) {
+        this.#isLost = true;
         appendFileSync(path, `\n${givenUp}${nameOf(own)}\n`);
         return false;
       }

@@ -23,6 +23,9 @@ export function damageOf(error: unknown): FileDamage | null {
 
 export const damageText = ({ where, what }: FileDamage): string => `${where} is damaged: ${what}`;
 
+export const missingText = 'the file is missing';
+export const changedText = 'it has changed since it was written';
+
 /** The beginning of an error's message. */
 export const problemText = (problem: string, where: string, what: string): string =>
   isDamage(problem) ? damageText({ where, what }) : `${where}: ${what}`;
@@ -60,7 +63,7 @@ export async function readingOrDamage<Result>(
     try {
       return await read();
     } catch (error) {
-      if (codeOf(error) === 'ENOENT') throw damaged('missing', 'the file is missing');
+      if (codeOf(error) === 'ENOENT') throw damaged('missing', missingText);
       if (!isUnreadable(error)) throw error;
       if (attempt === readAttempts) throw damaged('damaged', unreadableText(error));
     }

@@ -1,7 +1,7 @@
 /** Checks a small file whose contents a running node knows. */
 
 import { type Disk, type DiskReading, pathIn } from './disk.ts';
-import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
+import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import { readOrRefuse } from './refusal.ts';
 
 /**
@@ -17,7 +17,7 @@ export async function differenceOf(
   try {
     const found = await readOrRefuse(disk, name, 0, written.length + 1);
     if (Buffer.compare(found, written) === 0) return null;
-    return { where: pathIn(disk, name), what: 'it has changed since it was written' };
+    return { where: pathIn(disk, name), what: changedText };
   } catch (error) {
     const damage = damageOf(error);
     if (damage === null) throw error;

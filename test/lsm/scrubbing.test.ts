@@ -122,3 +122,13 @@ test('the sender of a table reports a cut that happens during the transfer', asy
   await assert.rejects(snapshot.read(table, 100, 100), { problem: 'damaged' });
   assert.equal(reported[0]?.where, `/data/n1/${table}`);
 });
+
+test('the sender of a table reports a change that happens during the transfer, before its last part', async () => {
+  const { disk, engine, table, reported } = await usedEngine();
+  const snapshot = await engine.snapshot();
+  await snapshot.read(table, 0, 100);
+  disk.files.get(table)?.fill(255, 150, 151);
+  await snapshot.read(table, 100, 100);
+  await assert.rejects(snapshot.read(table, 200, 1e6), { problem: 'damaged' });
+  assert.equal(reported.length, 1);
+});

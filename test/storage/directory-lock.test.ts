@@ -251,3 +251,22 @@ test('a directory is taken by one of several processes, each of which says so or
   assert.equal(said.filter((text) => text === 'holds it\n').length, 1, said.join(''));
   for (const text of said) assert.match(text, new RegExp(`holds it|process ${winner?.pid}\\.`));
 });
+
+test('a deleted lock is taken again, but not after another process has taken it', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-lock-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'lock');
+  const first = await DirectoryLock.acquire(path, directory);
+  rmSync(path);
+  first.check();
+  assert.equal(first.takeRepaired()?.where, path);
+  await assert.rejects(DirectoryLock.acquire(path, directory), { problem: 'inUse' });
+
+  rmSync(path);
+  const second = await DirectoryLock.acquire(path, directory);
+  for (const _ of ['once', 'again']) assert.throws(() => first.check(), { problem: 'replaced' });
+  await first.release();
+  assert.ok(second.isHeld());
+  await second.release();
+  assert.throws(() => first.check(), { problem: 'replaced' });
+});

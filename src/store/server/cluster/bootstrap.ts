@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { type ClusterRecord, readState, stateFile } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import type { FileDamage } from '../../../storage/file-damage.ts';
+import { type FileDamage, missingText } from '../../../storage/file-damage.ts';
 import { type Identity, identityFile, readIdentity } from '../../../storage/identity.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
@@ -159,14 +159,15 @@ async function storedBootstrap(
   const identity = await readIdentity(disk);
   const { cluster: record } = await readState(disk);
   const damage = damageAmong(dataDir, { stored, identity, record });
-  if (damage === null) return stored ?? { ...statedBootstrap(flags), cluster: identity.cluster };
-  // Otherwise the member could take itself for the whole cluster.
-  const areFlagsEnough =
-    identity.node === flags.founder &&
-    record?.bindings.every(({ node }) => initialCluster.has(node));
-  const isHarmless = stored === null ? areFlagsEnough : damage.where.endsWith(stateFile);
-  if (!isHarmless) throw damagedFile(damage.where, damage.what);
-  logRepairedFile(log, damage);
+  if (damage !== null) {
+    // Flags that leave a member out could make this one take itself for the whole cluster.
+    const areFlagsEnough =
+      identity.node === flags.founder &&
+      record?.bindings.every(({ node }) => initialCluster.has(node));
+    const isHarmless = stored === null ? areFlagsEnough : damage.where.endsWith(stateFile);
+    if (!isHarmless) throw damagedFile(damage.where, damage.what);
+    logRepairedFile(log, damage);
+  }
   return stored ?? { ...statedBootstrap(flags), cluster: identity.cluster };
 }
 
@@ -182,13 +183,13 @@ export function damageAmong(
   { stored, identity, record }: SmallFacts,
 ): FileDamage | null {
   const damage = (file: string, what: string): FileDamage => ({ where: join(dataDir, file), what });
-  if (stored === null) return record === null ? null : damage(membersFile, 'the file is missing');
+  if (stored === null) return record === null ? null : damage(membersFile, missingText);
   if (stored.node !== identity.node || stored.cluster !== identity.cluster) {
     return damage(membersFile, `it names another node or cluster than ${identityFile}`);
   }
   // A member publishes its details only when its cluster has admitted it.
   const isLost = record === null && stored.published !== undefined;
-  return isLost ? damage(stateFile, 'the file is missing') : null;
+  return isLost ? damage(stateFile, missingText) : null;
 }
 
 function statedBootstrap({

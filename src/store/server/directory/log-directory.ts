@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
-import { damageOf, type FileDamage } from '../../../storage/file-damage.ts';
+import { changedText, damageOf, type FileDamage } from '../../../storage/file-damage.ts';
 import { identityDraft, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, nodeDisk } from '../../../storage/index.ts';
 import { DataFault } from './data-fault.ts';
@@ -43,7 +43,7 @@ function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | Fi
     const text = files.read(file);
     if (text === null) return null;
     const isPath = text.length > 1 && text.endsWith('\n') && !text.includes('\0');
-    return isPath ? text.slice(0, -1) : { where: file, what: 'it has no whole path' };
+    return isPath ? text.slice(0, -1) : { where: file, what: changedText };
   } catch (error) {
     const damage = damageOf(error);
     if (damage === null) throw error;

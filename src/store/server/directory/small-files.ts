@@ -1,6 +1,6 @@
 /** Remembers the small text files of a running member, so that the scrub can write a damaged one again. */
 
-import { damageOf, type FileDamage, type ScrubStep } from '../../../storage/file-damage.ts';
+import { changedText, missingText, damageOf, type FileDamage, type ScrubStep } from '../../../storage/file-damage.ts';
 import type { TextFiles } from './text-files.ts';
 
 export class SmallFiles implements TextFiles {
@@ -12,8 +12,12 @@ export class SmallFiles implements TextFiles {
   constructor(files: TextFiles, paths: readonly string[]) {
     this.#files = files;
     for (const path of paths) {
-      const found = this.#find(path);
-      this.#texts.set(path, typeof found === 'string' ? found : null);
+      try {
+        this.#texts.set(path, files.read(path));
+      } catch {
+        // The part that needs the file reports this.
+        this.#texts.set(path, null);
+      }
     }
   }
 
@@ -50,14 +54,14 @@ export class SmallFiles implements TextFiles {
         continue;
       }
       this.#files.replace(path, text);
-      const changed = { where: path, what: 'it has changed since it was written' };
+      const changed = { where: path, what: changedText };
       yield { bytes: text.length, repaired: typeof found === 'string' ? changed : found };
     }
   }
 
   #find(path: string): string | FileDamage {
     try {
-      return this.#files.read(path) ?? { where: path, what: 'the file is missing' };
+      return this.#files.read(path) ?? { where: path, what: missingText };
     } catch (error) {
       const damage = damageOf(error);
       if (damage === null) throw error;

@@ -175,6 +175,20 @@ test('a corrupt member is named once', () => {
   ]);
 });
 
+test('a damaged member is named with its file, also if it only petitions', () => {
+  const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
+  const running = three({ sees: { n2: { damage } } }, { n2: { problems: [problem('damage')] } });
+  assert.deepEqual(outline(running), ['attention', 1, 'n2 is damaged, and is not ready']);
+  const petitioning = ['n1', 'n3'].map((node) =>
+    reportOf(node, { sees: { n2: { ...gone, damage } } }),
+  );
+  assert.deepEqual(outline(petitioning), ['attention', 0, 'n2 is damaged, and takes no part']);
+  for (const reports of [running, petitioning])
+    assert.equal(diagnose(reports).findings[0]?.cause, damage);
+  // The others may not have heard yet that it has healed.
+  assert.deepEqual(outline(three({ sees: { n2: { damage } } }, { n2: { sees: {} } })), ['well', 1]);
+});
+
 test('members of the earlier version are up without a report, also as the leader', () => {
   const reports = [reportOf('n3', { sees: { n1: earlier, n2: earlier } })];
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);

@@ -92,7 +92,7 @@ function missingLog(dataDir: string, walDir: string): Error {
   // This file shows that the right disk is mounted.
   const isMounted = isSameDirectory(dataDirectoryOf(walDir) ?? walDir, dataDir);
   if (isMounted && !isSameDirectory(walDir, dataDir)) {
-    return damagedFile(join(walDir, '*.wal'), 'all segments of the log are missing');
+    return damagedFile(join(walDir, '*.wal'), 'all segments of the log are missing. If you have moved them, start the member with the --wal-dir that has them');
   }
   return new DataFault(
     `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +

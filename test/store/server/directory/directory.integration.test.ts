@@ -68,7 +68,7 @@ test('the log moves to --wal-dir, and no change of the flag loses it', async () 
   await assert.rejects(prepared(data, '--wal-dir', other), /the log of .* is in/);
   await assert.rejects(prepared(newDirectory(), '--wal-dir', wal), /does not belong to/);
   moveLog(wal, other);
-  await assert.rejects(stateOf(data), /is not in/);
+  await assert.rejects(stateOf(data), /segments of the log are missing. If you have moved them/);
   await assert.rejects(prepared(data), /is not in/);
   await prepared(data, '--wal-dir', other);
   assert.deepEqual(await stateOf(data), expected);

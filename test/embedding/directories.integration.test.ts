@@ -101,15 +101,19 @@ test('a node opens the first format of its cluster file, and names the cause if 
   await cp(repositoryFile('test/embedding/identified-store'), directory, { recursive: true });
   const text = await readFile(file, 'utf8');
   for (const [spoilt, cause] of [
-    ['', /cluster\.json is damaged.*Delete cluster/],
+    ['', /cluster\.json is damaged.*wal verify/],
     [text.replace('true', 'false'), /its checksum is wrong/],
-    [text.replace(/"format": ?1/, '"format":2'), /is of format 2/],
+    [text.replace(/"format": ?1/, '"format":3'), /is damaged: the number of its format/],
+    ['{"format":2,"state":{},"checksum":0}', /is of format 2/],
   ] as const) {
     await writeFile(file, spoilt);
     await assert.rejects(start('a'), cause);
     const verified = await run(repositoryFile('bin/raftwright'), ['wal', 'verify', directory]);
     assert.equal(verified.status, 1);
-    assert.match(verified.stdout, /damage +cluster\.json.*(Delete cluster\.json|Use the version)/s);
+    assert.match(
+      verified.stdout,
+      /(damaged|refused) +cluster\.json.*(Delete cluster\.json|Use the version)/s,
+    );
   }
   await writeFile(file, text);
   const node = await start('a');

@@ -142,7 +142,7 @@ test('damage that is found late is named, and nothing is left', async () => {
   const name = readdirSync(join(damaged, 'state')).find((file) => file.endsWith('.table')) ?? '';
   const table = readFileSync(join(damaged, 'state', name));
   writeFileSync(join(damaged, 'state', name), table.fill(77, 0, 4));
-  await refused(damaged, /damaged.state.\d+\.table, byte 0: the checksum/);
+  await refused(damaged, /damaged.state.\d+\.table, byte 0 is damaged: the checksum/);
 });
 
 test('snapshot status checks a backup, and says what it has', async () => {

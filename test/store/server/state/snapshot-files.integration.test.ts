@@ -122,6 +122,9 @@ test('a damaged table is named, by the member that refuses to start and by the t
   }
   const damaged = await verify();
   assert.equal(damaged.status, 1);
-  assert.match(damaged.stdout, /^damage {4}state\/\d+\.table, byte 0: the checksum/m);
-  assert.match(await members.refusal(0), /state\/\d+\.table, byte 0: the checksum.*wal verify/);
+  assert.match(damaged.stdout, /^damaged {3}state\/\d+\.table, byte 0: the checksum/m);
+  assert.match(
+    await members.refusal(0),
+    /state\/\d+\.table, byte 0 is damaged: the checksum.*wal verify/,
+  );
 });

@@ -198,3 +198,19 @@ test('what was read of a snapshot is not sent as a part of the newer one', () =>
   );
   assert.equal(leader.take('drop').at(-1)?.reason, 'stale');
 });
+
+test('only an urgent snapshot replaces one that is being sent', () => {
+  const { world, leader, behind } = leftBehind();
+  for (let i = 0; i < 40 && behind.raft.save().snapshots.receiving === null; i++) {
+    for (const node of world.nodes) node.tick();
+    world.deliverRound();
+  }
+  const { snapshotIndex } = leader.raft.status();
+  world.isolate('n3');
+  leader.propose('x');
+  world.run(1);
+  for (const isUrgent of [false, true]) {
+    leader.step({ kind: 'snapshotWanted', isUrgent });
+    assert.equal(leader.raft.status().snapshotIndex > snapshotIndex, isUrgent);
+  }
+});

@@ -48,6 +48,8 @@ export interface RefusedWrite {
   readonly isForTable: boolean;
   /** The account sets it if the file system has reported enough space after the last refusal. */
   isDoubted?: boolean;
+  /** The account adds up the space that it has believed free at each attempt. */
+  offeredBytes?: number;
 }
 
 export interface AccountOptions {
@@ -231,21 +233,18 @@ export class SpaceAccount implements StateSpace {
     const wasDoubted = write.isDoubted === true || this.isDistrusted;
     write.isDoubted = seemsFree;
     if (seemsFree && !wasDoubted) return false;
+    write.offeredBytes = (write.offeredBytes ?? 0) + this.freeBytes;
     if (seemsFree) this.#distrustedMs = clock.now();
-    else this.#compareWith(freeBytes, write.bytes);
+    else this.#compare(write.offeredBytes - write.bytes, freeBytes);
     this.#freeBytes = 0;
     return true;
   }
 
-  /**
-   * Notices that another program has taken the last free bytes.
-   *
-   * @param ownBytes what a write that is not counted yet may have taken
-   */
-  #compareWith(foundBytes: number, ownBytes = 0): void {
-    const takenBytes = this.#freeBytes - ownBytes - foundBytes;
-    const isLost = foundBytes < this.floorBytes / 4 && takenBytes >= this.floorBytes / 2;
-    if (isLost && Number.isFinite(this.#freeBytes)) this.rival.noteLoss();
+  /** Notices that another program has taken the last free bytes. */
+  #compare(expectedBytes: number, foundBytes: number): void {
+    const { floorBytes } = this;
+    const isLost = foundBytes < floorBytes / 4 && expectedBytes - foundBytes >= floorBytes / 2;
+    if (isLost && Number.isFinite(expectedBytes)) this.rival.noteLoss(this.#options.reserve.bytes);
   }
 
   async #giveUp(): Promise<boolean> {
@@ -303,9 +302,8 @@ export class SpaceAccount implements StateSpace {
     const { freeBytes, totalBytes } = await this.#measure();
     this.totalBytes = totalBytes;
     this.#reportedBytes = freeBytes;
-    this.#compareWith(freeBytes);
-    // The last half of the reserve is for the time when a person has stopped the rival.
-    if (this.writableBytes >= this.deletionFloorBytes) this.rival.retryIfDue();
+    this.#compare(this.#freeBytes, freeBytes);
+    this.rival.retryIfDue(this.writableBytes);
     if (freeBytes >= this.reserveBytes + this.fileBytes) this.rival.retry();
     this.#freeBytes = this.isDistrusted ? 0 : freeBytes - (this.grownBytes - grownBefore);
     this.#fitSizes();

@@ -13,6 +13,8 @@ export class Rival {
   readonly #clock: Pick<Clock, 'now'>;
   #lostMs = Number.NEGATIVE_INFINITY;
   #restMs = leastRestMs;
+  /** What the member had left at its first rest. */
+  #firstBytes = 0;
   /** Null while the member works. */
   #restingUntilMs: number | null = null;
 
@@ -24,20 +26,22 @@ export class Rival {
     return this.#restingUntilMs !== null;
   }
 
-  /** The last free bytes are gone, and the member has not written them. */
-  noteLoss(): void {
+  /** The last free bytes are gone, and the member has not written them. @param leftBytes in its reserve */
+  noteLoss(leftBytes: number): void {
     const nowMs = this.#clock.now();
     const sinceMs = nowMs - this.#lostMs;
     this.#lostMs = nowMs;
     if (sinceMs > 2 * longestRestMs) this.#restMs = leastRestMs;
     if (this.isThere || sinceMs > Math.max(leastRestMs, this.#restMs)) return;
+    if (this.#restMs === leastRestMs) this.#firstBytes = leftBytes;
     this.#restingUntilMs = nowMs + this.#restMs;
     this.#restMs = Math.min(2 * this.#restMs, longestRestMs);
   }
 
-  /** Ends the rest if its time is over. */
-  retryIfDue(): void {
-    if (this.#clock.now() >= (this.#restingUntilMs ?? 0)) this.retry();
+  /** Ends the rest if its time is over. But half of the reserve stays for the time when a person has stopped the rival. */
+  retryIfDue(leftBytes: number): void {
+    const isDue = this.#clock.now() >= (this.#restingUntilMs ?? 0);
+    if (isDue && leftBytes > this.#firstBytes / 2) this.retry();
   }
 
   retry(): void {

@@ -1,0 +1,93 @@
+/** A client that fills a store with numbered keys, and follows the advice for a full disk. */
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import * as kv from '../../../../src/store/api/kv.ts';
+
+/** Makes a call, such as `KV/Put`. */
+export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;
+
+export const noSpace: RegExp = /database space exceeded/;
+
+export const keyOf = (number: number): string => `key/${1e8 + number}`;
+
+export class Load {
+  call: Call;
+  /** The lease of new keys. */
+  lease = 0n;
+  /** The keys from `first` on and before `end` exist. */
+  first = 0;
+  end = 0;
+  readonly #valueBytes: number;
+  readonly #pause: () => Promise<void>;
+
+  constructor(call: Call, valueBytes: number, pause: () => Promise<void>) {
+    this.call = call;
+    this.#valueBytes = valueBytes;
+    this.#pause = pause;
+  }
+
+  /** Puts some keys in one transaction. */
+  async put(from: number, count: number): Promise<void> {
+    const success = Array.from({ length: count }, (_, at) => {
+      const value = randomBytes(this.#valueBytes).toString('latin1');
+      const requestPut = kv.putRequest.create({ key: keyOf(from + at), value, lease: this.lease });
+      return kv.requestOp.create({ requestPut });
+    });
+    await this.call('KV/Txn', kv.txnRequest.encode({ success }));
+    this.end = Math.max(this.end, from + count);
+  }
+
+  /** False if there is no space for these new keys. */
+  async add(count: number): Promise<boolean> {
+    try {
+      await this.put(this.end, count);
+      return true;
+    } catch (error) {
+      assert.match(String(error), noSpace);
+      return false;
+    }
+  }
+
+  /** Adds keys until that is refused. Resolves to the size of all values. */
+  async fill(keysAtOnce: number): Promise<number> {
+    while (await this.add(keysAtOnce));
+    return (this.end - this.first) * this.#valueBytes;
+  }
+
+  async untilTaken(): Promise<void> {
+    while (!(await this.add(1))) await this.#pause();
+  }
+
+  /** Deletes the oldest keys. */
+  async delete(share: number): Promise<void> {
+    const end = this.first + Math.ceil(share * (this.end - this.first));
+    const range = { key: keyOf(this.first), rangeEnd: keyOf(end) };
+    await this.call('KV/DeleteRange', kv.deleteRangeRequest.encode(range));
+    this.first = end;
+  }
+
+  async #count(): Promise<ReturnType<typeof kv.rangeResponse.decode>> {
+    const request = kv.rangeRequest.encode({ key: 'key/', rangeEnd: 'key0', countOnly: true });
+    return kv.rangeResponse.decode(Buffer.from(await this.call('KV/Range', request)));
+  }
+
+  async compact(): Promise<void> {
+    const revision = (await this.#count()).header?.revision ?? 0;
+    await this.call('KV/Compact', kv.compactionRequest.encode({ revision }));
+  }
+
+  /** Checks that the store has the keys that were acknowledged, and none that were refused. */
+  async check(): Promise<void> {
+    assert.equal((await this.#count()).count, this.end - this.first);
+  }
+
+  /** Reads, deletes, compacts, and waits until a put is taken. */
+  async makeRoom(share: number): Promise<void> {
+    await this.check();
+    await this.delete(share);
+    await this.compact();
+    await this.untilTaken();
+    await this.check();
+  }
+}

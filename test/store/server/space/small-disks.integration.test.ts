@@ -1,0 +1,181 @@
+/** Members on real file systems of limited size. Each test follows advice that the member has given. */
+
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { run } from '../../../process.ts';
+import { deepTest } from '../../../tiers.ts';
+import { Members, program } from '../members.ts';
+import { type Call, Load } from './load.ts';
+import { needsSmallDisk, SmallDisk } from './small-disk.ts';
+
+const megabyte = 2 ** 20;
+
+/** Connects again after a restart. */
+function callAt(port = 0): Call {
+  let client: GrpcClient | null = null;
+  after(() => client?.close());
+  return async (path, request) => {
+    if (!client?.isOpen) client = await GrpcClient.connect(port);
+    return client.unary(`/etcdserverpb.${path}`, request);
+  };
+}
+
+const loadAt = (members: Members, at: number, valueBytes: number): Load =>
+  new Load(callAt(members.ports[at]), valueBytes, () => setTimeout(100));
+
+/** Starts a member on each disk. Null: on the usual one. */
+async function startOn(disks: readonly (SmallDisk | null)[], flags: readonly string[] = []) {
+  const members = await Members.unstarted(disks.length, flags);
+  for (const [at, disk] of disks.entries())
+    if (disk !== null) members.setFlags(at, '--data-dir', join(disk.path, `n${at}`));
+  await Promise.all(disks.map((_, at) => members.restart(at)));
+  return members;
+}
+
+const ctl = async (members: Members, ...args: readonly string[]): Promise<string> =>
+  (await run(program, ['ctl', '--endpoints', members.endpoints, ...args])).stdout;
+
+test(
+  'a full member says so, and starts again without a free byte, twice',
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(16);
+    const members = await startOn([disk]);
+    const load = loadAt(members, 0, 10_000);
+    assert.ok((await load.fill(10)) > 10 * megabyte);
+    await members.untilLogged(0, /alarm NOSPACE: a disk is full.*delete keys and then compact/);
+    assert.match(await ctl(members, 'doctor'), /BROKEN +n0 has a full disk/);
+
+    for (let round = 0; round < 2; round++) {
+      await members.kill(0, round === 0 ? 'SIGKILL' : 'SIGTERM');
+      disk.takeRest();
+      await members.restart(0);
+      await load.makeRoom(0.4);
+      await load.fill(10);
+    }
+
+    disk.giveBack();
+    await load.untilTaken();
+    await load.fill(10);
+    await disk.resize(64 * megabyte);
+    await load.untilTaken();
+  },
+);
+
+test('with 8 % free, a compaction frees the history, and puts go on', needsSmallDisk, async () => {
+  const disk = await SmallDisk.mount(1024);
+  const members = await startOn([disk], ['--memory-bytes=256MiB', '--keys-in-memory-bytes=0']);
+  const load = loadAt(members, 0, 10_000);
+  for (let at = 0; at < 2100; at += 100) await load.put(at, 100);
+  for (let at = 0; at < 2100; at += 30) await load.put(at, 10);
+  await disk.resize(disk.usedBytes / 0.92);
+  const tableBytes = async (): Promise<number> => {
+    const metrics = await fetch(`http://127.0.0.1:${members.ports[0]}/metrics`);
+    return Number(/^raftwright_tables_bytes (\d+)/m.exec(await metrics.text())?.[1]);
+  };
+
+  await load.compact();
+
+  do assert.ok(await load.add(1));
+  while (await setTimeout(100, (await tableBytes()) > 24e6));
+  await load.check();
+});
+
+deepTest(
+  'the member that has the log on a small disk of its own goes on',
+  needsSmallDisk,
+  async () => {
+    const [data, log] = [await SmallDisk.mount(64), await SmallDisk.mount(8)];
+    const members = await startOn([data], ['--wal-dir', join(log.path, 'wal')]);
+    const load = loadAt(members, 0, 100_000);
+    assert.ok((await load.fill(1)) > 48 * megabyte);
+    await members.kill(0);
+    for (const disk of [data, log]) disk.takeRest();
+    await members.restart(0);
+    await load.makeRoom(0.5);
+  },
+);
+
+for (const [megabytes, valueBytes, keysAtOnce] of [
+  [16, 10, 100],
+  [32, 500, 100],
+  [24, 1_000_000, 1],
+  [300, 5000, 100],
+] as const) {
+  const name = `${megabytes} MiB fill with values of ${valueBytes} bytes, and come back`;
+  deepTest(name, needsSmallDisk, async () => {
+    const members = await startOn([await SmallDisk.mount(megabytes)]);
+    const load = loadAt(members, 0, valueBytes);
+    for (const share of [0.5, 1]) {
+      await load.fill(keysAtOnce);
+      await load.makeRoom(share);
+    }
+    assert.doesNotMatch(members.logOf(0), /ENOSPC|used up/);
+  });
+}
+
+deepTest('three members that share a disk fill it, and come back', needsSmallDisk, async () => {
+  const disk = await SmallDisk.mount(96);
+  const load = loadAt(await startOn([disk, disk, disk]), 0, 20_000);
+  for (const share of [0.5, 1]) {
+    await load.fill(10);
+    await load.makeRoom(share);
+  }
+});
+
+deepTest('a member outlasts a program that takes each free byte', needsSmallDisk, async () => {
+  const disk = await SmallDisk.mount(32);
+  const members = await startOn([disk]);
+  const load = loadAt(members, 0, 10_000);
+  for (let round = 0; round < 10; round++) await load.add(100);
+  const taking = setInterval(() => disk.takeRest(), 5);
+  after(() => clearInterval(taking));
+  await load.fill(1);
+  await members.untilLogged(0, /another program takes each byte.*stop that program/);
+  await load.delete(0.5);
+  await load.compact();
+
+  clearInterval(taking);
+  await load.call('Maintenance/Defragment', new Uint8Array(0));
+
+  await load.untilTaken();
+  await load.check();
+});
+
+deepTest("a follower gets the leader's tables once its own are gone", needsSmallDisk, async () => {
+  const disk = await SmallDisk.mount(128);
+  const members = await startOn([null, null, disk], ['--memory-bytes=128MiB']);
+  const load = loadAt(members, 0, 10_000);
+  for (let at = 0; at < 7000; at += 100) await load.put(at, 100);
+  await members.kill(2, 'SIGTERM');
+  await load.makeRoom(1);
+  for (let round = 0; round < 70; round++) assert.ok(await load.add(100));
+  await members.restart(2, /no room for the leader's tables.*start it with --rejoin/);
+
+  await members.kill(2);
+  rmSync(join(disk.path, 'n2'), { recursive: true });
+  members.setFlags(2, '--rejoin');
+  await members.restart(2);
+
+  load.call = callAt(members.ports[2]);
+  await load.check();
+});
+
+test(
+  'a member that cannot start on a full disk starts after its advice',
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(16);
+    const members = await startOn([disk]);
+    await members.kill(0, 'SIGTERM');
+    rmSync(join(disk.path, 'n0', 'reserve'), { recursive: true, force: true });
+    disk.takeRest();
+    assert.match(await members.refusal(0), /ENOSPC.*move files of other programs away/);
+    disk.giveBack();
+    await members.restart(0);
+  },
+);

@@ -6,6 +6,7 @@ import { type Link, perfectLink } from '../../../src/lab/simulation/wire.ts';
 import { Connection } from '../../../src/lab/store-simulation/connection.ts';
 import { Dice } from '../../../src/lab/store-simulation/dice.ts';
 import { Machine, peerUrlOf } from '../../../src/lab/store-simulation/machine.ts';
+import type { DrawnThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { Troubles } from '../../../src/lab/store-simulation/troubles.ts';
 import { World } from '../../../src/lab/store-simulation/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
@@ -17,6 +18,7 @@ export interface FarOptions {
   readonly linkOf: (from: string, to: string) => Partial<Link>;
   readonly flags?: readonly string[];
   readonly seed?: number;
+  readonly thresholds?: DrawnThresholds;
 }
 
 export class FarCluster {
@@ -56,7 +58,7 @@ export class FarCluster {
       seed: this.#dice.seed(),
       diskMs: 1,
       flags: [`--initial-cluster=${all}`, ...flags],
-      thresholds: {},
+      thresholds: this.#options.thresholds ?? {},
       onEffects: () => {},
     });
     machine.isBusy = false;

@@ -1,0 +1,131 @@
+/** Members on small simulated disks. The simulator fails a test if a member's own work meets ENOSPC. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { FarCluster, memberAt } from '../far-cluster.ts';
+import { keyOf, Load, noSpace } from './load.ts';
+
+/** The defaults, divided by 64. */
+const thresholds = {
+  reserveBytes: 1_000_000,
+  leastFileBytes: 1000,
+  logBytes: 100_000,
+  shortKeys: 15,
+  stepKeys: 10,
+};
+
+const smallBytes = 250_000;
+
+/** A cluster whose last member has a small disk. */
+async function found(size: number, valueBytes = 2000) {
+  const cluster = await FarCluster.found({ size: 0, linkOf: () => ({}), thresholds });
+  for (let count = 0; count < size; count++) cluster.add(size);
+  const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
+  small.volume.capacityBytes = smallBytes;
+  for (const machine of cluster.machines) machine.start();
+  await cluster.until('the founding', () => cluster.machines.every(({ life }) => life?.isReady));
+  const loadAt = (machine: Machine): Load =>
+    new Load(
+      (path, request) => cluster.within(10_000, cluster.begin(machine, path, request)),
+      valueBytes,
+      () => cluster.pass(500),
+    );
+  const problemsOf = ({ life }: Machine): string =>
+    (life?.offer?.problems.open ?? []).map(({ what, remedy }) => `${what}: ${remedy}`).join('\n');
+  const untilLogged = (sign: RegExp): Promise<void> =>
+    cluster.until(`${sign}`, () => cluster.world.story.some((line) => sign.test(line)));
+  const untilCaughtUp = (): Promise<void> =>
+    cluster.until('the catching up', () => {
+      const revision = small.life?.offer?.member.machine.keyspace.revision;
+      return revision === memberAt(first).machine.keyspace.revision;
+    });
+  return { cluster, first, small, load: loadAt(first), problemsOf, untilLogged, untilCaughtUp };
+}
+
+test('a full member refuses puts and leases, and a deletion with a compaction makes room', async () => {
+  const { cluster, small, load, problemsOf } = await found(1);
+  const fullBytes = await load.fill(1);
+  assert.ok(fullBytes > 0.6 * smallBytes, `${fullBytes}`);
+  await assert.rejects(load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9 })), noSpace);
+  await cluster.pass(1000);
+  assert.match(problemsOf(small), /alarm NOSPACE: a disk is full/);
+
+  await load.makeRoom(0.8);
+  await cluster.pass(8000);
+
+  assert.equal(problemsOf(small), '');
+  assert.ok((await load.fill(1)) > 0.9 * fullBytes);
+});
+
+test('overwrites fill a disk with history, and a compaction alone makes room', async () => {
+  const { load } = await found(1, 300);
+  await assert.rejects(async () => {
+    for (let at = 0; ; at = (at + 10) % 100) await load.put(at, 10);
+  }, noSpace);
+  await load.compact();
+  await load.untilTaken();
+  await load.check();
+});
+
+test('deletions that are not compacted are refused before they fill the disk', async () => {
+  const { load } = await found(1, 20);
+  await load.fill(50);
+  await assert.rejects(async () => {
+    while (load.first < load.end) await load.delete(12 / (load.end - load.first));
+  }, noSpace);
+  await load.compact();
+  await load.untilTaken();
+  await load.check();
+});
+
+test('a lease ends although its keys have filled the disk', async () => {
+  const { load } = await found(1, 300);
+  load.lease = 7n;
+  await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
+  await load.fill(10);
+  await load.call('Lease/LeaseRevoke', leaseRequest.encode({ ID: load.lease }));
+  [load.first, load.lease] = [load.end, 0n];
+  await load.compact();
+  await load.untilTaken();
+  await load.check();
+});
+
+test('writes at other members stop for a follower with a small disk, until it has space', async () => {
+  const { cluster, first, small, load, problemsOf, untilCaughtUp } = await found(3);
+  await load.fill(1);
+  await cluster.pass(1000);
+  assert.match(problemsOf(first), /alarm NOSPACE.*give n3 more space, or stop n3/);
+  assert.match(problemsOf(small), /alarm NOSPACE.*enlarge the file system/);
+  await untilCaughtUp();
+
+  await load.makeRoom(0.5);
+  await load.fill(1);
+  small.volume.capacityBytes *= 2;
+  await load.untilTaken();
+  await untilCaughtUp();
+});
+
+for (const [missed, keys] of [
+  ['entries', 50],
+  ['tables', 250],
+] as const) {
+  test(`the others go on without a follower that has no room for their ${missed}`, async () => {
+    const { cluster, small, load, untilLogged, untilCaughtUp } = await found(3);
+    await load.fill(1);
+    small.kill(false);
+    await cluster.pass(7000);
+    for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10), keyOf(load.end));
+
+    small.start();
+    const { life } = small;
+    await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
+    await cluster.pass(1000);
+    assert.ok(await load.add(1));
+
+    small.volume.capacityBytes = 10 * smallBytes;
+    await untilCaughtUp();
+    assert.equal(small.life, life);
+  });
+}

@@ -79,7 +79,7 @@ export function simulatedHost({
     files: textFiles(volume),
     damagedFiles: (flags) => damagedFilesOf(flags, folders),
     disk,
-    statfs: async () => ({ bsize: 4096, blocks: 2 ** 30, bavail: 2 ** 29 }),
+    statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
     network: (options) => ({
       ...hosts.networkAt(address, new Map(Object.entries(options.addresses)), options),
       renewTls() {},

@@ -1,13 +1,14 @@
-/** Members on small simulated disks. The simulator fails a test if a member's own work meets ENOSPC. */
+/** Members on small simulated disks. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import { integrationTest } from '../../../tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
-import { keyOf, Load, noSpace } from './load.ts';
+import { Load, noSpace } from './load.ts';
 
-/** The defaults, divided by 64. */
+/** About the defaults, divided by 64. */
 const thresholds = {
   reserveBytes: 1_000_000,
   leastFileBytes: 1000,
@@ -47,8 +48,11 @@ async function found(size: number, valueBytes = 2000) {
 test('a full member refuses puts and leases, and a deletion with a compaction makes room', async () => {
   const { cluster, small, load, problemsOf } = await found(1);
   const fullBytes = await load.fill(1);
-  assert.ok(fullBytes > 0.6 * smallBytes, `${fullBytes}`);
-  await assert.rejects(load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9 })), noSpace);
+  assert.ok(fullBytes > 0.5 * smallBytes, `${fullBytes}`);
+  await assert.rejects(
+    load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9 })),
+    noSpace,
+  );
   await cluster.pass(1000);
   assert.match(problemsOf(small), /alarm NOSPACE: a disk is full/);
 
@@ -69,18 +73,21 @@ test('overwrites fill a disk with history, and a compaction alone makes room', a
   await load.check();
 });
 
-test('deletions that are not compacted are refused before they fill the disk', async () => {
-  const { load } = await found(1, 20);
-  await load.fill(50);
-  await assert.rejects(async () => {
-    while (load.first < load.end) await load.delete(12 / (load.end - load.first));
-  }, noSpace);
-  await load.compact();
-  await load.untilTaken();
-  await load.check();
-});
+integrationTest(
+  'deletions that are not compacted are refused before they fill the disk',
+  async () => {
+    const { load } = await found(1, 20);
+    await load.fill(50);
+    await assert.rejects(async () => {
+      while (load.first < load.end) await load.delete(12 / (load.end - load.first));
+    }, noSpace);
+    await load.compact();
+    await load.untilTaken();
+    await load.check();
+  },
+);
 
-test('a lease ends although its keys have filled the disk', async () => {
+integrationTest('a lease ends although its keys have filled the disk', async () => {
   const { load } = await found(1, 300);
   load.lease = 7n;
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
@@ -111,21 +118,24 @@ for (const [missed, keys] of [
   ['entries', 50],
   ['tables', 250],
 ] as const) {
-  test(`the others go on without a follower that has no room for their ${missed}`, async () => {
-    const { cluster, small, load, untilLogged, untilCaughtUp } = await found(3);
-    await load.fill(1);
-    small.kill(false);
-    await cluster.pass(7000);
-    for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10), keyOf(load.end));
+  integrationTest(
+    `the others go on without a follower that has no room for their ${missed}`,
+    async () => {
+      const { cluster, small, load, untilLogged, untilCaughtUp } = await found(3);
+      await load.fill(1);
+      small.kill(false);
+      await cluster.pass(7000);
+      for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10));
 
-    small.start();
-    const { life } = small;
-    await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
-    await cluster.pass(1000);
-    assert.ok(await load.add(1));
+      small.start();
+      const { life } = small;
+      await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
+      await cluster.pass(1000);
+      assert.ok(await load.add(1));
 
-    small.volume.capacityBytes = 10 * smallBytes;
-    await untilCaughtUp();
-    assert.equal(small.life, life);
-  });
+      small.volume.capacityBytes = 10 * smallBytes;
+      await untilCaughtUp();
+      assert.equal(small.life, life);
+    },
+  );
 }

@@ -9,7 +9,7 @@ export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;
 
 export const noSpace: RegExp = /database space exceeded/;
 
-export const keyOf = (number: number): string => `key/${1e8 + number}`;
+const keyOf = (number: number): string => `key/${1e8 + number}`;
 
 export class Load {
   call: Call;

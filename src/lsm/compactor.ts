@@ -44,6 +44,8 @@ export interface CompactorOptions {
   /** `isFarBehind` may have ended. */
   onProgress(): void;
   onFailure(error: unknown): void;
+  /** Whether the engine is closed, or a snapshot replaces its tables. No step may then begin. */
+  isStopped(): boolean;
 }
 
 export class Compactor {
@@ -143,7 +145,8 @@ export class Compactor {
 
   /** Begins the most urgent work that fits. Null if there is none. */
   #step(): Promise<void> | null {
-    const { levels, shape, space, onProgress } = this.#options;
+    const { levels, shape, space, onProgress, isStopped } = this.#options;
+    if (isStopped()) return null;
     const { tables } = levels.current;
     const due = pickCompaction(tables, shape);
     const merging = due && this.#attempt(due, (bytes) => space.claim(bytes));

@@ -88,6 +88,7 @@ export class Engine {
       tables,
       onProgress: () => this.#room.check(),
       onFailure: (error) => void this.#fail(error),
+      isStopped: () => this.#isClosed || this.#isReplacing,
     });
     this.#position = levels.position;
     this.#memtable = new Memtable(this.#memtableBytes);

@@ -49,10 +49,15 @@ export class Thinning {
 
   /** The oldest table that may fit into the space. */
   next(levels: readonly Tables[], fits: (bytes: number) => boolean): Table | undefined {
-    return levels.flat().findLast((table) => {
+    if (this.isDone) return undefined;
+    let refusedBytes = Number.POSITIVE_INFINITY;
+    for (const table of levels.flat().reverse()) {
       const bytes = this.#pending.get(table);
-      return bytes !== undefined && fits(bytes);
-    });
+      if (bytes === undefined || bytes >= refusedBytes) continue;
+      if (fits(bytes)) return table;
+      refusedBytes = bytes;
+    }
+    return undefined;
   }
 
   postpone(table: Table, neededBytes: number): void {

@@ -123,3 +123,15 @@ test('reads follow the writes, however the space comes and goes, also after a re
     assert.deepEqual(found, [...model].sort(), `seed ${seed}`);
   }
 });
+
+test('work that has waited for space does not begin while a snapshot replaces the tables', async () => {
+  const { disk, engine, fill, limits } = await tightEngine();
+  await fill(600);
+  limits.mergeBytes = Number.POSITIVE_INFINITY;
+  const opened: string[] = [];
+  disk.onChange = (what) => void (what === 'open' && opened.push(what));
+
+  await Promise.all([engine.restore(null), engine.compacted()]);
+
+  assert.deepEqual([opened.length, engine.diskBytes], [1, 0]);
+});

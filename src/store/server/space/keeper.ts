@@ -43,6 +43,9 @@ export class SpaceKeeper {
   /** The steps under way, besides snapshots. */
   #steps = 0;
   #isResuming = false;
+  #isCheckDue = false;
+  /** The replaced tables that the last snapshot has kept at the last check. */
+  #keptBytes = 0;
   #workedMs = Number.NEGATIVE_INFINITY;
   #setAsideMs = Number.NEGATIVE_INFINITY;
   /** Whether the collector has worked since the last thinning began. */
@@ -65,7 +68,7 @@ export class SpaceKeeper {
     if (this.#isResting) return false;
     if (this.#asked !== null) return nowMs - this.#asked.firstMs < snapshotMs;
     const mayCollect = isCollecting(member.machine) && !this.#isCollectorStuck;
-    const isDue = this.#needsSnapshot || this.#needsThinning;
+    const isDue = this.#isCheckDue || this.#needsSnapshot || this.#needsThinning;
     const isWorking = this.#steps > 0 || state.tables?.isThinning === true;
     return isWorking || mayCollect || isDue || nowMs - this.#workedMs < removalMs;
   }
@@ -92,11 +95,9 @@ export class SpaceKeeper {
 
   /** The collector has ended a pass. @param purge resolves to whether the garbage was enough for a purge */
   noteCollected(purge: Promise<boolean>): void {
-    const noting = purge.then((isPurged) => {
-      if (!isPurged) this.#noteGarbage();
-      return false;
+    this.#step(async () => {
+      if (!(await purge)) this.#noteGarbage();
     });
-    this.#step(noting, false);
   }
 
   /** A person has asked for space, and may have stopped a rival before. */
@@ -130,7 +131,9 @@ export class SpaceKeeper {
 
   /** Begins the step that is due. */
   check(): void {
-    const { state, member, trimLog } = this.#options;
+    const { state, trimLog } = this.#options;
+    this.#isCheckDue = false;
+    this.#keptBytes = state.tables?.replacedInSnapshotsBytes ?? 0;
     if (this.#isResting) return;
     if (this.#isLacking) this.#deleteSetAside();
     else this.#collectorFloorBytes = Number.POSITIVE_INFINITY;
@@ -139,22 +142,15 @@ export class SpaceKeeper {
       this.#askForSnapshot();
     } else this.#asked = null;
     if (this.#steps > 0) return;
-    if (this.#needsThinning) {
-      member.thresholds.onMode?.('tables are thinned');
-      this.#hasGarbage = false;
-      member.machine.keyspace.collectedBytes = 0;
-      this.#step(
-        state.thin().then(() => false),
-        true,
-      );
-    } else if (state.tables?.waitsForSpace && !this.#isResuming) this.#resume();
+    if (this.#needsThinning) this.#thin();
+    else if (state.tables?.waitsForSpace && !this.#isResuming) this.#resume();
     if (this.#steps === 0 && this.#asked === null) this.#releaseCollector();
   }
 
   /** Whether writes are refused, or soon will be. */
   get #isLacking(): boolean {
     const { space, lacksRoom } = this.#options;
-    return lacksRoom() || space.accounts.some((it) => it.spareBytes < it.reserveBytes / 4);
+    return lacksRoom() || space.accounts.some((it) => it.spareBytes < it.reserveBytes / 2);
   }
 
   get #needsSnapshot(): boolean {
@@ -163,7 +159,7 @@ export class SpaceKeeper {
     const { segments = 0, bytes = 0 } = logUsage() ?? {};
     // The current segment and the next one always stay.
     const oldBytes = segments > 2 ? (bytes * (segments - 2)) / segments : 0;
-    const keptBytes = state.tables?.replacedInSnapshotsBytes ?? 0;
+    const keptBytes = this.#keptBytes;
     if (this.#isLacking && oldBytes + keptBytes > 0) return true;
     if (state.tables?.waitsForSpace && data.isTight && keptBytes > 0) return true;
     return space.accounts.some((account) => {
@@ -198,7 +194,9 @@ export class SpaceKeeper {
     const { clock, deleteSetAside } = this.#options;
     if (clock.now() - this.#setAsideMs < setAsideMs) return;
     this.#setAsideMs = clock.now();
-    this.#step(deleteSetAside(), false);
+    this.#step(async () => {
+      if (await deleteSetAside()) this.#workedMs = clock.now();
+    });
   }
 
   /** Merges may take long, and no write waits for them. */
@@ -208,24 +206,35 @@ export class SpaceKeeper {
     this.#isResuming = true;
     const end = (): void => {
       this.#isResuming = false;
-      if (space.data.grownBytes > grownBytes) space.data.lookSoon();
+      if (space.data.grownBytes === grownBytes) return;
+      this.#isCheckDue = true;
+      space.data.lookSoon();
     };
     state.tables?.compacted().then(end, end);
   }
 
-  /** @param work resolves to whether it has released files */
-  #step(work: Promise<boolean>, isThinning: boolean): void {
-    const { space, clock } = this.#options;
+  #thin(): void {
+    const { member, state, space } = this.#options;
+    member.thresholds.onMode?.('tables are thinned');
+    this.#hasGarbage = false;
+    member.machine.keyspace.collectedBytes = 0;
+    this.#step(async () => {
+      await state.thin().finally(() => {
+        this.#thinnedAtBytes = space.data.grownBytes;
+      });
+    });
+  }
+
+  /** A step counts until the next check, which sees what it has replaced. */
+  #step(work: () => Promise<void>): void {
+    const end = (): void => {
+      this.#steps--;
+      this.#isCheckDue = true;
+      for (const account of this.#options.space.accounts) account.lookSoon();
+    };
     this.#steps++;
     // The engine reports its failures to the next command.
-    void work
-      .catch(() => false)
-      .then((hasReleased) => {
-        this.#steps--;
-        if (isThinning) this.#thinnedAtBytes = space.data.grownBytes;
-        if (hasReleased) this.#workedMs = clock.now();
-        for (const account of space.accounts) account.lookSoon();
-      });
+    work().then(end, end);
   }
 
   get #isCollectorStuck(): boolean {

@@ -473,6 +473,8 @@ export class MemberState implements KeyStorage, MachineFiles {
 
   /** See `Engine.thin`. */
   async thin(): Promise<void> {
+    // The keys in memory may still be those that a snapshot of the leader replaces.
+    if (this.#isOpening) return;
     if (this.#memory !== null && this.#isShared) await this.#write(this.#memory, async () => {});
     await this.#files.engine.thin();
   }

@@ -139,3 +139,22 @@ for (const [missed, keys] of [
     },
   );
 }
+
+test('a member without a reserve and a free byte serves reads, and goes on when there is room', async () => {
+  const { cluster, small, load, problemsOf } = await found(1);
+  assert.ok(await load.add(10));
+  await cluster.pass(1000);
+  const { volume } = small;
+  const reserve = volume.folder(`${volume.dataDir}/reserve`);
+  for (const name of [...reserve.files.keys()]) volume.remove(`${volume.dataDir}/reserve/${name}`);
+  volume.capacityBytes = volume.usedBytes;
+  await cluster.pass(12_000);
+
+  assert.match(problemsOf(small), /the reserve is used up.*enlarge the file system/);
+  await assert.rejects(load.delete(1), noSpace);
+  await load.check();
+
+  volume.capacityBytes = smallBytes;
+  await load.untilTaken();
+  await load.makeRoom(1);
+});

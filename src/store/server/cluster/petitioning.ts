@@ -1,5 +1,6 @@
 /** The petition of a member that is too damaged to run: see src/identity/consent.ts. */
 
+import { join } from 'node:path';
 import { version } from '../../../common/version.ts';
 import { type Consent, Petition, type Remains, readRemains } from '../../../identity/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
@@ -8,6 +9,7 @@ import type { Network } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialled, listened } from '../config/urls.ts';
 import { DataFault } from '../directory/data-fault.ts';
+import { forcedMark } from '../directory/files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { Host } from '../host.ts';
 import type { Log } from '../log/logger.ts';
@@ -90,7 +92,9 @@ export class Petitioning {
     const { flags, host } = this.#options;
     const holders = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
     const members = new Set([...this.urls.keys(), ...(holders ?? []), node ?? flags.founder]);
-    if (members.size === 1) return 'alone';
+    const isForced =
+      flags.forcesNewCluster && host.files.read(join(flags.dataDir, forcedMark)) === null;
+    if (members.size === 1 || isForced) return 'alone';
     if (node === undefined || (identity === null && cluster === null)) return 'unknown';
     if (!flags.isRejoining) return 'noFlag';
     return (await host.damagedFiles(flags).mayHeal()) ? 'heals' : 'tooOften';

@@ -41,6 +41,10 @@ export function namesIn(directory: string): string[] {
 
 export const hasStore = (directory: string): boolean => existsSync(join(directory, identityFile));
 
+/** Whether a member has its home here, also while it heals, or when store.json is lost. */
+export const hasMember = (directory: string): boolean =>
+  hasStore(directory) || existsSync(join(directory, stateFile));
+
 /** The names of the segments of the store's log. */
 export const segmentsIn = (directory: string): string[] =>
   segmentNumbers(namesIn(directory)).map(segmentName);

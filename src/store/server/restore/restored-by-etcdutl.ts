@@ -5,7 +5,7 @@
 
 import type { MemberFlags } from '../config/flags.ts';
 import { etcdSegments } from '../directory/etcd-files.ts';
-import { hasStore } from '../directory/files.ts';
+import { hasMember } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 import { EtcdLog } from '../takeover/etcd-log.ts';
 import { restore } from './restore.ts';
@@ -14,7 +14,7 @@ import { restore } from './restore.ts';
 export async function takeOverRestored(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, etcdDataDir: source, walDir } = flags;
   const segments = etcdSegments(source, walDir);
-  if (hasStore(dataDir) || segments.length !== 1) return;
+  if (hasMember(dataDir) || segments.length !== 1) return;
   const onProgress = (): void => {};
   // Every other directory gets a refusal that says what to do.
   const found = await EtcdLog.read(segments, onProgress).catch(() => null);

@@ -7,7 +7,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { etcdSegments, etcdSegmentsIn, isOfEtcd } from '../directory/etcd-files.ts';
-import { hasStore } from '../directory/files.ts';
+import { hasMember } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 
 /**
@@ -17,7 +17,7 @@ import type { Log } from '../log/logger.ts';
  */
 export function checkEtcdData(flags: MemberFlags, log: Log): void {
   const { dataDir, etcdDataDir, walDir } = flags;
-  if (hasStore(dataDir) && !(isOfEtcd(etcdDataDir) && isOfAnother(flags)))
+  if (hasMember(dataDir) && !(isOfEtcd(etcdDataDir) && isOfAnother(flags)))
     return noteNewerData(flags, log);
   const directory = [etcdDataDir, dataDir].find(isOfEtcd);
   if (directory !== undefined) {

@@ -1,0 +1,175 @@
+/** Members that meet damage while they run. All three are in this process, so that a test can set their scrubs. */
+
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '../../../../src/lab/testbed/free-ports.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
+import type { Network } from '../../../../src/transport/index.ts';
+import { post } from '../members.ts';
+import { keysAt, put, untilVoters } from '../operator.ts';
+
+async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await isDone())) await setTimeout(20);
+}
+
+interface StartOptions {
+  readonly flags?: readonly string[];
+  /** Default: so short that the scrub finds damage at once. */
+  readonly scrubPauseMs?: number;
+  readonly wrapNetwork?: (network: Network) => Network;
+}
+
+class Site {
+  readonly directory: string;
+  readonly port: number;
+  readonly lines: string[] = [];
+  readonly #flags: readonly string[];
+  member: RunningMember | null = null;
+
+  constructor(directory: string, port: number, flags: readonly string[]) {
+    this.directory = directory;
+    this.port = port;
+    this.#flags = [
+      ...flags,
+      `--data-dir=${directory}`,
+      `--listen-client-urls=http://127.0.0.1:${port}`,
+    ];
+  }
+
+  async start({ flags = [], scrubPauseMs = 50, wrapNetwork }: StartOptions = {}): Promise<void> {
+    const parsed = parseMemberFlags([...this.#flags, ...flags], {});
+    const thresholds = { ...parsed.thresholds, segmentBytes: 100_000, scrubPauseMs };
+    const log = (_: string, msg: string, fields = {}) =>
+      this.lines.push(JSON.stringify({ msg, ...fields }));
+    this.member = await serve({ ...parsed, thresholds }, log, wrapNetwork);
+    await this.member.ready;
+  }
+
+  /** Changes a bit of the log that was read at the start. */
+  damage(): void {
+    const file = fs.openSync(join(this.directory, '0000000001.wal'), 'r+');
+    fs.writeSync(file, 'rot', 300);
+    fs.closeSync(file);
+  }
+
+  logged(sign: RegExp): Promise<void> {
+    return until(() => this.lines.some((line) => sign.test(line)));
+  }
+
+  get healings(): number {
+    const folder = join(this.directory, 'damaged');
+    return fs.existsSync(folder) ? fs.readdirSync(folder).length : 0;
+  }
+
+  async isReady(): Promise<boolean> {
+    const init = { headers: { connection: 'close' } };
+    const answer = await fetch(`http://127.0.0.1:${this.port}/readyz`, init).catch(() => null);
+    return answer?.status === 200;
+  }
+
+  async healed(): Promise<void> {
+    await this.logged(/has set its damaged files aside/);
+    await this.logged(/has replaced its previous incarnation/);
+    await until(() => this.isReady());
+  }
+}
+
+async function threeSites(t: TestContext): Promise<[Site, Site, Site]> {
+  const root = fs.mkdtempSync(join(tmpdir(), 'raftwright-healing-'));
+  const ports = await freePorts(6);
+  const peerUrl = (at: number): string => `http://127.0.0.1:${ports[3 + at]}`;
+  const cluster = `--initial-cluster=${[0, 1, 2].map((at) => `n${at}=${peerUrl(at)}`)}`;
+  const site = (at: number): Site =>
+    new Site(join(root, `n${at}`), ports[at] ?? 0, [
+      `--name=n${at}`,
+      `--listen-peer-urls=${peerUrl(at)}`,
+      cluster,
+    ]);
+  const sites: [Site, Site, Site] = [site(0), site(1), site(2)];
+  t.after(async () => {
+    await Promise.all(sites.map(({ member }) => member?.stop()));
+    fs.rmSync(root, { recursive: true });
+  });
+  return sites;
+}
+
+const alarmsAt = async ({ port }: Site): Promise<string[]> => {
+  const { alarms = [] } = (await post(port, 'maintenance/alarm', {})).body;
+  return (alarms as readonly { readonly alarm: string }[]).map(({ alarm }) => alarm);
+};
+
+const rejoin = { flags: ['--rejoin'] };
+
+test('a damaged leader hands over, is not ready, and heals after the restart that it advises', async (t) => {
+  const [a, b, c] = await threeSites(t);
+  await Promise.all([a, b, c].map((site) => site.start({ flags: ['--preferred-leader=n0'] })));
+  await put(a.port, 'kept');
+  await until(async () => (await a.member?.leads(1000)) === true);
+  a.damage();
+  await a.logged(/is damaged, and is not ready.*0000000001\.wal.*start it with --rejoin/);
+  assert.equal(await a.isReady(), false);
+  await until(
+    async () => (await b.member?.leads(1000)) === true || (await c.member?.leads(1000)) === true,
+  );
+  await until(async () => (await alarmsAt(b)).join() === 'CORRUPT');
+  assert.deepEqual([await b.isReady(), await keysAt(a.port), a.healings], [true, ['kept'], 0]);
+
+  await a.member?.stop();
+  await a.start(rejoin);
+  await a.healed();
+  assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
+});
+
+test('a petition reveals damage that nobody knew of, so no files move until the operator acts', async (t) => {
+  const [a, b, c] = await threeSites(t);
+  const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
+  await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
+  await put(a.port, 'kept');
+  b.damage();
+  a.damage();
+  await a.logged(/waits for the consent.*n1 is damaged too/);
+  assert.deepEqual([a.healings, b.healings], [0, 0]);
+  await put(c.port, 'later');
+
+  // The steps of docs/store/damage.md.
+  await a.member?.stop();
+  fs.renameSync(a.directory, `${a.directory}.old`);
+  await a.start(rejoin);
+  await b.healed();
+  await untilVoters(c.port, 3);
+  for (const { port } of [a, b, c]) assert.deepEqual(await keysAt(port), ['kept', 'later']);
+});
+
+test('a member whose keys differ heals itself once, also beside the files of etcd', async (t) => {
+  const [a, b, c] = await threeSites(t);
+  let isFaulty = true;
+  /** Changes a key in memory, before a checksum covers it. */
+  const wrapNetwork = (network: Network): Network => ({
+    maxMessageBytes: network.maxMessageBytes,
+    open: (place) =>
+      network.open({
+        ...place,
+        receive(from, message) {
+          const bytes = Buffer.from(message);
+          if (isFaulty && bytes.includes('sound')) bytes.write('wrong', bytes.indexOf('sound'));
+          place.receive(from, bytes);
+        },
+      }),
+  });
+  const flags = ['--rejoin', '--corrupt-check-time=1s', '--preferred-leader=n0'];
+  await Promise.all([a.start({ flags }), b.start({ flags }), c.start({ flags, wrapNetwork })]);
+  await until(async () => (await a.member?.leads(1000)) === true);
+  fs.mkdirSync(join(c.directory, 'member', 'snap'), { recursive: true });
+  await put(a.port, 'sound');
+  await c.logged(/is damaged, and is not ready.*differ from those of the majority/);
+  isFaulty = false;
+  await c.healed();
+  await until(async () => (await alarmsAt(a)).length === 0);
+  assert.deepEqual([await keysAt(c.port), c.healings], [['sound'], 1]);
+  assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
+});

@@ -18,8 +18,8 @@ Runs members of the store, clients that read, write and watch, and faults. Meanw
 history, and makes backups. Afterwards it checks that all answers are strictly serializable, that each range
 has the pairs of its revision, that each watch got each event once and in order, that each lease ended
 on time, that each backup has the state of its revision, and that all members have the same keys. No member
-may lose an acknowledged write, have a key of another cluster, or change its cluster_id, and all must vote at
-the end. Results go to store/store/<time>/.
+may lose an acknowledged write, have a key of another cluster, or change its cluster_id, and all must be ready
+voters at the end. Results go to store/store/<time>/.
 
       --bin FILE              another program that takes etcd's flags, such as etcd. Without it, the
                               store of this package
@@ -37,6 +37,10 @@ the end. Results go to store/store/<time>/.
                               pause      some members are stopped for a while
                               disk       the disk of some members is full, fails, stalls, or loses
                                          what is not synced, as in a power failure
+                              corrupt    a file of a member gets a changed bit, is cut, or is
+                                         deleted. The member has --rejoin, and must heal itself
+                              space      clients fill small disks, and then delete and compact.
+                                         Sometimes another program takes the last byte
                               member     a member is replaced by an empty one
                               clock      a member's time of day jumps ahead or back
                               wipe       a member starts without its data. Later it gets them
@@ -46,7 +50,7 @@ the end. Results go to store/store/<time>/.
                               stranger   addresses get mixed up with those of a second cluster
                                          that has the same token and names
                               One of the last four also occurs at the cluster's first start.
-                              member, wipe, rollback and clone need at least 3 members.
+                              corrupt, member, wipe, rollback and clone need at least 3 members.
                               With --bin, only kill, pause and member
       --nemesis-interval S    average seconds between the beginnings and ends of faults; default 5
       --seed N                seed of load and faults; default: a new one

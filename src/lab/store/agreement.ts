@@ -30,11 +30,12 @@ export class Agreement {
   constructor(options: AgreementOptions) {
     this.#options = options;
     this.#stop = options.clock.every(everyMs, () => {
-      if (!this.#isComparing) void this.#compare();
+      if (!this.#isComparing) void this.compare();
     });
   }
 
-  async #compare(): Promise<void> {
+  /** Resolves to whether all members have answered, with one hash for one history. */
+  async compare(): Promise<boolean> {
     const { names } = this.#options;
     this.#isComparing = true;
     // A member that is away does not answer, and one that is behind may ask for what others have compacted.
@@ -43,13 +44,16 @@ export class Agreement {
     const hashes = await this.#ask((endpoint) => hashAt(endpoint, revision));
     this.#isComparing = false;
     const known = hashes.flatMap((answer, at) => (answer ? [{ ...answer, name: names[at] }] : []));
+    const answers = new Set(known.map(({ compacted, hash }) => `${compacted} ${hash}`));
     const differs = known.some((one) =>
       known.some((other) => one.compacted === other.compacted && one.hash !== other.hash),
     );
-    if (!differs || this.faults.length > 0) return;
+    if (!differs) return answers.size === 1 && known.length === names.length;
+    if (this.faults.length > 0) return false;
     const told = known.map(({ name, hash }) => `${name} has the hash ${hash}`).join(', ');
     this.faults.push(`members have different keys at revision ${revision}: ${told}`);
     this.#noteFault();
+    return false;
   }
 
   #ask<T>(question: (endpoint: string) => Promise<T>): Promise<readonly (T | null)[]> {

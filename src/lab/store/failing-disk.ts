@@ -6,6 +6,8 @@
 
 import fs from 'node:fs';
 import process from 'node:process';
+import type { DiskLimit } from './disk-limit.ts';
+import { setLimit } from './limited-disk.ts';
 
 /**
  * - `full`: nothing more can be written.
@@ -32,6 +34,8 @@ const waiting: (() => void)[] = [];
 const data = new Set<number>();
 /** Those among them whose writes return only when they are durable. */
 const durable = new Set<number>();
+/** Those that have lost a write. Their next sync fails, even if the disk works again by then. */
+const incomplete = new Set<number>();
 /** The segments of the log among them. */
 const segments = new Set<number>();
 /** Those that have entries. If one cannot be written, the member must end. It can do without a snapshot. */
@@ -48,8 +52,9 @@ const { O_RDWR, O_WRONLY, O_DSYNC } = fs.constants;
 
 /** Makes data durable by calling `real`, if the disk can do that. */
 function sync(real: () => void, call: string, fd: number, done: Done): void {
-  if (!data.has(fd) || state === 'works' || state === 'full') real();
-  else if (state === 'failing') process.nextTick(done, failure('EIO', call, fd));
+  if (incomplete.delete(fd) || (data.has(fd) && state === 'failing'))
+    process.nextTick(done, failure('EIO', call, fd));
+  else if (!data.has(fd) || state === 'works' || state === 'full') real();
   else if (state === 'stalled') waiting.push(real);
 }
 
@@ -68,7 +73,7 @@ Object.assign(fs, {
     });
   },
   close(fd: number, done: Done) {
-    for (const files of [data, durable, segments, logs]) files.delete(fd);
+    for (const files of [data, durable, incomplete, segments, logs]) files.delete(fd);
     close(fd, done);
   },
   write(fd: number, ...args: [Uint8Array, number, number, number, Done]) {
@@ -78,6 +83,7 @@ Object.assign(fs, {
     if (durable.has(fd) && state !== 'full')
       return sync(() => write(fd, ...args), 'write', fd, done);
     if (!data.has(fd) || state === 'works' || state === 'stalled') return write(fd, ...args);
+    if (state === 'failing') incomplete.add(fd);
     if (state !== 'full') process.nextTick(done, null, length);
     // The last bytes of a full disk take the beginning of a write.
     else if (length > 1) write(fd, bytes, from, length >> 1, at, done);
@@ -87,9 +93,10 @@ Object.assign(fs, {
   fsync: (fd: number, done: Done) => sync(() => fsync(fd, done), 'fsync', fd, done),
 });
 
-process.on('message', (wanted: DiskState | number) => {
+process.on('message', (wanted: DiskState | number | DiskLimit) => {
   // Numbers are for jumping-clock.ts.
   if (typeof wanted === 'number') return;
+  if (typeof wanted === 'object') return setLimit(wanted);
   state = wanted;
   if (state !== 'works') return;
   for (const goOn of waiting.splice(0)) goOn();

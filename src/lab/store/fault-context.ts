@@ -4,7 +4,7 @@ import { createRandom, nextInteger, type Random } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { type IsOver, MemberLocks, Permits } from './fault-locks.ts';
-import { isHealthyVoter } from './gateway.ts';
+import { isHealthyVoter, isReadyVoter } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { until } from './sleep.ts';
@@ -12,13 +12,14 @@ import { until } from './sleep.ts';
 export interface FaultContextOptions {
   readonly clock: Clock;
   readonly seed: number;
+  readonly faults: readonly StoreFault[];
   readonly print: (line: string) => void;
 }
 
 /** A fault that was injected, for the report. */
 export interface Injected {
   readonly kind: StoreFault;
-  readonly text: string;
+  text: string;
   /** Members that were hit themselves, and not only their links. */
   readonly members: readonly string[];
   readonly fromMs: number;
@@ -61,9 +62,12 @@ export class FaultContext {
     this.#noteFault = resolve;
   });
   readonly #print: (line: string) => void;
+  readonly #kinds: readonly StoreFault[];
   #isStopped = false;
 
-  constructor({ clock, seed, print }: FaultContextOptions, members: StoreMembers, ledger: Ledger) {
+  constructor(options: FaultContextOptions, members: StoreMembers, ledger: Ledger) {
+    const { clock, seed, print } = options;
+    this.#kinds = options.faults;
     this.members = members;
     this.ledger = ledger;
     this.clock = clock;
@@ -87,6 +91,11 @@ export class FaultContext {
     this.#noteFault();
   }
 
+  /** Whether the test has no other kind of fault. */
+  isOnly(kind: StoreFault): boolean {
+    return this.#kinds.every((other) => other === kind);
+  }
+
   one<Choice>(choices: readonly Choice[]): Choice {
     return choices[nextInteger(this.random, 0, choices.length)] as Choice;
   }
@@ -100,14 +109,19 @@ export class FaultContext {
     return this.members.names.filter((other) => other !== name);
   }
 
-  /** Tells of a fault. Returns what notes its end. */
-  note(kind: StoreFault, text: string, members: readonly string[]): () => void {
+  /** Tells of a fault. Returns what notes its end, and perhaps how it has ended. */
+  note(kind: StoreFault, text: string, members: readonly string[]): (outcome?: string) => void {
     const { clock } = this;
     this.#print(`${kind}: ${text}`);
     const injected = { kind, text, members, fromMs: clock.now(), toMs: Number.POSITIVE_INFINITY };
     this.injected.push(injected);
-    return () => {
+    return (outcome) => {
       injected.toMs = clock.now();
+      if (outcome === undefined) return;
+      injected.text += `; ${outcome}`;
+      this.#print(
+        `${kind}: ${outcome} (${((injected.toMs - injected.fromMs) / 1000).toFixed(1)} s)`,
+      );
     };
   }
 
@@ -119,6 +133,11 @@ export class FaultContext {
     for (const name of names) {
       await until(this.clock, () => isHealthyVoter(members.endpointOf(name)), this.isStopped);
     }
+  }
+
+  /** Whether a member acknowledges a write, and is then a ready voter without an alarm. */
+  async takesWrites(name: string): Promise<boolean> {
+    return (await this.ledger.write(name)) && (await isReadyVoter(this.members.endpointOf(name)));
   }
 
   /** Acts on a member when no other fault has it. */

@@ -11,6 +11,8 @@ export const storeFaults: readonly StoreFault[] = [
   'kill',
   'pause',
   'disk',
+  'corrupt',
+  'space',
   'member',
   'clock',
   ...identityFaults,
@@ -21,6 +23,8 @@ export type StoreFault =
   | 'partition'
   | 'slow'
   | 'thin'
+  | 'corrupt'
+  | 'space'
   | 'member'
   | 'clock'
   | ProcessFault
@@ -32,9 +36,17 @@ export const ownStoreFaults: readonly StoreFault[] = [
   'slow',
   'thin',
   'disk',
+  'corrupt',
+  'space',
   'clock',
   ...identityFaults,
 ];
 
 /** Those that need a majority without their member, so at least three members. */
-export const minorityFaults: readonly StoreFault[] = ['member', 'wipe', 'rollback', 'clone'];
+export const minorityFaults: readonly StoreFault[] = [
+  'corrupt',
+  'member',
+  'wipe',
+  'rollback',
+  'clone',
+];

@@ -1,5 +1,7 @@
 /** Calls of the JSON gateway that etcd and this store have in common, for what the client library lacks. */
 
+import { afterPrefix } from '../../store/api/prefix.ts';
+
 const longestMs = 8000;
 /** For calls that are repeated soon. */
 const briefMs = 2000;
@@ -59,12 +61,21 @@ export async function revisionOf(endpoint: string): Promise<number> {
   return Number(JSON.parse(await post(endpoint, 'maintenance/status', {})).header.revision);
 }
 
-/** How often a member has found a leader; null if it knows none now. */
-export async function leadersOf(endpoint: string): Promise<string | null> {
+async function metricsOf(endpoint: string): Promise<string> {
   const response = await fetch(`http://${endpoint}/metrics`, {
     signal: AbortSignal.timeout(longestMs),
   });
-  const text = await response.text();
+  return await response.text();
+}
+
+/** How often a member's scrub has found all files intact since its start. */
+export async function scrubPassesOf(endpoint: string): Promise<number> {
+  return Number(/^raftwright_scrub_passes_total (\d+)$/m.exec(await metricsOf(endpoint))?.[1] ?? 0);
+}
+
+/** How often a member has found a leader; null if it knows none now. */
+export async function leadersOf(endpoint: string): Promise<string | null> {
+  const text = await metricsOf(endpoint);
   if (!/^etcd_server_has_leader 1$/m.test(text)) return null;
   return /^etcd_server_leader_changes_seen_total (\d+)$/m.exec(text)?.[1] ?? null;
 }
@@ -93,6 +104,19 @@ export async function isHealthyVoter(endpoint: string): Promise<boolean> {
   return all.some(({ ID, isLearner }) => ID === header.member_id && !isLearner);
 }
 
+/** Whether it is also ready, and lists no alarm. */
+export async function isReadyVoter(endpoint: string): Promise<boolean> {
+  const isReady = async (): Promise<boolean> => {
+    const signal = AbortSignal.timeout(briefMs);
+    const response = await fetch(`http://${endpoint}/readyz`, { signal });
+    await response.text();
+    if (!response.ok) return false;
+    const { alarms = [] } = JSON.parse(await post(endpoint, 'maintenance/alarm', {}, briefMs));
+    return alarms.length === 0;
+  };
+  return (await isReady().catch(() => false)) && (await isHealthyVoter(endpoint));
+}
+
 /** The id of a member's cluster; null if the member has never taken part, and so belongs to none. */
 export async function clusterIdOf(endpoint: string): Promise<string | null> {
   const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, briefMs));
@@ -107,6 +131,21 @@ export async function putOnce(
   const request = { key: btoa(key), value: btoa('x') };
   const { header } = JSON.parse(await post(endpoint, 'kv/put', request, briefMs));
   return { revision: Number(header.revision), clusterId: header.cluster_id };
+}
+
+export async function putLarge(endpoint: string, key: string, value: string): Promise<void> {
+  await post(endpoint, 'kv/put', { key: btoa(key), value: btoa(value) });
+}
+
+/** Whether a write was refused with NOSPACE. Such a write must never take effect. */
+export const isNoSpace = (error: unknown): boolean =>
+  String(error).includes('database space exceeded');
+
+/** Resolves to the revision of the deletion. */
+export async function deletePrefix(endpoint: string, prefix: string): Promise<number> {
+  const request = { key: btoa(prefix), range_end: btoa(afterPrefix(prefix) ?? '') };
+  const { header } = JSON.parse(await post(endpoint, 'kv/deleterange', request, briefMs));
+  return Number(header.revision);
 }
 
 /** All keys, each with the revision that has put it. The read is linearizable. */

@@ -3,7 +3,7 @@
  * something, or has listened to another cluster, can hardly keep both right.
  */
 
-import { clusterIdOf, keysAt, putOnce } from './gateway.ts';
+import { clusterIdOf, isNoSpace, keysAt, putOnce } from './gateway.ts';
 import { prefix as loadPrefix } from './load.ts';
 import type { TimeLimit } from './time-limit.ts';
 
@@ -24,6 +24,8 @@ export class Ledger {
   readonly #owner: keyof typeof ledgerPrefixes;
   /** The revision with which each key was acknowledged. */
   readonly #acknowledged = new Map<string, number>();
+  /** The keys that were refused with NOSPACE. */
+  readonly #refused = new Set<string>();
   /** Each cluster_id, and who has told it first. */
   readonly clusterIds: Map<string, string> = new Map();
   #count = 0;
@@ -49,7 +51,10 @@ export class Ledger {
   /** Resolves to whether a new key was acknowledged. */
   async write(name: string, endpoint: string = this.#endpointOf(name)): Promise<boolean> {
     const key = `${ledgerPrefixes[this.#owner]}${this.#count++}`;
-    const answer = await putOnce(endpoint, key).catch(() => null);
+    const answer = await putOnce(endpoint, key).catch((error: unknown) => {
+      if (isNoSpace(error)) this.#refused.add(key);
+      return null;
+    });
     if (answer === null) return false;
     this.#acknowledged.set(key, answer.revision);
     this.#noteCluster(name, answer.clusterId);
@@ -76,7 +81,7 @@ export class Ledger {
       if (keys === null) return [];
       await this.#askForCluster(name, endpoint);
       const foreign = this.#owner === 'own' ? [ledgerPrefixes.stranger] : ownPrefixes;
-      return judgeKeys(name, keys, this.#acknowledged, foreign);
+      return judgeKeys(name, keys, this.#acknowledged, foreign, this.#refused);
     });
     return [...(await Promise.all(faults)).flat(), ...judgeClusterIds(this.clusterIds)];
   }
@@ -93,17 +98,20 @@ export function judgeKeys(
   keys: ReadonlyMap<string, number>,
   acknowledged: ReadonlyMap<string, number>,
   foreign: readonly string[],
+  refused: ReadonlySet<string> = new Set(),
 ): string[] {
   const lost = [...acknowledged]
     .filter(([key, revision]) => keys.get(key) !== revision)
     .map(([key, revision]) => `${key} of revision ${revision}`);
   const mixed = [...keys.keys()].filter((key) => foreign.some((start) => key.startsWith(start)));
+  const undead = [...refused].filter((key) => keys.has(key));
   const say = (what: string, [first, ...more]: readonly string[]): string[] =>
     first === undefined
       ? []
       : [`${name} ${what}: ${first}${more.length > 0 ? `, and ${more.length} more` : ''}`];
   return [
     ...say('has lost an acknowledged write', lost),
+    ...say('has a write that was refused with NOSPACE', undead),
     ...say('has a key of the other cluster', mixed),
   ];
 }

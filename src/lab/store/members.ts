@@ -1,21 +1,15 @@
 /** The members of a store under test, as processes. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  rmSync,
-} from 'node:fs';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../replica/index.ts';
 import { freePort } from '../testbed/free-ports.ts';
+import { type DiskLimit, limitVariable } from './disk-limit.ts';
 import { blamesDisk, hasCluster, isRefusal } from './exits.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';
+import { judgeLog, MemberLogs, marks } from './member-logs.ts';
 import { PeerLinks } from './peer-links.ts';
 import { happens } from './sleep.ts';
 
@@ -28,7 +22,9 @@ export interface MembersOptions {
   readonly clock: Clock;
 }
 
-const ownProgram = fileURLToPath(new URL('../../../../bin/raftwright', import.meta.url));
+const ownProgram = fileURLToPath(
+  new URL('../../../../bin/raftwright', import.meta.url),
+);
 const jumpingClock = new URL('../../../programs/jumping-clock.js', import.meta.url).href;
 const failingDisk = new URL('../../../programs/failing-disk.js', import.meta.url).href;
 
@@ -45,6 +41,7 @@ const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
 export class StoreMembers {
   readonly links: PeerLinks;
+  readonly logs: MemberLogs;
   readonly names: readonly string[];
   readonly #options: MembersOptions;
   readonly #flags = new Map<string, readonly string[]>();
@@ -62,11 +59,14 @@ export class StoreMembers {
   readonly #startedEmpty = new WeakSet<ChildProcess>();
   readonly #refused = new Set<string>();
   readonly #rejoining = new Set<string>();
+  /** Whether members have --rejoin, unless a fault wants to see them refused. */
+  #mayHeal = false;
+  readonly #damaged = new Set<string>();
+  readonly #limits = new Map<string, DiskLimit>();
   readonly #lives = new Map<string, number>();
   #second: StoreMembers | null = null;
   #isClosed = false;
-  /** What members have done as processes that they must not do. */
-  readonly faults: string[] = [];
+  readonly #faults: string[] = [];
   #noteEnd: () => void = () => {};
   /** Resolves when one has ended by itself for the first time. */
   readonly oneHasEnded: Promise<void> = new Promise((resolve) => {
@@ -77,6 +77,13 @@ export class StoreMembers {
     this.#options = options;
     this.names = options.names;
     this.links = new PeerLinks(options.clock);
+    this.logs = new MemberLogs(options.directory);
+  }
+
+  /** What members have done as processes that they must not do. */
+  get faults(): readonly string[] {
+    const logged = this.names.flatMap((name) => judgeLog(name, this.logs.linesOf(name)));
+    return [...this.#faults, ...logged];
   }
 
   static async start(options: MembersOptions): Promise<StoreMembers> {
@@ -181,31 +188,34 @@ export class StoreMembers {
 
   restart(name: string): void {
     if (this.#isClosed) return;
-    const { bin, directory } = this.#options;
-    const log = openSync(join(directory, `${name}.log`), 'a');
-    const logStart = fstatSync(log).size;
+    const { bin } = this.#options;
+    const log = openSync(this.logs.pathOf(name), 'a');
+    const logStart = this.logs.endOf(name);
     const isEmpty = !hasCluster(this.dataOf(name));
     const flags = [
       ...(this.#flags.get(name) ?? []),
-      ...(this.#rejoining.has(name) ? ['--rejoin'] : []),
+      ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
     const own = ['--import', jumpingClock, '--import', failingDisk, ownProgram, 'serve', ...flags];
     // A terminal sends Ctrl-C to the whole group of this process. Members must go on until all is judged.
     const detached = true;
+    const limit = this.#limits.get(name) ?? null;
+    const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
     const child =
       bin === null
-        ? spawn(process.execPath, own, { detached, stdio: ['ignore', log, log, 'ipc'] })
+        ? spawn(process.execPath, own, { detached, env, stdio: ['ignore', log, log, 'ipc'] })
         : spawn(bin, flags, { detached, stdio: ['ignore', log, log] });
     closeSync(log);
     this.#processes.set(name, child);
     this.#mayEnd.delete(name);
     if (isEmpty) this.#startedEmpty.add(child);
+    if (limit?.takenBytes) this.#hadBadDisk.add(child);
     this.#excuse();
     child.once('exit', (status, signal) => {
       if (this.#mayEnd.has(name)) return;
       // Connections may still log something after the reason.
       const line =
-        this.#linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
+        this.logs.linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
       // A clone may also find that its member was removed.
       const isClone = !this.names.includes(name);
       const isExpected = isClone
@@ -213,13 +223,46 @@ export class StoreMembers {
         : this.#hadBadDisk.has(child) && blamesDisk(line);
       if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
       else if (!isExpected) {
-        this.faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
+        this.#faults.push(`${name} has ended by itself (${signal ?? status}): see ${name}.log`);
         this.#noteEnd();
       }
       this.#options.clock.after(restartMs, () => {
         if (!this.#mayEnd.has(name) && this.#processes.get(name) === child) this.restart(name);
       });
     });
+  }
+
+  #getsRejoin(name: string, isEmpty: boolean): boolean {
+    if (this.#rejoining.has(name) || this.#damaged.has(name)) return true;
+    const isExcused = [...this.#excuses].some(
+      (it) => it.name === name && (it.when === 'always' || isEmpty),
+    );
+    // A second cluster may soon call an empty member, which could not tell which one to rejoin.
+    const isReplaced = isEmpty && this.lifeOf(name) > 0;
+    return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
+  }
+
+  /** From their next starts on, members have --rejoin. */
+  letHeal(): void {
+    this.#mayHeal = true;
+  }
+
+  /** Whether a member runs with --rejoin. */
+  mayHeal(name: string): boolean {
+    return (
+      this.isRunning(name) && this.#processes.get(name)?.spawnargs.includes('--rejoin') === true
+    );
+  }
+
+  /** A file of the member is about to be damaged. Returns what says that the damage is gone. */
+  expectDamage(name: string, file: string): () => void {
+    this.#damaged.add(name);
+    this.endLife(name);
+    this.logs.add(name, `${marks.damaged} ${file}`);
+    return () => {
+      this.#damaged.delete(name);
+      this.logs.add(name, marks.whole);
+    };
   }
 
   /**
@@ -273,18 +316,12 @@ export class StoreMembers {
   /** The last lines that the members have written, of each one. */
   lastWords(): string {
     const words = this.names.flatMap((name) =>
-      this.#linesOf(name)
+      this.logs
+        .linesOf(name)
         .slice(-3)
         .map((line) => `  ${name}: ${line}`),
     );
     return words.join('\n') || '  they have written nothing';
-  }
-
-  /** @param start in bytes */
-  #linesOf(name: string, start = 0): readonly string[] {
-    const file = join(this.#options.directory, `${name}.log`);
-    const text = existsSync(file) ? readFileSync(file).toString('utf8', start).trimEnd() : '';
-    return text === '' ? [] : text.split('\n');
   }
 
   /** From now on, it is no fault if the process ends. */
@@ -325,6 +362,14 @@ export class StoreMembers {
     child?.send(state, () => {});
   }
 
+  /** Gives the disk of a member a size, also for its later processes. Only for this package's own store. */
+  limitDisk(name: string, limit: DiskLimit): void {
+    this.#limits.set(name, limit);
+    const child = this.#processes.get(name);
+    if (child && limit.takenBytes > 0) this.#hadBadDisk.add(child);
+    child?.send(limit, () => {});
+  }
+
   /** The disk works again. A member for which something has failed must have ended, and is restarted. */
   async mendDisk(name: string): Promise<void> {
     const child = this.#processes.get(name);
@@ -337,8 +382,10 @@ export class StoreMembers {
       this.#mayEnd.delete(name);
       return;
     }
-    if (!(await happens(this.#options.clock, endOf(child)))) {
-      this.faults.push(`${name} goes on, although its disk has failed`);
+    // A damaged member does not exit when its replica halts, but asks for the consent to heal.
+    if (this.#damaged.has(name)) await this.kill(name);
+    else if (!(await happens(this.#options.clock, endOf(child)))) {
+      this.#faults.push(`${name} goes on, although its disk has failed`);
       await this.kill(name);
     }
     this.restart(name);
@@ -354,6 +401,16 @@ export class StoreMembers {
     const flags = this.#flags.get(name) ?? [];
     this.#flags.set(name, [...flags, '--initial-cluster-state', 'existing']);
     this.restart(name);
+  }
+
+  /** Kills all members, and lets `wal verify` read their files. Only for this package's own store. */
+  async verify(): Promise<void> {
+    await Promise.all(this.names.map((name) => this.kill(name)));
+    for (const name of this.names) {
+      const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
+      const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+      if (status !== 0) this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
+    }
   }
 
   async close(): Promise<void> {

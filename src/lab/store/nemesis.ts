@@ -4,6 +4,7 @@ import { nextInteger } from '../../raft/index.ts';
 import { allPartitionShapes, drawPartition } from '../testbed/partitions.ts';
 import { drawTarget } from '../testbed/targets.ts';
 import { clone } from './clones.ts';
+import { corrupt } from './corruption.ts';
 import {
   FaultContext,
   type FaultContextOptions,
@@ -22,6 +23,7 @@ import { changeMember, isLeader } from './gateway.ts';
 import type { Ledger } from './ledger.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
+import { type Compact, SmallDisks } from './small-disks.ts';
 import { Stranger } from './stranger.ts';
 import { thinLinks } from './thin-link.ts';
 import type { TimeLimit } from './time-limit.ts';
@@ -36,7 +38,6 @@ const lookMs = 300;
 
 export interface NemesisOptions extends FaultContextOptions {
   readonly names: readonly string[];
-  readonly faults: readonly StoreFault[];
   readonly nemesisIntervalSeconds: number;
 }
 
@@ -47,6 +48,7 @@ export class Nemesis {
   readonly #members: StoreMembers;
   readonly #context: FaultContext;
   readonly #stranger: Stranger;
+  readonly #smallDisks: SmallDisks | null;
   readonly #faults: readonly StoreFault[];
 
   constructor(options: NemesisOptions, members: StoreMembers, ledger: Ledger) {
@@ -56,6 +58,8 @@ export class Nemesis {
     this.#stranger = new Stranger(this.#context);
     const { minority } = this.#context;
     this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
+    if (this.#faults.includes('corrupt')) members.letHeal();
+    this.#smallDisks = this.#faults.includes('space') ? new SmallDisks(this.#context) : null;
   }
 
   get injected(): readonly Injected[] {
@@ -77,8 +81,8 @@ export class Nemesis {
   }
 
   /** Resolves when the time is over, and all faults have ended. */
-  async run(limit: TimeLimit): Promise<void> {
-    await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit)));
+  async run(limit: TimeLimit, compact: Compact): Promise<void> {
+    await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit, compact)));
   }
 
   /** Resolves when all members, also those of a second cluster, have caught up and vote. */
@@ -97,18 +101,18 @@ export class Nemesis {
     return [...(await this.#stranger.judge()), ...this.#context.faults];
   }
 
-  async #repeat(fault: StoreFault, limit: TimeLimit): Promise<void> {
+  async #repeat(fault: StoreFault, limit: TimeLimit, compact: Compact): Promise<void> {
     const { nemesisIntervalSeconds } = this.#options;
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
     // Its copy must get old first.
     if (fault !== 'rollback') await pause();
-    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span);
+    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
   }
 
   /** Resolves when one fault has come and gone. */
-  async #inject(fault: StoreFault, span: Span): Promise<void> {
+  async #inject(fault: StoreFault, span: Span, compact: Compact): Promise<void> {
     switch (fault) {
       case 'wipe':
         return wipe(this.#context, span);
@@ -124,6 +128,12 @@ export class Nemesis {
         const member = (await this.#perhapsLeader()) || this.#context.one(this.#options.names);
         return thinLinks(this.#context, member, span);
       }
+      case 'corrupt':
+        return corrupt(this.#context, () => this.#perhapsLeader(), span);
+      case 'space':
+        await this.#smallDisks?.fill(compact, span);
+        // It stops most writes. At the full rate, other faults would meet too few.
+        return span.pause();
       case 'member':
         return this.#replace(span);
       default: {

@@ -10,6 +10,7 @@ import { connect, type StoreClient } from '../../store/client/index.ts';
 import { RunDirectory } from '../testbed/run-directory.ts';
 import { Agreement } from './agreement.ts';
 import type { StoreFault } from './fault-kinds.ts';
+import { isReadyVoter } from './gateway.ts';
 import { type Call, judgeBackups, judgeCalls, judgeRevisions, judgeWatches } from './judge.ts';
 import { LeaseTest } from './leases.ts';
 import { Ledger } from './ledger.ts';
@@ -21,7 +22,7 @@ import { Nemesis } from './nemesis.ts';
 import { OwnCopies } from './own-copies.ts';
 import { judgeRanges } from './ranges.ts';
 import { storeCallsName, writeReport } from './report.ts';
-import { happens } from './sleep.ts';
+import { happens, until } from './sleep.ts';
 import { TimeLimit } from './time-limit.ts';
 import { Upkeep } from './upkeep.ts';
 import { UserTest } from './users.ts';
@@ -158,12 +159,16 @@ class StoreTest {
       const listed = this.#upkeep.untilListed(this.#members.names);
       await this.#rest(listed, 'a member does not list all members');
       await this.#rest(this.#nemesis.untilHealthy(), 'a member does not catch up and vote');
+      if (this.#options.bin === null) await this.#demandWhole();
     }
     this.#nemesis.stop();
     this.#agreement.close();
     await this.#upkeep.compare(this.#over.aborted);
     for (const watcher of this.#watchers) watcher.close();
-    return this.#judge(load, leases, last ?? 0, await this.#judgeIdentity());
+    const ofIdentity = await this.#judgeIdentity();
+    // An unfinished fault may have left damage.
+    if (this.#options.bin === null && this.#unfinished === '') await this.#members.verify();
+    return this.#judge(load, leases, last ?? 0, ofIdentity);
   }
 
   /**
@@ -172,11 +177,12 @@ class StoreTest {
    * @throws MembersFailure when the store does not work without any fault
    */
   async #found(): Promise<boolean> {
-    const { oneHasEnded, faults } = this.#members;
+    const { oneHasEnded } = this.#members;
     let isWanted = true;
     const written = this.#nemesis.found().then(() => (isWanted ? this.#untilWritten() : 0));
     const begin = Promise.race([written, oneHasEnded]);
     const hasBegun = await happens(this.#options.clock, begin, this.#isBroken);
+    const { faults } = this.#members;
     if (hasBegun && faults.length === 0) return true;
     isWanted = false;
     this.#giveUp();
@@ -220,6 +226,27 @@ class StoreTest {
     return null;
   }
 
+  /** All members must be ready, list no alarm, and have the same keys. */
+  async #demandWhole(): Promise<void> {
+    let isOver = false;
+    const demand = (holds: () => Promise<boolean>, fault: string): Promise<unknown> =>
+      this.#rest(
+        until(this.#options.clock, holds, () => isOver),
+        fault,
+      );
+    const readiness = this.#members.names.map((name) =>
+      demand(
+        () => isReadyVoter(this.#members.endpointOf(name)),
+        `${name} is not ready, or lists an alarm`,
+      ),
+    );
+    await Promise.all([
+      ...readiness,
+      demand(() => this.#agreement.compare(), 'the members do not tell one hash of their keys'),
+    ]);
+    isOver = true;
+  }
+
   /** The watcher that has seen the most. */
   get #newest(): Watcher | undefined {
     return this.#watchers.reduce((a, b) => (b.revision > a.revision ? b : a));
@@ -249,7 +276,7 @@ class StoreTest {
     ];
     const others = tests.map((test) => test.run(limit));
     others.push(...this.#members.endpoints.map((endpoint) => load.stayAt(endpoint, limit)));
-    others.push(this.#nemesis.run(faultLimit));
+    others.push(this.#nemesis.run(faultLimit, (revision) => this.#upkeep.compactUpTo(revision)));
     while (limit.leftMs > 0) {
       const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
       const { least, most } = leaseTtlSeconds;
@@ -260,7 +287,7 @@ class StoreTest {
       others.push(leases.abandon(limit, ttlSeconds, renewedMs));
       await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
     }
-    await this.#rest(Promise.all(others), 'a member is not replaced, or stays refused');
+    await this.#rest(Promise.all(others), 'a member does not recover');
     if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
     // Meanwhile the clients go on, and see what the faults have left.
     if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);

@@ -15,6 +15,7 @@ import {
 } from '../../store/api/kv.ts';
 import type { Channel } from '../../store/client/channel.ts';
 import { StoreError } from '../../store/client/index.ts';
+import { isNoSpace } from './gateway.ts';
 import type { Answer, Call, Condition } from './judge.ts';
 import type { Write } from './timeline.ts';
 
@@ -29,7 +30,7 @@ export function send(channel: Channel, transaction: Transaction): Promise<Answer
 }
 
 function failure(error: unknown): Answer {
-  const isRefused = error instanceof StoreError && !error.mayHaveHappened;
+  const isRefused = error instanceof StoreError && (!error.mayHaveHappened || isNoSpace(error));
   return { kind: isRefused ? 'refused' : 'unknown' };
 }
 

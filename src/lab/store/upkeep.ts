@@ -5,6 +5,7 @@ import { createRandom, nextInteger } from '../../raft/index.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { KeyValue } from '../../store/mvcc/requests.ts';
 import { type Backup as BackupFile, readBackup } from '../../store/server/backup/read-backup.ts';
+import { kept } from './ballast.ts';
 import { backUp, compact, listMembers } from './gateway.ts';
 import type { Backup } from './judge.ts';
 import { rotated } from './load.ts';
@@ -65,7 +66,17 @@ export class Upkeep {
       .seen()
       .filter(({ revision, value }) => revision > this.compactRevision && value === null);
     const revision = deletions[Math.floor(part * deletions.length)]?.revision;
-    if (revision === undefined) return;
+    if (revision !== undefined) await this.#compactAt(members, revision);
+  }
+
+  /** Resolves to false if no watch has seen this revision yet, or no member has answered. */
+  async compactUpTo(revision: number): Promise<boolean> {
+    const { seen, endpoints } = this.#options;
+    if ((seen().at(-1)?.revision ?? 0) < revision) return false;
+    return await this.#compactAt(endpoints, Math.max(revision, this.compactRevision));
+  }
+
+  async #compactAt(members: readonly string[], revision: number): Promise<boolean> {
     // Even if there is no answer, it may happen.
     this.compactRevision = revision;
     for (const member of members) {
@@ -74,8 +85,11 @@ export class Upkeep {
         () => true,
         (error: Error) => /compacted/.test(error.message),
       );
-      if (isDone) return void this.compactions++;
+      if (!isDone) continue;
+      this.compactions++;
+      return true;
     }
+    return false;
   }
 
   /** Compacts once more when all faults are over, so that watches begin behind it. */
@@ -133,7 +147,7 @@ function newestState(backup: BackupFile) {
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
     // The test's history comes from the client's events, which tell no leases.
-    else newest.set(key, { ...kv, lease: 0n });
+    else newest.set(key, { ...kv, value: kept(key, kv.value), lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const { revision, access } = backup;

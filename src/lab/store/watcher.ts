@@ -1,6 +1,7 @@
 /** A watch that goes on until it is closed, whatever happens to members. */
 
 import { connect, type StoreClient } from '../../store/client/index.ts';
+import { kept } from './ballast.ts';
 import type { Watched } from './judge.ts';
 import type { StoreEvent } from './timeline.ts';
 
@@ -53,11 +54,12 @@ export class Watcher {
     const seen: StoreEvent[] = [];
     this.#parts.push({ name, from, seen });
     for await (const event of this.#client.watch({ prefix }, { from })) {
-      const { key, value = null, revision } = event;
+      const { key, revision } = event;
+      const [value, before] = [kept(key, event.value ?? null), kept(key, event.before ?? null)];
       // What was before the compacted revision is not known any more.
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);
-      seen.push({ key, value, revision, ...(isKnown && { before: event.before ?? null }) });
+      seen.push({ key, value, revision, ...(isKnown && { before }) });
       if (isOld) return this.#end(`got ${key} of revision ${revision} too late, or twice`);
       this.revision = revision;
       onEvent?.({ key, value, revision });

@@ -1,0 +1,33 @@
+/** A disk of limited size under a member's directory: what the test and limited-disk.ts have in common. */
+
+import { type Stats, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { filesIn } from './file-harm.ts';
+
+export interface DiskLimit {
+  readonly directory: string;
+  readonly sizeBytes: number;
+  /** The files of another program. */
+  readonly takenBytes: number;
+}
+
+/** The variable of the environment that has the limit of a starting member, as JSON. */
+export const limitVariable = 'RAFTWRIGHT_TEST_DISK';
+
+export const blockBytes = 4096;
+
+export const inBlocks = (bytes: number): number => blockBytes * Math.ceil(bytes / blockBytes);
+
+/**
+ * The space of all files below a directory. As on tmpfs, a file takes whole blocks, and a folder takes none.
+ *
+ * @param others more files on that disk
+ */
+export function usedBytes(directory: string, others: readonly Stats[] = []): number {
+  const named = filesIn(directory).flatMap(
+    (file) => statSync(join(directory, file), { throwIfNoEntry: false }) ?? [],
+  );
+  // A file may have several names.
+  const sizes = new Map([...named, ...others].map(({ ino, size }) => [ino, inBlocks(size)]));
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
+}

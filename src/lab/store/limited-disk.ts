@@ -1,0 +1,129 @@
+/**
+ * Part of failing-disk.ts: gives the disk under a member's data a size. It stands before the calls of node:fs that
+ * make a file longer, and before `statfs`, so that both tell the same.
+ */
+
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import process from 'node:process';
+import { blockBytes, type DiskLimit, inBlocks, limitVariable, usedBytes } from './disk-limit.ts';
+import { marks } from './member-logs.ts';
+
+let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
+/** At least this much is free. Counting takes long, so only a write that needs more counts again. */
+let knownBytes = 0;
+/** What the writes that are under way have claimed. */
+let claimedBytes = 0;
+
+export function setLimit(wanted: DiskLimit): void {
+  limit = wanted;
+  knownBytes = 0;
+}
+
+const { write, writeSync, writeFileSync, promises } = fs;
+const { open, statfs } = promises;
+
+/** A deleted file keeps its space while it is open. */
+function deletedFiles(): fs.Stats[] {
+  return fs.readdirSync('/dev/fd').flatMap((fd) => {
+    try {
+      const stats = fs.fstatSync(Number(fd));
+      return stats.isFile() && stats.nlink === 0 ? [stats] : [];
+    } catch {
+      return [];
+    }
+  });
+}
+
+function freeBytes({ directory, sizeBytes, takenBytes }: DiskLimit): number {
+  return Math.max(0, sizeBytes - takenBytes - claimedBytes - usedBytes(directory, deletedFiles()));
+}
+
+/**
+ * Claims the space for a write. Returns what to call when the write is over.
+ *
+ * @param position default: the end of the file
+ * @throws Error with the code ENOSPC
+ */
+function claim(fd: number, length: number, position: unknown): () => void {
+  // The member's own output is on another disk.
+  const stats = limit === null || fd <= 2 ? null : fs.fstatSync(fd);
+  if (limit === null || !stats?.isFile()) return () => {};
+  const end = (typeof position === 'number' ? position : stats.size) + length;
+  const bytes = Math.max(0, inBlocks(end) - inBlocks(stats.size));
+  if (bytes > knownBytes) knownBytes = freeBytes(limit);
+  if (bytes > knownBytes) {
+    const line = `${marks.noSpace} for ${bytes} bytes, in a file of ${stats.size}\n`;
+    if (limit.takenBytes === 0) writeSync(2, line);
+    const error = new Error('ENOSPC: no space left on device, write');
+    throw Object.assign(error, { code: 'ENOSPC', syscall: 'write' });
+  }
+  knownBytes -= bytes;
+  claimedBytes += bytes;
+  return () => {
+    claimedBytes -= bytes;
+  };
+}
+
+type Data = string | Uint8Array;
+type Call<Result> = (...args: unknown[]) => Result;
+
+/** @param rest the arguments of a call of `write`, after the data */
+function claimFor(fd: number, data: Data, rest: readonly unknown[]): () => void {
+  if (typeof data === 'string') return claim(fd, Buffer.byteLength(data), rest[0]);
+  const [, length, position] = rest;
+  return claim(fd, typeof length === 'number' ? length : data.length, position);
+}
+
+async function openLimited(...args: Parameters<typeof open>): ReturnType<typeof open> {
+  const file = await open(...args);
+  for (const name of ['write', 'writeFile', 'appendFile'] as const) {
+    const real = (file[name] as Call<Promise<unknown>>).bind(file);
+    const limited = async (data: Data, ...rest: unknown[]): Promise<unknown> => {
+      const end = claimFor(file.fd, data, rest);
+      return await real(data, ...rest).finally(end);
+    };
+    Object.assign(file, { [name]: limited });
+  }
+  return file;
+}
+
+Object.assign(fs, {
+  write(fd: number, data: Data, ...rest: unknown[]) {
+    const done = rest.pop() as Call<void>;
+    let end: () => void;
+    try {
+      end = claimFor(fd, data, rest);
+    } catch (error) {
+      return process.nextTick(done, error);
+    }
+    (write as Call<void>)(fd, data, ...rest, (...result: unknown[]) => {
+      end();
+      done(...result);
+    });
+  },
+  writeSync(fd: number, data: Data, ...rest: unknown[]) {
+    claimFor(fd, data, rest)();
+    return (writeSync as Call<number>)(fd, data, ...rest);
+  },
+  // Node.js writes bytes through `writeSync`, and text by itself.
+  writeFileSync: (path: string, data: Data, options?: fs.WriteFileOptions) =>
+    writeFileSync(path, Buffer.from(data), options),
+});
+
+Object.assign(promises, {
+  open: openLimited,
+  async writeFile(path: string, data: Data, options?: { flag?: string; mode?: number }) {
+    const file = await openLimited(path, options?.flag ?? 'w', options?.mode);
+    await file.writeFile(data).finally(() => file.close());
+  },
+  async statfs(path: string) {
+    const real = await statfs(path);
+    if (limit === null) return real;
+    const free = freeBytes(limit) / blockBytes;
+    const blocks = limit.sizeBytes / blockBytes;
+    return { ...real, bsize: blockBytes, blocks, bfree: free, bavail: free };
+  },
+});
+
+syncBuiltinESMExports();

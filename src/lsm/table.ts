@@ -4,7 +4,7 @@
  */
 
 import { crc32c } from '../storage/crc32c.ts';
-import type { Disk, ReadableFile } from '../storage/disk.ts';
+import { type Disk, openToRead, type ReadableFile } from '../storage/disk.ts';
 import { readingOrDamage } from '../storage/file-damage.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
@@ -285,10 +285,4 @@ async function readParts(
   const filterBytes = footer.indexAt - footer.filterAt;
   const index = new BlockIndex(new Block(tail.subarray(filterBytes)));
   return { filter: tail.subarray(0, filterBytes), index };
-}
-
-async function openToRead(disk: Disk, name: string): Promise<ReadableFile> {
-  if (disk.openToRead !== undefined) return disk.openToRead(name);
-  await disk.read(name, 0, 0);
-  return { read: (offset, length) => disk.read(name, offset, length), close: async () => {} };
 }

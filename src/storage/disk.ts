@@ -63,6 +63,13 @@ export const pathIn = (disk: DiskReading, name: string): string =>
 export const isDiskFull = (error: unknown): boolean =>
   ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '');
 
+/** Opens a file for many reads, also on a disk that can only read by name. */
+export async function openToRead(disk: Disk, name: string): Promise<ReadableFile> {
+  if (disk.openToRead !== undefined) return disk.openToRead(name);
+  await disk.read(name, 0, 0);
+  return { read: (offset, length) => disk.read(name, offset, length), close: async () => {} };
+}
+
 /** A file that is open for reading. */
 export interface ReadableFile {
   /**

@@ -64,8 +64,17 @@ export function readOrRefuse(
   offset?: number,
   length?: number,
 ): Promise<Uint8Array> {
+  return orRefusal(disk, name, () => disk.read(name, offset, length));
+}
+
+/** Like `readOrRefuse`, for any way to open or read the file. */
+export function orRefusal<Result>(
+  disk: DiskReading,
+  name: string,
+  read: () => Promise<Result>,
+): Promise<Result> {
   return readingOrDamage(
-    () => disk.read(name, offset, length),
+    read,
     (problem, what) => new StoreRefusal(problem, pathIn(disk, name), what, disk.path),
   );
 }

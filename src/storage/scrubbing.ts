@@ -3,7 +3,7 @@
 import type { Disk } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';
 import { type Identity, identityFile, seedOf, writtenIdentity } from './identity.ts';
-import type { ChainEnd } from './record.ts';
+import { type ChainEnd, headerBytes } from './record.ts';
 import { SegmentCheck } from './segment-check.ts';
 import type { SegmentedLog } from './segmented-log.ts';
 import { scrubLock, scrubSmallFile } from './small-file.ts';
@@ -22,6 +22,7 @@ export async function* scrubStore(
   stepBytes: number,
 ): AsyncIterable<ScrubStep> {
   yield scrubLock(disk);
+  const memory = Buffer.allocUnsafeSlow(Math.max(stepBytes, headerBytes));
   let after: ChainEnd | null = null;
   for (const segment of log.segments) {
     const extent = () => log.extentOf(segment);
@@ -32,7 +33,7 @@ export async function* scrubStore(
       seed: seedOf(identity),
       after,
     });
-    yield* check.steps(stepBytes);
+    yield* check.steps(memory);
     after = check.chainEnd;
   }
   yield* snapshots.scrub(stepBytes);

@@ -1,17 +1,17 @@
 /** Checks a segment in parts while the log writes to it: its records, the zeros after them, and its length. */
 
 import { crc32c } from './crc32c.ts';
-import { type DiskReading, pathIn } from './disk.ts';
+import { type Disk, openToRead, pathIn } from './disk.ts';
 import type { ScrubStep } from './file-damage.ts';
 import { endsSegment } from './log-record.ts';
 import { type ChainEnd, endMark, headerBytes, type RecordHeader, readHeader } from './record.ts';
-import { readOrRefuse, StoreRefusal } from './refusal.ts';
+import { orRefusal, StoreRefusal } from './refusal.ts';
 import { segmentName } from './segment-file.ts';
 import { isNext } from './segment-scan.ts';
 import type { SegmentExtent } from './segmented-log.ts';
 
 interface CheckedSegment {
-  readonly disk: DiskReading;
+  readonly disk: Disk;
   readonly segment: number;
   /** Null when the log has given the segment up. */
   readonly extent: () => SegmentExtent | null;
@@ -28,6 +28,9 @@ interface OpenRecord {
   /** The checksum of the body so far. */
   checksum: number;
 }
+
+/** Reads from the next byte to check. The bytes are valid until the next call. */
+type Read = (length: number) => Promise<Buffer>;
 
 const zeros = Buffer.alloc(64 * 1024);
 
@@ -49,24 +52,42 @@ export class SegmentCheck {
     return this.#isComplete ? this.#last : null;
   }
 
-  /** @throws StoreRefusal when the segment is damaged */
-  async *steps(stepBytes: number): AsyncIterable<ScrubStep> {
+  /**
+   * @param memory for the bytes of one step. New memory for each would cause many garbage collections
+   * @throws StoreRefusal when the segment is damaged
+   */
+  async *steps(memory: Uint8Array): AsyncIterable<ScrubStep> {
+    const { disk, segment } = this.#of;
+    const name = segmentName(segment);
     const extent = this.#of.extent();
     if (extent === null) return;
     try {
-      yield* this.#records(extent, Math.max(stepBytes, headerBytes));
-      yield* this.#zeros(extent, stepBytes);
+      const file = await orRefusal(disk, name, () => openToRead(disk, name));
+      const read: Read = async (length) => {
+        const bytes = await orRefusal(disk, name, () => file.read(this.#offset, length, memory));
+        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      };
+      try {
+        yield* this.#records(read, extent, memory.length);
+        yield* this.#zeros(read, extent, memory.length);
+      } finally {
+        await file.close();
+      }
     } catch (error) {
       // Otherwise it was removed meanwhile.
       if (this.#of.extent() !== null) throw error;
     }
   }
 
-  async *#records({ durableBytes }: SegmentExtent, stepBytes: number): AsyncIterable<ScrubStep> {
+  async *#records(
+    read: Read,
+    { durableBytes }: SegmentExtent,
+    stepBytes: number,
+  ): AsyncIterable<ScrubStep> {
     const end = durableBytes ?? Number.POSITIVE_INFINITY;
     while (!this.#isComplete && this.#offset < end) {
       const start = this.#offset;
-      this.#check(await this.#read(Math.min(stepBytes, end - start)));
+      this.#check(await read(Math.min(stepBytes, end - start)));
       if (this.#offset === start) throw this.#damaged(start, 'the file ends too early');
       yield { bytes: this.#offset - start };
     }
@@ -109,10 +130,10 @@ export class SegmentCheck {
     this.#isComplete = endsSegment(header.kind);
   }
 
-  async *#zeros(before: SegmentExtent, stepBytes: number): AsyncIterable<ScrubStep> {
+  async *#zeros(read: Read, before: SegmentExtent, stepBytes: number): AsyncIterable<ScrubStep> {
     for (;;) {
       const start = this.#offset;
-      const bytes = await this.#read(stepBytes);
+      const bytes = await read(stepBytes);
       // The log may have written here since the check began. The next pass checks those records.
       const now = this.#of.extent();
       if (now === null || (now.durableBytes === null && !this.#isComplete)) return;
@@ -124,12 +145,6 @@ export class SegmentCheck {
       if (this.#offset >= before.fileBytes) return;
       throw this.#damaged(this.#offset, 'the file ends too early');
     }
-  }
-
-  async #read(length: number): Promise<Buffer> {
-    const { disk, segment } = this.#of;
-    const bytes = await readOrRefuse(disk, segmentName(segment), this.#offset, length);
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   #changed(offset: number): StoreRefusal {

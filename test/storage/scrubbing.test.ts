@@ -8,6 +8,10 @@ import { damagesOf, scrubbed, systemError } from './scrubbed.ts';
 import { persist } from './text-commands.ts';
 import { entry, metaAt, storeOn } from './written-store.ts';
 
+/** Its open files follow later writes, and all reads pass through `read`. */
+const diskByNames = (): MemoryDisk =>
+  Object.assign(new MemoryDisk(), { openToRead: undefined }) as never;
+
 const snapshot = (store: FileStore<string>, index: number): Promise<unknown> =>
   new Promise((done) => store.saveSnapshot(metaAt(index, 1), Buffer.alloc(300, index), done));
 
@@ -23,7 +27,7 @@ async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
 
 for (const stepBytes of [97, 4096]) {
   test(`steps of ${stepBytes} bytes find each change and cut of each file, and each missing file`, async () => {
-    const disk = new MemoryDisk();
+    const disk = diskByNames();
     const store = await usedStore(disk);
     assert.ok(disk.files.size >= 5);
     for (const [name, bytes] of disk.copy().files) {
@@ -41,7 +45,7 @@ for (const stepBytes of [97, 4096]) {
 }
 
 test('an earlier copy of the current segment is damage', async () => {
-  const disk = new MemoryDisk();
+  const disk = diskByNames();
   const store = storeOn(disk);
   await store.load();
   const earlier = disk.copy().files.get('0000000001.wal') as Buffer;
@@ -51,7 +55,7 @@ test('an earlier copy of the current segment is damage', async () => {
 });
 
 test('writes, snapshots and removals during a pass cause no alarm', async () => {
-  const disk = new MemoryDisk();
+  const disk = diskByNames();
   const read = disk.read.bind(disk);
   let reads = 0;
   disk.read = async (...where) => {
@@ -79,7 +83,7 @@ test('writes, snapshots and removals during a pass cause no alarm', async () => 
 });
 
 test('a segment that a full disk has left short is intact', async () => {
-  const disk = new MemoryDisk();
+  const disk = diskByNames();
   const open = disk.open.bind(disk);
   disk.open = async (name) => ({
     ...(await open(name)),
@@ -93,7 +97,7 @@ test('a segment that a full disk has left short is intact', async () => {
 });
 
 test('a lasting EIO is damage, and a single one, a limit or a permission is not', async () => {
-  const disk = new MemoryDisk();
+  const disk = diskByNames();
   const store = await usedStore(disk);
   const read = disk.read.bind(disk);
   const failing = (file: string, code: string, times: number): Promise<string> => {

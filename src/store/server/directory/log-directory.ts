@@ -6,6 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { shellWord } from '../../../common/shell-word.ts';
+import { openToRead } from '../../../storage/disk.ts';
 import { changedText, damageOf, type FileDamage } from '../../../storage/file-damage.ts';
 import { identityDraft, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, nodeDisk } from '../../../storage/index.ts';
@@ -92,7 +93,10 @@ function missingLog(dataDir: string, walDir: string): Error {
   // This file shows that the right disk is mounted.
   const isMounted = isSameDirectory(dataDirectoryOf(walDir) ?? walDir, dataDir);
   if (isMounted && !isSameDirectory(walDir, dataDir)) {
-    return damagedFile(join(walDir, '*.wal'), 'all segments of the log are missing. If you have moved them, start the member with the --wal-dir that has them');
+    return damagedFile(
+      join(walDir, '*.wal'),
+      'all segments of the log are missing. If you have moved them, start the member with the --wal-dir that has them',
+    );
   }
   return new DataFault(
     `the log of ${dataDir} is not in ${walDir}. Mount its disk, or start the member with the ` +
@@ -135,6 +139,7 @@ export function logStoreDisk(
       ...(await log.list()).filter(isOfLog),
     ],
     read: (name, offset, length) => at(name).read(name, offset, length),
+    openToRead: (name) => openToRead(at(name), name),
     open: (name) => at(name).open(name),
     rename: (from, to) => at(from).rename(from, to),
     remove: (name) => at(name).remove(name),

@@ -57,10 +57,12 @@ export class DamageWatch {
 
   /** All files are open. */
   begin(replica: Watched, store: Pick<FileStore<never>, 'scrub'>): void {
-    const { ofMachine } = this.#options.directory;
+    const { guard, directory } = this.#options;
+    const { ofMachine } = directory;
     this.#replica = replica;
     this.scrub.begin([
       (bytes) => store.scrub(bytes),
+      () => guard.scrub(),
       ...(ofMachine === null ? [] : [(bytes: number) => ofMachine.scrub(bytes)]),
     ]);
     if (this.damage !== null) this.#beginLooking(replica, this.damage);

@@ -108,7 +108,7 @@ function register(
 function registerDamage(registry: Registry, damage: Damage): void {
   registry.collectGauge(
     {
-      name: 'raft_is_damaged',
+      name: 'raft_damaged',
       help: 'Whether this node has found a damaged file and has not healed yet, 0 or 1. Normally 0.',
     },
     () => Number(damage() !== null),

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { LocalNetwork, OperationError, TcpNetwork } from '../../src/embedding/index.ts';
@@ -98,7 +98,7 @@ test('a damaged start names the file and the option, and heals with it, whatever
   const directory = join(site.root, 'c');
   await writeFile(join(directory, 'notes.txt'), 'of the program');
   const cluster = site.clusterOf('a');
-  for (const [at, suffix] of ['.snapshot', 'store.json', 'store.json'].entries()) {
+  for (const [at, suffix] of ['.snapshot', 'store.json', 'cluster.json'].entries()) {
     await until('c has the file', () =>
       readdirSync(directory).some((name) => name.endsWith(suffix)),
     );
@@ -249,9 +249,12 @@ test('a healing survives a restart, keeps added addresses, and restores no backu
 
 test('a small file is written again, and the node stays ready', async (t) => {
   const site = await sums(t, {}, ['a']);
-  const file = join(site.root, 'a', 'store.json');
-  const text = await readFile(file, 'utf8');
-  await changeBit(file, 30);
+  // While the log grows, cluster.json is replaced anyway.
+  await passed(1000);
+  for (const name of ['store.json', 'cluster.json'])
+    await changeBit(join(site.root, 'a', name), 30);
   await site.untilSaid('a', /store\.json.* is damaged.*written it again/);
-  assert.deepEqual([await readFile(file, 'utf8'), site.probe('a', 'readyz')], [text, '']);
+  await site.nodeOf('a').command(1, patient);
+  assert.deepEqual([site.probe('a', 'readyz'), site.nodeOf('a').status().damage], ['', null]);
+  assert.equal(await (await site.start('a')).query('sum', patient), 2);
 });

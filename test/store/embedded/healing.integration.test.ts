@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { changeBit, firstOf } from '../../embedding/damaged-site.ts';
 import { hangMs } from '../../process.ts';
-import { freeAddresses } from '../../transport/tcp-world.ts';
+import { freeAddresses, until } from '../../transport/tcp-world.ts';
 
 async function site(t: TestContext) {
   const root = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
@@ -39,6 +39,21 @@ async function site(t: TestContext) {
   const damageA = (): Promise<void> => changeBit(firstOf(join(root, 'a'), '.wal'), 250);
   return { a, b, start, stopAll, damageA, lines };
 }
+
+test('a running member heals at the same endpoint, and its client and a watch go on', async (t) => {
+  const { a, b, damageA, lines } = await site(t);
+  const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
+  assert.equal((await changes.next()).value?.value, 'first');
+  await damageA();
+  await until('a sets its files aside', () => lines.some((line) => /^a: .*files aside/.test(line)));
+  assert.equal(await a.client.get('key'), 'first');
+  await b.client.put('key', 'second');
+  assert.equal((await changes.next()).value?.value, 'second');
+  await a.client.put('key', 'third');
+  await changes.return?.();
+  await a.stop();
+  assert.equal(await a.ended, null);
+});
 
 test('a damaged member can be started before the others, and stopped while it waits', async (t) => {
   const { start, stopAll, damageA } = await site(t);

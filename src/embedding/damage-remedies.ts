@@ -1,6 +1,8 @@
 /** Whether a damaged node heals itself, and what helps if it does not. */
 
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { stateFile } from '../identity/index.ts';
+import type { FileDamage } from '../storage/file-damage.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
 
 export type Prospect =
@@ -31,7 +33,10 @@ export function lackOf({ others, voters, hasGate }: Company): Prospect | null {
   return 2 * others > voters ? null : 'noMajority';
 }
 
-export function remedyOf(prospect: Prospect, directory: string): string {
+export function remedyOf({ where }: FileDamage, prospect: Prospect, directory: string): string {
+  if (basename(where) === stateFile && (prospect === 'alone' || prospect === 'noMajority')) {
+    return `Delete ${stateFile}, and start this node again. It loses no command by that`;
+  }
   switch (prospect) {
     case 'heals':
       return 'This node heals itself as soon as an intact majority consents. Check its disk';
@@ -43,7 +48,7 @@ export function remedyOf(prospect: Prospect, directory: string): string {
         `To let it heal again sooner, delete ${join(directory, damagedFolder)}`
       );
     case 'alone':
-      return 'No other voter has a copy: see docs/library/damage.md#when-a-node-cannot-heal';
+      return 'No other voter has a copy, so it needs a backup or a repair: see docs/library/damage.md#when-a-node-cannot-heal';
     case 'noMajority':
       return 'A node heals itself only among three voters or more: see docs/library/damage.md#when-a-node-cannot-heal';
     case 'unsupported':

@@ -56,13 +56,9 @@ export class NodeDirectory {
     return (await this.#damagedFiles.mayHeal().catch(() => true)) ? prospect : 'tooOften';
   }
 
-  remedy(prospect: Prospect): string {
-    return remedyOf(prospect, this.disk.path);
-  }
-
   /** Names the file, and says what follows. */
   describe(damage: FileDamage, prospect: Prospect): string {
-    return `${damageText(damage)}. ${this.remedy(prospect)}`;
+    return `${damageText(damage)}. ${remedyOf(damage, prospect, this.disk.path)}`;
   }
 
   /** The folder with the old files, if an earlier process has set them aside and has not rejoined. Otherwise null. */

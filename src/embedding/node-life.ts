@@ -222,14 +222,15 @@ export class NodeLife<Query> {
     });
     const result = await this.#petitioning.run(damage);
     if (result.kind !== 'hopeless') return result.kind === 'consent' ? result.consent : null;
-    if (!(error instanceof Error)) throw new Error(directory.describe(damage, result.prospect));
-    throw withRemedy(error, directory.remedy(result.prospect));
+    const description = directory.describe(damage, result.prospect);
+    if (!(error instanceof Error)) throw new Error(description);
+    const verify = `\`raftwright wal verify ${directory.disk.path}\` says what can be read`;
+    throw withMessage(error, `${description}. Nothing was changed, and ${verify}`);
   }
 }
 
 /** Keeps the class and the fields of the error, because programs use them. */
-function withRemedy(error: Error, remedy: string): Error {
-  const message = `${error.message.replace(/\.$/, '')}. ${remedy}`;
+function withMessage(error: Error, message: string): Error {
   const stack = error.stack?.replace(error.message, () => message);
   return Object.assign(error, { message, stack });
 }

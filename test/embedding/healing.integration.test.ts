@@ -217,6 +217,16 @@ test('a start does not wait for a consent that cannot come', async (t) => {
   await assert.rejects(site.start('a', local), refusalWith(/only with TcpNetwork/));
 });
 
+test('one of two nodes goes on without its damaged cluster.json, as the error advises', async (t) => {
+  const site = await sums(t, rejoining, ['a', 'b']);
+  const file = join(site.root, 'a', 'cluster.json');
+  await site.nodeOf('a').stop();
+  await changeBit(file, 30);
+  await assert.rejects(site.start('a', rejoining), refusalWith(/Delete cluster\.json/));
+  await rm(file);
+  assert.equal(await (await site.start('a', rejoining)).command(1, patient), 3);
+});
+
 test('the damaged directory of another node is left alone', async (t) => {
   const site = await sums(t);
   const directory = join(site.root, 'b');

@@ -2,8 +2,8 @@
 
 import { basename, join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
-import type { FileDamage } from '../storage/file-damage.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
+import type { FileDamage } from '../storage/file-damage.ts';
 
 export type Prospect =
   | 'heals'

@@ -1,5 +1,6 @@
 /** The interface of a running node. */
 
+import type { Ending } from '../common/ending.ts';
 import { messageOf } from '../common/message-of.ts';
 import { checkOptionalsOf, checkOptionsOf, nearest, shown } from '../common/options.ts';
 import type { RaftStatus } from '../raft/index.ts';
@@ -7,6 +8,7 @@ import type { Operation, Outcome } from '../replica/index.ts';
 import type { Backups } from './backups.ts';
 import type { ControlRequest } from './control-request.ts';
 import type { Controls } from './controls.ts';
+import type { CurrentReplica } from './current-replica.ts';
 import type { DamageEvent } from './damage-reports.ts';
 import {
   atNode,
@@ -18,7 +20,6 @@ import {
   whyRefused,
 } from './errors.ts';
 import type { Formats } from './formats.ts';
-import type { NodeLife } from './node-life.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
 import { asText, bytesOf, faultOf, type Text, writtenFor } from './text.ts';
 import type { Question } from './text-machine.ts';
@@ -41,9 +42,19 @@ export interface NodeStatus extends RaftStatus {
   readonly damage: DamageEvent | null;
 }
 
+/** What a node uses of `NodeLife`. The package has no declarations for the rest. */
+interface Life<Query> {
+  readonly replica: CurrentReplica<Query>;
+  readonly ending: Ending;
+  readonly recovery: { readonly hasState: boolean };
+  readonly exclusion: string | null;
+  readonly commandVersion: number;
+  stop(): void;
+}
+
 /** The parts of a node. */
 export interface NodeParts<Command, Query, Result> {
-  readonly life: NodeLife<Query>;
+  readonly life: Life<Query>;
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;

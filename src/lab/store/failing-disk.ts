@@ -42,7 +42,8 @@ const segments = new Set<number>();
 const logs = new Set<number>();
 
 function failure(code: 'ENOSPC' | 'EIO', call: string, fd: number): Error {
-  if (logs.has(fd)) hasFailed = true;
+  // A write that has found no space may be repeated.
+  if (logs.has(fd) && code === 'EIO') hasFailed = true;
   const text = code === 'ENOSPC' ? 'no space left on device' : 'i/o error';
   return Object.assign(new Error(`${code}: ${text}, ${call}`), { code, syscall: call });
 }

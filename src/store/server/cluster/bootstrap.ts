@@ -56,6 +56,8 @@ export interface Published {
   readonly peerURLs: readonly string[];
   /** How often the member has rejoined with a new data directory. */
   readonly generation: number;
+  /** An earlier directory has published them, and this one has published nothing yet. */
+  readonly isInherited?: true;
 }
 
 /** The time between two attempts, in milliseconds. */
@@ -188,7 +190,7 @@ export function damageAmong(
     return damage(membersFile, `it names another node or cluster than ${identityFile}`);
   }
   // A member publishes its details only when its cluster has admitted it.
-  const isLost = record === null && stored.published !== undefined;
+  const isLost = record === null && stored.published !== undefined && !stored.published.isInherited;
   return isLost ? damage(stateFile, missingText) : null;
 }
 
@@ -282,6 +284,6 @@ function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberF
     addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
     isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
     // The member may have had another address before it lost its data.
-    ...(hasStarted && { published: { name, peerURLs, generation: 0 } }),
+    ...(hasStarted && { published: { name, peerURLs, generation: 0, isInherited: true } }),
   };
 }

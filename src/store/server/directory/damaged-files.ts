@@ -35,7 +35,8 @@ export function damagedFilesOf(
   const setAside: MemberDamagedFiles['setAside'] = async (consent, kept) => {
     const others: readonly string[] = [identityFile, stateFile, ...kept];
     const found = storeFilesAmong(await folders.namesIn(dataDir));
-    const names = [identityFile, ...found.filter((name) => !others.includes(name))];
+    // The segments go last. After a crash, they may be all that still names the node.
+    const names = [identityFile, ...found.filter((name) => !others.includes(name)).reverse()];
     const paths = names.map((name) => join(dataDir, name));
     if (walDir === null)
       return await files.setAside([...paths, join(dataDir, logPointer)], consent);

@@ -31,6 +31,8 @@ export interface ScrubOptions {
   readonly onDamage: (damage: FileDamage) => void;
   /** A damaged file was written again from memory. */
   readonly onRepaired: (damage: FileDamage) => void;
+  /** A pass has found all files intact. */
+  readonly onIntact?: () => void;
   /** A pass has failed for a reason that says nothing about the files, such as a limit of open files. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -148,6 +150,7 @@ export class Scrub {
       }
       this.#passes++;
       this.#lastPassMs = clock.now();
+      this.#options.onIntact?.();
       return true;
     } catch (error) {
       if (this.#isStopped) return false;

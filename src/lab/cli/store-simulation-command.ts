@@ -18,8 +18,9 @@ const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [
 Runs a cluster of the store and its clients on virtual time, in one process. The members run the code of
 \`raftwright serve\` without sockets, each with its own small thresholds. They crash, pause, lose their
 disks and are cut off. Every answer, event and size must match a simple model. Every fifth seed draws far,
-thin or lossy links, on which the cluster must make progress without needless elections or copies. The
-same seed gives the same run. A single run prints all that happens.
+thin or lossy links, on which the cluster must make progress without needless elections or copies. Every
+third seed damages files, and its members must heal. Every fourth has small disks, which no member may fill.
+The same seed gives the same run. A single run prints all that happens.
 
       --seed N           one run; default: a new seed
       --seeds FROM..TO   many runs, on all cores; a single number N means 1..N

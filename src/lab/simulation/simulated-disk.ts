@@ -24,6 +24,8 @@ export interface SimulatedDiskOptions {
   readonly faults: SimulatedDiskFaults;
   /** How much its files may still grow, if it shares a capacity with others. */
   readonly roomBytes?: () => number;
+  /** Called when a write does not fit. */
+  readonly onFull?: () => void;
   /** Called after a promise was settled, so that its reactions can run. */
   readonly onTurn?: () => void;
 }
@@ -226,6 +228,7 @@ export class SimulatedDisk {
     const growth = Math.max(0, position + bytes - file.length);
     const room = growth === 0 ? 0 : this.#roomBytes;
     if (growth <= room) return { bytes, failure: null };
+    this.#options.onFull?.();
     const fits = Math.max(0, bytes - (growth - room));
     const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
     return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };

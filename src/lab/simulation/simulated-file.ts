@@ -116,8 +116,11 @@ export class SimulatedFile {
     this.#medium[at] = (this.#medium[at] ?? 0) ^ (1 << (bit & 7));
   }
 
-  /** Removes the end of the durable data. */
+  /** Removes the end of the durable data, and later writes to it. */
   cut(length: number): void {
+    for (const write of this.#cached)
+      write.data = write.data.subarray(0, Math.max(0, length - write.position));
+    this.#cached = this.#cached.filter(({ data }) => data.length > 0);
     this.#mediumLength = Math.min(length, this.#mediumLength);
     this.#length = this.#mediumLength;
     this.#medium.fill(0, length);

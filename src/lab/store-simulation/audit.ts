@@ -64,14 +64,16 @@ export class Audit {
   }
 
   async run(): Promise<void> {
-    const { world, ledger, openCalls } = this.#scene;
+    const { world, ledger, plan, openCalls } = this.#scene;
     world.tell('the faults end');
-    world.stopLurking();
+    world.calmDown();
     this.#cluster.heal();
     await this.#demand(
       () => openCalls.size === 0,
       () => `no answer to ${[...openCalls][0]?.text}`,
     );
+    if (plan.victims === 'majority') return await this.#watchMajority();
+    if (plan.victims !== 'none') await this.#awaitHealing();
     await this.#checkMembers();
     const isShort = (ttl: number): boolean => ttl < 60;
     await this.#demand(
@@ -83,12 +85,13 @@ export class Audit {
     for (const machine of this.#cluster.machines) machine.kill(this.#dice.chance(0.5));
     this.#cluster.heal();
     await this.#checkMembers();
-    await this.#spoilCounts();
+    if (plan.capacities === null) await this.#spoilCounts();
+    else await this.#takeLastByte();
     await this.#makeRoom();
     await this.#checkRemains();
-    if (hasNetwork(this.#scene.plan)) await this.#tryNetwork();
+    if (hasNetwork(plan)) await this.#tryNetwork();
     if (ledger.blamed.size > 0) world.break('no intact member is blamed', `${[...ledger.blamed]}`);
-    if (this.#scene.plan.comparesHashes) await this.#damage();
+    if (plan.comparesHashes) await this.#damage();
   }
 
   async #demand(isOver: () => boolean, what: () => string): Promise<void> {
@@ -132,6 +135,51 @@ export class Audit {
       () => `${machine.name} does not finish ${what}`,
     );
     cancel();
+  }
+
+  /** All members must become whole and end their alarms, with no step by a person. */
+  async #awaitHealing(): Promise<void> {
+    const { world } = this.#scene;
+    const { machines } = this.#cluster;
+    const isWaiting = ({ health }: Machine): boolean => health.hasHealedTooOften && !health.isWhole;
+    const lacking = (): Machine[] => machines.filter(({ health }) => !health.isWhole);
+    if (machines.some(isWaiting)) {
+      await world.until(() => lacking().length === 0, 10_000);
+      if (machines.some((it) => isWaiting(it) && it.health.reportedMs !== null))
+        world.reach('a member has healed too often');
+    }
+    world.skipDay();
+    await this.#demand(
+      () => lacking().length === 0,
+      () => `${lacking()[0]?.name} does not become whole`,
+    );
+    const listing = plainCall(
+      'Maintenance/Alarm',
+      alarmRequest.encode({ alarm: 2 }),
+      alarmResponse,
+    );
+    for (const machine of machines)
+      await this.#at(
+        machine,
+        'the alarm CORRUPT',
+        async (root) => (await root.call(listing)).answer?.alarms.length === 0,
+      );
+    if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
+  }
+
+  /** Nothing need work after a majority was damaged. But whatever the members do must be right, also after a restart. */
+  async #watchMajority(): Promise<void> {
+    const { world } = this.#scene;
+    const { machines } = this.#cluster;
+    for (let round = 0; round < 20; round++) {
+      if (round === 10)
+        for (const machine of machines) this.#cluster.interrupt(machine, this.#dice);
+      for (const kind of ['put', 'range', 'range'] as const)
+        this.#workload.take({ number: 0, kind, seed: this.#dice.seed() });
+      await world.until(() => false, 1000);
+    }
+    const damaged = machines.filter(({ health }) => health.reportedMs !== null);
+    if (damaged.length > 1) world.reach('a damaged majority keeps its files');
   }
 
   async #checkMembers(): Promise<void> {
@@ -213,13 +261,31 @@ export class Audit {
     counts.view = view;
   }
 
+  /** Another program takes the last byte of a disk. Its member must start again, read, delete and compact. */
+  async #takeLastByte(): Promise<void> {
+    const { world } = this.#scene;
+    if (this.#dice.chance(0.5)) return;
+    const machine = this.#dice.one(this.#cluster.machines);
+    // The reserve grows at the next look.
+    await world.until(() => false, 2000);
+    const release = this.#cluster.fillDisk(machine, false);
+    machine.kill(false);
+    machine.start();
+    await this.#at(machine, 'a deletion on a full disk', async (root) => {
+      const { error } = await root.read(range(rangeRequest.create(all)));
+      return error === undefined && (await clear(root));
+    });
+    world.reach('a member starts and deletes on a disk without a free byte');
+    release();
+  }
+
   /** Follows etcd's steps for leaving NOSPACE. Each member must then be empty, and take a put. */
   async #makeRoom(): Promise<void> {
     const { world, ledger } = this.#scene;
     const { machines } = this.#cluster;
     await this.#at(this.#dice.one(machines), 'making room', async (root) => {
       for (const id of ledger.model.state.leases.keys()) await root.write(revocation(id));
-      return ledger.model.state.leases.size === 0 && (await clear(root));
+      return (await clear(root)) && ledger.model.state.leases.size === 0;
     });
     for (const machine of machines) {
       await this.#at(machine, 'making room', async (root) => {
@@ -236,7 +302,8 @@ export class Audit {
         if (replies.some(({ error }) => error)) return false;
         await askStatus(root);
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
-        if (/space/.test(error?.message ?? ''))
+        // A disk gets its space back in steps.
+        if (/space/.test(error?.message ?? '') && this.#scene.plan.capacities === null)
           world.break('an operator can leave NOSPACE', machine.name);
         return error === undefined;
       });
@@ -291,7 +358,7 @@ export class Audit {
     if (member === undefined || world.violation !== null) return;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
-    world.tell(`a key of ${machine.name} is damaged`);
+    machine.health.noteOtherKeys();
     // A damaged leader hands over.
     this.#cluster.troubleAll();
     const pair = {
@@ -309,13 +376,17 @@ export class Audit {
     );
     if (`${[...ledger.blamed]}` === member.node) world.reach('a damaged member is found');
     else world.break('no intact member is blamed', `${[...ledger.blamed]}, for ${machine.name}`);
+    if (this.#scene.plan.victims === 'none') return;
+    await this.#awaitHealing();
+    await this.#checkMembers();
+    world.reach('a member with other keys heals');
   }
 }
 
 /** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
 async function clear(root: Client): Promise<boolean> {
   const { answer } = await root.write(deletion({ ...all, prevKv: false }));
-  if (answer?.header === undefined) return false;
-  const { error } = await root.write(compaction(answer.header.revision, false));
-  return error === undefined || /compacted/.test(error.message);
+  // On a full disk, a compaction may have to come first.
+  const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
+  return answer !== undefined && (error === undefined || /compacted/.test(error.message));
 }

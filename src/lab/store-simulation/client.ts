@@ -182,15 +182,22 @@ export class Client {
 
   /** Whether it has ended with an error that its member could rightly give without asking the others. */
   isRefusedEarly(
-    operation: Pick<Write, 'request' | 'isPermitted' | 'faults' | 'takesSpace'>,
+    operation: Pick<Write, 'request' | 'isPermitted' | 'faults' | 'takesSpace' | 'deletes'>,
     { reply: { error }, local, hasWaited }: Pick<Ended<unknown>, 'reply' | 'local' | 'hasWaited'>,
   ): boolean {
     const { world, plan } = this.scene;
     if (error === undefined) return false;
     if (isError(error, 'noSpace')) {
-      world.reach('a write is refused for the quota');
-      const wasFull = hasWaited || local.some((state) => sizeOf(state) > plan.quotaBytes);
-      return operation.takesSpace === true && wasFull;
+      const { takesSpace = false, deletes = false } = operation;
+      const isOverQuota = takesSpace && local.some((state) => sizeOf(state) > plan.quotaBytes);
+      const mayLackSpace =
+        plan.capacities !== null || world.reached.has('another program fills a disk');
+      world.reach(
+        mayLackSpace && !isOverQuota
+          ? 'a write is refused for a disk'
+          : 'a write is refused for the quota',
+      );
+      return isOverQuota || (takesSpace && hasWaited) || (mayLackSpace && (takesSpace || deletes));
     }
     // The tag and etcd's own overhead count too.
     if (isError(error, 'requestTooLarge'))

@@ -22,9 +22,10 @@ export class Cluster {
   readonly machines: Machine[];
   /** It runs only when a client has added it. */
   readonly spare: Machine;
+  readonly troubles: Troubles;
   readonly #world: World;
+  readonly #plan: Plan;
   readonly #hosts: Hosts;
-  readonly #troubles: Troubles;
   readonly #elections: Elections;
   /** What ends each fault that lasts. */
   readonly #endings = new Set<() => void>();
@@ -34,8 +35,9 @@ export class Cluster {
   constructor(world: World, plan: Plan, ledger: Ledger) {
     const dice = new Dice(plan.seed);
     this.#world = world;
-    this.#troubles = new Troubles(world.clock, aftermathMs(plan.network));
-    this.#elections = new Elections(world, this.#troubles);
+    this.#plan = plan;
+    this.troubles = new Troubles(world.clock, aftermathMs(plan.network));
+    this.#elections = new Elections(world, this.troubles);
     // With the tiny thresholds of other seeds, members drop large things on purpose.
     const copies = hasNetwork(plan) ? new Copies(world) : null;
     this.#hosts = new Hosts(world.clock, dice.random, plan.latencyMs, {
@@ -51,13 +53,14 @@ export class Cluster {
     this.machines = plan.thresholds.map((thresholds, at) => {
       const machine: Machine = new Machine({
         name: nameOf(at),
-        troubles: this.#troubles,
+        troubles: this.troubles,
         world,
         thresholds,
         hosts: this.#hosts,
         seed: dice.seed(),
         diskMs: plan.diskMs,
         flags: plan.flags,
+        onAdmitted: (cluster) => ledger.noteCluster(cluster),
         onEffects: (effects) => {
           ledger.follow(effects);
           for (const effect of effects)
@@ -65,10 +68,12 @@ export class Cluster {
               this.#elections.follow(machine, effect, this.machines);
         },
       });
+      machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
       return machine;
     });
     const all = clusterOf(this.machines);
     this.spare = this.machines.pop() as Machine;
+    this.spare.isVoter = false;
     this.spare.ownFlags = [all, '--initial-cluster-state=existing'];
     for (const machine of this.machines) {
       machine.ownFlags = [clusterOf(this.machines)];
@@ -86,9 +91,19 @@ export class Cluster {
     return this.#sentBytes.get(address) ?? 0;
   }
 
+  /** Whether only a minority would lack data, if this member did. Only runs with damaged files keep track of that. */
+  mayLose(machine: Machine): boolean {
+    const { victims, founders } = this.#plan;
+    const others = [...new Set([...this.machines, this.spare])].filter(
+      (other) => other !== machine,
+    );
+    const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isWhole);
+    return victims === 'none' || 2 * (lacking.length + 1) < founders;
+  }
+
   /** Allows elections, and returns a function that ends this. */
   troubleAll(): () => void {
-    const ends = this.machines.map(({ name }) => this.#troubles.begin(name));
+    const ends = this.machines.map(({ name }) => this.troubles.begin(name));
     return () => {
       for (const end of ends) end();
     };
@@ -116,13 +131,20 @@ export class Cluster {
     }
   }
 
+  /** Kills a member for a while, unless it is down. */
+  interrupt(machine: Machine, dice: Dice): void {
+    if (machine.life === null) return;
+    machine.kill(dice.chance(0.4));
+    this.#afterAWhile(dice, () => machine.start());
+  }
+
   /** As by SIGTERM. The machine starts it again. */
   stop(dice: Dice): void {
     const { name, life } = dice.one(this.machines);
     if (!life?.isReady) return;
     this.#world.tell(`${name} is told to stop`);
     life.isStopping = true;
-    life.closers.add(this.#troubles.begin(name));
+    life.closers.add(this.troubles.begin(name));
     life.clock.perform(() => void life.running?.stop());
   }
 
@@ -130,7 +152,7 @@ export class Cluster {
     const { name, life } = dice.one(this.machines);
     this.#world.tell(`${name} pauses`);
     life?.clock.pause();
-    const endTrouble = this.#troubles.begin(name);
+    const endTrouble = this.troubles.begin(name);
     this.#afterAWhile(dice, () => {
       life?.clock.resume();
       endTrouble();
@@ -143,7 +165,7 @@ export class Cluster {
 
   /** Returns a function that ends the partition. */
   cutOff({ name, address }: Machine): () => void {
-    const endTrouble = this.#troubles.begin(name);
+    const endTrouble = this.troubles.begin(name);
     this.#world.tell(`${name} is cut off`);
     this.#hosts.partition([address]);
     return () => {
@@ -156,17 +178,33 @@ export class Cluster {
   breakDisk(dice: Dice): void {
     const machine = dice.one(this.machines);
     const fault = dice.one(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
+    if (fault === 'full') return this.#afterAWhile(dice, this.fillDisk(machine, dice.chance(0.3)));
+    // Reads that fail again and again are damage.
+    if (fault === 'readFailure' && !this.mayLose(machine)) return;
+    if (fault === 'readFailure') machine.health.isWhole = false;
     const part = fault === 'readFailure' || dice.chance(0.7) ? 'tables' : 'log';
     const disk = machine.volume[part];
     this.#world.tell(`the disk with the ${part} of ${machine.name} has a fault: ${fault}`);
-    if (fault === 'full') disk.makeRoom(20_000);
-    else if (fault === 'readFailure') machine.volume.reads.chance = dice.one([0.02, 0.2]);
+    if (fault === 'readFailure') machine.volume.reads.chance = dice.one([0.02, 0.2]);
     else disk.faults = { ...disk.faults, [fault]: 0.2 };
-    const endTrouble = this.#troubles.begin(machine.name);
+    const endTrouble = this.troubles.begin(machine.name);
     this.#afterAWhile(dice, () => {
       machine.volume.repair();
       endTrouble();
     });
+  }
+
+  /** Returns a function that gives the space back. See `Volume.fill`. */
+  fillDisk({ name, volume }: Machine, isGreedy: boolean): () => void {
+    const endTrouble = this.troubles.begin(name);
+    this.#world.tell(`another program fills the disk of ${name}${isGreedy ? ', and goes on' : ''}`);
+    this.#world.reach('another program fills a disk');
+    volume.fill(isGreedy);
+    return () => {
+      this.#world.tell(`the other program leaves the disk of ${name}`);
+      volume.release();
+      endTrouble();
+    };
   }
 
   /** One founder of three loses its directory, once. */
@@ -175,9 +213,9 @@ export class Cluster {
     const isWhole = this.machines.every(
       ({ life }) => life?.isReady && life.offer?.member.takesPart,
     );
-    if (this.#hasWiped || founders.length < 3 || !isWhole) return;
-    this.#hasWiped = true;
     const machine = dice.one(founders);
+    if (this.#hasWiped || founders.length < 3 || !isWhole || !this.mayLose(machine)) return;
+    this.#hasWiped = true;
     machine.wipe();
     this.#world.tell(`${machine.name} gets an empty directory`);
     machine.ownFlags = [...machine.ownFlags, '--rejoin'];

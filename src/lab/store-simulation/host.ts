@@ -25,6 +25,8 @@ export interface HostOptions {
   /** False once the faults have ended. */
   readonly isBusy: () => boolean;
   readonly timeOfDayMs: () => number;
+  /** Must call the function that sets the member's files aside. */
+  readonly followHealing: (settingAside: () => Promise<string>) => Promise<string>;
 }
 
 export function simulatedHost({
@@ -35,6 +37,7 @@ export function simulatedHost({
   dice,
   isBusy,
   timeOfDayMs,
+  followHealing,
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(dice.below(50), () => resolve(value)));
@@ -77,7 +80,10 @@ export function simulatedHost({
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),
     files: textFiles(volume),
-    damagedFiles: (flags) => damagedFilesOf(flags, folders),
+    damagedFiles: (flags) => {
+      const files = damagedFilesOf(flags, folders);
+      return { ...files, setAside: (...parts) => followHealing(() => files.setAside(...parts)) };
+    },
     disk,
     statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.freeBytes }),
     network: (options) => ({

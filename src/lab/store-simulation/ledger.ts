@@ -57,7 +57,9 @@ export class Ledger {
   readonly #world: World;
   readonly #sent: Sent[] = [];
   readonly #sessions = new SessionsModel();
-  #appliedIndex = 0;
+  /** Of each applied entry, by its index. */
+  readonly #terms = new Map<number, number>();
+  #cluster: string | null = null;
 
   constructor(world: World) {
     this.#world = world;
@@ -77,13 +79,25 @@ export class Ledger {
     (this.#sent[tag - 1] as Sent).isRefused = true;
   }
 
+  /** Takes the identity of the cluster that has admitted a member. */
+  noteCluster(cluster: string): void {
+    this.#cluster ??= cluster;
+    if (cluster !== this.#cluster) this.#world.break('no second cluster is founded', cluster);
+  }
+
   /** Takes the entries that some member is the first to apply. */
   follow(effects: readonly Effect<unknown>[]): void {
     for (const entry of effects.flatMap((effect) =>
       effect.kind === 'apply' ? effect.entries : [],
     )) {
-      if (entry.index <= this.#appliedIndex) continue;
-      this.#appliedIndex = entry.index;
+      const term = this.#terms.get(entry.index);
+      if (term !== undefined && term !== entry.term)
+        this.#world.break(
+          'no committed entry is lost',
+          `entry ${entry.index} of term ${term} is replaced in term ${entry.term}`,
+        );
+      if (term !== undefined) continue;
+      this.#terms.set(entry.index, entry.term);
       if (entry.kind !== 'command') continue;
       this.loggedBytes += entry.bytes;
       const command = this.#sessions.follow(entry.command as SessionCommand<Uint8Array>);

@@ -16,6 +16,7 @@ import { defaultThresholds, type Thresholds } from '../../store/tuning/threshold
 import type { Hosts } from '../simulation/hosts.ts';
 import { NodeClock } from '../simulation/node-clock.ts';
 import { Dice } from './dice.ts';
+import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
 import type { DrawnThresholds } from './thresholds.ts';
 import type { Troubles } from './troubles.ts';
@@ -33,6 +34,8 @@ export interface MachineOptions {
   readonly thresholds: DrawnThresholds;
   /** Sees what the replica is about to do. */
   readonly onEffects: (effects: readonly Effect<unknown>[]) => void;
+  /** Gets the identity of the cluster that has admitted the member. */
+  readonly onAdmitted?: (cluster: string) => void;
 }
 
 /** One run of a member's process. */
@@ -68,6 +71,10 @@ export class Machine {
   /** More flags for its next starts. */
   ownFlags: readonly string[] = [];
   life: Life | null = null;
+  readonly health: Health;
+  /** Whether it is meant to vote. */
+  isVoter = true;
+  onSetAside: () => void = () => {};
   isBusy = true;
   /** A member has a trouble until it has joined its cluster. */
   #endTrouble: () => void;
@@ -79,11 +86,22 @@ export class Machine {
     this.#endTrouble = options.troubles.begin(options.name);
     this.address = dialled(peerUrlOf(options.name));
     const { name, world, diskMs } = options;
+    this.health = new Health(name, world);
     this.volume = new Volume(`/nonexistent/${name}`, {
+      onFull: () => this.#noteFull(),
       clock: world.clock,
       random: this.#dice.random,
       faults: { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 },
     });
+  }
+
+  /** Whether it serves clients, is in the membership as it is meant to be, and knows of no damage. */
+  get isInItsRole(): boolean {
+    const member = this.life?.offer?.member;
+    if (!this.life?.isReady || !member?.takesPart || member.isCorrupt()) return false;
+    const { voters, outgoing, learners } = member.replica.status().membership;
+    const peers: readonly string[] = this.isVoter ? voters : learners;
+    return outgoing.length === 0 && peers.includes(member.node) && this.volume.reads.chance === 0;
   }
 
   start(): void {
@@ -98,6 +116,7 @@ export class Machine {
         ...thresholds,
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') life.counts.largeRevisions++;
+          if (mode === 'a scrub finds all files intact') this.health.noteScrub();
           world.reach(mode);
         },
       },
@@ -129,6 +148,13 @@ export class Machine {
       dice,
       isBusy: () => this.isBusy,
       timeOfDayMs: () => world.timeOfDayMs,
+      followHealing: (settingAside) => {
+        this.onSetAside();
+        world.reach(
+          life.running?.running.consent ? 'a running member heals' : 'a member heals at its start',
+        );
+        return this.health.follow(settingAside);
+      },
     });
     const args = [
       `--name=${name}`,
@@ -205,20 +231,47 @@ export class Machine {
       world.break('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
+    if (/space is short, so the files/.test(message))
+      world.reach('files that were set aside make room');
+    if (message === 'the files of earlier healings are deleted') world.reach(message);
+    if (message === 'this member is admitted to its cluster')
+      this.#options.onAdmitted?.(`${fields?.['identity']}`);
+    if (/member is damaged|damaged file is/.test(message))
+      this.#noteReport(`${message}: ${fields?.['cause']}`);
+    if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
     if (level !== 'info' || /elected|the keys/.test(message))
-      world.tell(`  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : ''}`);
+      world.tell(
+        `  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : (fields?.['cause'] ?? fields?.['reason'] ?? '')}`,
+      );
+  }
+
+  #noteFull(): void {
+    const { name, volume } = this;
+    if (volume.hasOtherProgram) return;
+    const detail = `${name} gets ENOSPC with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
+    this.#options.world.break('a member does not fill its disk', detail);
+  }
+
+  #noteReport(text: string): void {
+    this.health.noteReport(text, this.volume.reads.hasFailed);
   }
 
   #noteEnd(life: Life, failure: string | null): void {
-    const { name, world } = this.#options;
+    const { world } = this.#options;
     if (this.life !== life) return;
-    if (failure !== null && !this.volume.hasFailed)
-      world.break('only its disk ends a member', `${name}: ${failure}`);
-    if (failure !== null) world.reach('a failing disk ends a member');
+    if (failure !== null) this.#judgeFailure(failure);
     // After a failed sync, the system's cache may have data that the disk lacks, until the machine restarts.
     this.kill(failure !== null);
     this.volume.repair();
     world.clock.after(restartMs, () => this.start());
+  }
+
+  #judgeFailure(failure: string): void {
+    const { name, world } = this.#options;
+    world.tell(`  ${name} fails: ${failure}`);
+    if (/ is damaged/.test(failure)) this.#noteReport(failure);
+    else if (this.volume.hasFailed) world.reach('a failing disk ends a member');
+    else world.break('only its disk ends a member', `${name}: ${failure}`);
   }
 
   kill(isPowerCut: boolean): void {
@@ -239,6 +292,7 @@ export class Machine {
   wipe(): void {
     this.kill(false);
     this.volume.remove(this.volume.dataDir);
+    this.health.noteWipe();
   }
 }
 

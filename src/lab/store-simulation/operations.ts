@@ -40,6 +40,8 @@ export interface Read<Response extends Answer = Answer> extends Operation<Respon
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
   /** Whether the quota may refuse it. */
   readonly takesSpace?: boolean;
+  /** Whether a full disk may refuse it, although the quota may not. */
+  readonly deletes?: boolean;
   /** How to find it in the log, if the member encodes its request again. Other requests carry a tag. */
   readonly name?: string;
   /** @throws Refused */
@@ -139,6 +141,7 @@ export function deletion(requestDeleteRange: kv.DeleteRangeRequest): Write<kv.De
     ...callOf('KV/DeleteRange', kv.deleteRangeRequest, requestDeleteRange),
     ...asTransaction(request),
     response: kv.deleteRangeResponse,
+    deletes: true,
     apply: (model) => model.transact(request).responses[0]?.responseDeleteRange ?? {},
   };
 }
@@ -149,6 +152,7 @@ export const transaction = (request: kv.TxnRequest): Write<kv.TxnResponse> => ({
   ...asTransaction(request),
   response: kv.txnResponse,
   takesSpace: operationsIn(request).some(({ requestPut }) => requestPut !== undefined),
+  deletes: true,
   apply: (model) => model.transact(request),
 });
 
@@ -179,6 +183,7 @@ export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL
 export const revocation = (id: bigint): Write => ({
   ...callOf('Lease/LeaseRevoke', leaseRequest, { ID: id }),
   response: kv.headerResponse,
+  deletes: true,
   isPermitted: byLease(id, true),
   apply(model) {
     model.revoke(id);

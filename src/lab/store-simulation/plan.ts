@@ -43,7 +43,10 @@ const weights = {
   forgetSize: 0.4,
 } as const;
 
-export type StepKind = keyof typeof weights | 'grantLong' | 'setUpUsers';
+export type StepKind = keyof typeof weights | 'grantLong' | 'setUpUsers' | 'corrupt' | 'flood';
+
+/** Whose files the steps `corrupt` damage. Except for `majority`, a minority at a time. */
+export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
 
 export interface Step {
   /** Its place in the whole plan, from 1. */
@@ -66,6 +69,7 @@ export interface Plan {
   readonly maxRequestBytes: number;
   /** Whether the members compare their hashes. Then one is damaged in the end, and must be found. */
   readonly comparesHashes: boolean;
+  readonly victims: Victims;
   readonly hasUsers: boolean;
   /** How many different keys clients use. */
   readonly keyCount: number;
@@ -77,6 +81,8 @@ export interface Plan {
   /** The size of the values in the trial of the network, or 0 without one. */
   readonly largeValueBytes: number;
   readonly diskMs: number;
+  /** The size of each member's disk in bytes, or null if no run can fill them. */
+  readonly capacities: readonly number[] | null;
   /** The time between the starts of the founders is at most this. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
@@ -110,15 +116,31 @@ export const nameOf = (at: number): string => `n${at + 1}`;
 /** One seed in this many draws a network. Such a run takes longer, and its thresholds reach fewer modes. */
 const networkEvery = 5;
 
+/** One seed in this many damages files. */
+const damageEvery = 3;
+
+/** One seed in this many has small disks, unless it draws a network. */
+const smallDisksEvery = 4;
+
+/** Their `leastFileBytes`. Larger disks would take long to fill. */
+const smallFileBytes = 1000;
+
 export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
   const isSlow = seed % networkEvery === 0;
-  const founders = dice.one(isSlow ? [3, 3, 5] : [1, 1, 2, 3, 3, 3]);
+  const victims =
+    seed % damageEvery === 0
+      ? dice.one(['any', 'any', 'inTurn', 'inTurn', 'same', 'majority'] as const)
+      : 'none';
+  const heals = victims !== 'none' && victims !== 'majority';
+  const founders = dice.one(isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3]);
   const names = Array.from({ length: founders + 1 }, (_, at) => nameOf(at));
   const network = isSlow ? drawNetwork(dice, names) : perfectNetwork;
   // On far links, the steps come more slowly.
   const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
-  const quotaBytes = !isSlow && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
+  const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
+  const quotaBytes =
+    !isSlow && !hasSmallDisks && dice.chance(0.25) ? dice.between(5000, 300_000) : 2 ** 31;
   const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
@@ -126,14 +148,21 @@ export function drawPlan(seed: number): Plan {
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
   const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};
-  return {
-    seed: dice.seed(),
-    founders,
-    thresholds: drawThresholds(dice, founders + 1, isSlow).map((own) => ({
+  const ownSeed = dice.seed();
+  const thresholds = drawThresholds(dice, founders + 1, { hasNetwork: isSlow, hasSmallDisks }).map(
+    (own) => ({
       ...own,
       ...(isTidal && tidal.thresholds),
       ...shortLog,
-    })),
+      ...(hasSmallDisks && { leastFileBytes: smallFileBytes }),
+      ...(victims !== 'none' && drawQuickScrub(dice)),
+    }),
+  );
+  return {
+    seed: ownSeed,
+    founders,
+    thresholds,
+    capacities: hasSmallDisks ? drawCapacities(dice, founders + 1) : null,
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
@@ -143,10 +172,12 @@ export function drawPlan(seed: number): Plan {
       '--watch-progress-notify-interval=500ms',
       '--strict-reconfig-check=false',
       ...timerFlags(network),
+      ...(victims === 'none' ? [] : ['--rejoin']),
     ],
     quotaBytes,
     maxRequestBytes,
     comparesHashes,
+    victims,
     hasUsers,
     keyCount: isTidal ? 100 : dice.one([6, 30, 100, 300, 1000]),
     longChance: dice.one([0, 0.005, 0.03]),
@@ -159,14 +190,34 @@ export function drawPlan(seed: number): Plan {
       hasUsers,
       isTidal,
       needsMember: comparesHashes && founders === 1,
+      floods: hasSmallDisks ? 3 : 0,
+      corruptions: { none: 0, any: 5, inTurn: 2 * founders, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
   };
+}
+
+/** A member needs 256 times its `leastFileBytes`. In half of the runs, all disks are alike. */
+function drawCapacities(dice: Dice, count: number): number[] {
+  const draw = (): number => dice.between(256 * smallFileBytes, 600 * smallFileBytes);
+  return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
+}
+
+/** A run waits for two scrubs after each damage that does no harm. */
+const drawQuickScrub = (dice: Dice): DrawnThresholds => ({
+  scrubPauseMs: dice.between(300, 3000),
+  scrubBytesPerSecond: dice.between(2_000_000, 10_000_000),
+});
+
+interface StepsOptions extends Record<'hasUsers' | 'isTidal' | 'needsMember', boolean> {
+  /** How many steps are of the kinds `corrupt` and `flood`. */
+  readonly corruptions: number;
+  readonly floods: number;
 }
 
 /** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
 function drawSteps(
   dice: Dice,
-  { hasUsers, isTidal, needsMember }: Record<'hasUsers' | 'isTidal' | 'needsMember', boolean>,
+  { hasUsers, isTidal, needsMember, corruptions, floods }: StepsOptions,
 ): readonly Step[] {
   const factorOf = (kind: string): number =>
     isTidal ? (tidal.factors[kind] ?? 0.5) : dice.one([0, 1, 1, 1, 1, 4]);
@@ -181,8 +232,15 @@ function drawSteps(
   if (isTidal || dice.chance(0.5)) fixed.set(0, 'grantLong');
   if (hasUsers) fixed.set(10, 'setUpUsers');
   if (needsMember) fixed.set(30, 'addMember');
+  const length = dice.one([60, 100, 200]);
+  const scatter = (kind: StepKind, count: number): void => {
+    for (const at of dice.some(count, () => dice.below(length)))
+      fixed.set(at, fixed.get(at) ?? kind);
+  };
+  scatter('corrupt', corruptions);
+  scatter('flood', floods);
   let atMs = 0;
-  return Array.from({ length: dice.one([60, 100, 200]) }, (_, at): Step => {
+  return Array.from({ length }, (_, at): Step => {
     // Steps at the same moment share batches.
     if (dice.chance(0.6)) atMs += dice.between(1, longestGapMs);
     const kind = fixed.get(at) ?? dice.one(urn);

@@ -3,6 +3,8 @@
  *
  *     plan.ts, thresholds.ts, network.ts      what the seed decides
  *     cluster.ts, machine.ts, host.ts         the members, which run the code of `serve`, and their faults
+ *     volume.ts, table-disk.ts                their files
+ *     corruption.ts, harm.ts, health.ts       damage these files, and judge what the members do about it
  *     workload.ts, requests.ts, audit.ts      what clients do during the faults, and after them
  *     model.ts, *-model.ts, ledger.ts         the right answers, in the order of the log
  *     client.ts, watch-stream.ts, *-calls.ts  compare each answer with these
@@ -14,6 +16,8 @@ import { settled } from '../testbed/virtual-clock.ts';
 import { Audit } from './audit.ts';
 import type { Scene } from './client.ts';
 import { Cluster } from './cluster.ts';
+import { Corruption } from './corruption.ts';
+import { Dice } from './dice.ts';
 import { Ledger } from './ledger.ts';
 import { aftermathMs, describe } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
@@ -56,13 +60,35 @@ async function run(scene: Scene): Promise<void> {
   const { world, ledger, plan } = scene;
   for (const line of describe(plan.network)) world.tell(line);
   const cluster = new Cluster(world, plan, ledger);
+  const corruption = new Corruption(scene, cluster);
   const workload = new Workload(scene, cluster);
   // The steps begin when a member serves clients.
   await world.until(
     () => cluster.machines.some(({ life }) => life?.isReady),
     10_000 + aftermathMs(plan.network),
   );
-  for (const step of plan.steps) world.clock.after(step.atMs, () => workload.take(step));
-  await world.until(() => false, plan.steps.at(-1)?.atMs ?? 0);
+  await takeSteps(scene, workload, corruption);
   await new Audit(scene, cluster, workload).run();
+}
+
+/** A step `corrupt` may wait for an earlier healing. Later steps then come later too. */
+async function takeSteps(
+  { world, plan }: Scene,
+  workload: Workload,
+  corruption: Corruption,
+): Promise<void> {
+  let sinceMs = 0;
+  for (const step of plan.steps) {
+    if (step.kind !== 'corrupt') {
+      world.clock.after(step.atMs - sinceMs, () => workload.take(step));
+      continue;
+    }
+    const dice = new Dice(step.seed);
+    await world.until(() => false, step.atMs - sinceMs);
+    sinceMs = step.atMs;
+    if (!corruption.isImpatient(dice))
+      await world.until(() => corruption.isDue, 20_000 + aftermathMs(plan.network));
+    corruption.strike(dice);
+  }
+  await world.until(() => false, (plan.steps.at(-1)?.atMs ?? 0) - sinceMs);
 }

@@ -109,10 +109,14 @@ const keptForNetworks: readonly ThresholdName[] = [
 export function drawThresholds(
   dice: Dice,
   memberCount: number,
-  hasNetwork = false,
+  {
+    hasNetwork = false,
+    hasSmallDisks = false,
+  }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
 ): readonly DrawnThresholds[] {
   const draw = (names: readonly ThresholdName[]): DrawnThresholds => {
-    const share = dice.one([0.3, 0.7, 1]);
+    // The defaults are made for larger disks.
+    const share = hasSmallDisks ? 1 : dice.one([0.3, 0.7, 1]);
     const chosen = names
       .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
       .filter((name) => alwaysDrawn.includes(name) || dice.chance(share));

@@ -9,13 +9,18 @@ import { SimulatedDisk, type SimulatedDiskOptions } from '../simulation/simulate
 import { SimulatedFile } from '../simulation/simulated-file.ts';
 import type { ReadFaults } from './table-disk.ts';
 
+/** The capacity of a disk that no run can fill. */
+const hugeBytes = 2 ** 41;
+
 const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWith(`${folder}/`);
 
 export class Volume {
   readonly dataDir: string;
   readonly reads: ReadFaults = { chance: 0, hasFailed: false };
-  capacityBytes: number = Number.POSITIVE_INFINITY;
+  capacityBytes: number = hugeBytes;
   readonly #options: SimulatedDiskOptions;
+  /** Null unless another program fills the disk. It leaves this much to the member's files, or takes each free byte. */
+  #left: number | 'nothing' | null = null;
   /** By their paths. */
   readonly #folders = new Map<string, SimulatedDisk>();
 
@@ -39,8 +44,24 @@ export class Volume {
   }
 
   get freeBytes(): number {
-    const isLimited = Number.isFinite(this.capacityBytes);
-    return isLimited ? Math.max(0, this.capacityBytes - this.usedBytes) : this.capacityBytes;
+    const limitBytes = this.#left ?? this.capacityBytes;
+    if (limitBytes === 'nothing') return 0;
+    // Counting would slow down each write.
+    return limitBytes === hugeBytes ? hugeBytes : Math.max(0, limitBytes - this.usedBytes);
+  }
+
+  get hasOtherProgram(): boolean {
+    return this.#left !== null;
+  }
+
+  /** Another program takes the last byte. A greedy one also takes each byte that the member frees. */
+  fill(isGreedy: boolean): void {
+    this.#left = isGreedy ? 'nothing' : this.usedBytes;
+  }
+
+  /** That program deletes its files. */
+  release(): void {
+    this.#left = null;
   }
 
   /** Whether an operation has failed in the present life of the process. */
@@ -115,9 +136,6 @@ export class Volume {
   /** Ends the faults of the disk. */
   repair(): void {
     this.reads.chance = 0;
-    for (const disk of this.#folders.values()) {
-      disk.faults = this.#options.faults;
-      disk.capacityBytes = Number.POSITIVE_INFINITY;
-    }
+    for (const disk of this.#folders.values()) disk.faults = this.#options.faults;
   }
 }

@@ -145,6 +145,8 @@ export class Workload {
         return clearAndWrite(means);
       case 'keepWriting':
         return keepWriting(means);
+      case 'flood':
+        return flood(means, Math.min(...(this.#scene.plan.capacities ?? [])));
       case 'range':
         return client.read(operations.range(requests.range()));
       case 'streamRange':
@@ -211,7 +213,8 @@ export class Workload {
     if (this.#isSpareAsked) return;
     this.#isSpareAsked = true;
     const { spare } = this.#cluster;
-    const isLearner = dice.chance(0.5);
+    const isLearner = dice.chance(0.5) || !this.#cluster.mayLose(spare);
+    spare.isVoter = !isLearner;
     const request = api.memberAddRequest.encode({ peerURLs: [peerUrlOf(spare.name)], isLearner });
     const { answer } = await root.call(
       plainCall('Cluster/MemberAdd', request, api.memberAddResponse),
@@ -226,6 +229,24 @@ export class Workload {
 async function keepWriting({ dice, requests, root }: Means): Promise<void> {
   for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--)
     await root.write(operations.put(requests.put()));
+}
+
+/** Puts values until a disk is full. Then it often deletes keys and compacts. */
+async function flood(means: Means, capacityBytes: number): Promise<void> {
+  const { dice, requests, root } = means;
+  const [valueBytes, prefix] = [dice.between(30, capacityBytes / 30), `c/flood${dice.below(3)}/`];
+  const perWrite = Math.min(100, Math.ceil(capacityBytes / 100 / valueBytes));
+  const overwrites = dice.chance(0.3);
+  let count = 0;
+  const write = async (): Promise<void> => {
+    while (count < 4000 && root.connection.isOpen && !root.scene.world.isCalm) {
+      const keys = dice.some(perWrite, () => prefix + (overwrites ? count++ % 100 : count++));
+      if ((await root.write(operations.transaction(requests.putAll(keys, valueBytes)))).error)
+        return;
+    }
+  };
+  await Promise.all(dice.some(dice.one([1, 1, 4, 16]), write));
+  if (dice.chance(0.5) && !root.scene.world.isCalm) await clearAndWrite(means);
 }
 
 /** Frees most of the space while puts go on. Then keys on disk return to memory. */

@@ -19,6 +19,21 @@ const sights = [
   'a watch ends as compacted',
   'events come in fragments',
   'a damaged member is found',
+  'a leader is damaged',
+  'a member is damaged while it joins',
+  'a member writes a damaged file again',
+  'a running member heals',
+  'a member heals at its start',
+  'a member with other keys heals',
+  'a crash interrupts a healing',
+  'a member has healed too often',
+  'the files of earlier healings are deleted',
+  'all members have healed',
+  'a damaged majority keeps its files',
+  'a write is refused for a disk',
+  'another program fills a disk',
+  'a member starts and deletes on a disk without a free byte',
+  'files that were set aside make room',
   'a packet is lost',
   'a member catches up in time by entries',
   'a member catches up in time by a snapshot',
@@ -37,6 +52,8 @@ export interface Violation {
   readonly detail: string;
 }
 
+export const dayMs: number = 24 * 3600_000;
+
 /** Longer lines are cut, because keys and values may be very long. */
 const longestLine = 1500;
 
@@ -48,8 +65,10 @@ export class World {
   readonly reached: Map<Reached, number> = new Map();
   /** The first rule that was broken. */
   violation: Violation | null = null;
+  /** Whether the steps have ended. */
+  isCalm = false;
 
-  readonly #firstDayMs = Date.UTC(2026, 0);
+  #firstDayMs = Date.UTC(2026, 0);
   /** What waits for the next time that a mode is reached. */
   readonly #lurking = new Map<Reached, () => void>();
 
@@ -58,12 +77,20 @@ export class World {
     return this.#firstDayMs + this.clock.now();
   }
 
+  /** Only the time of day changes. */
+  skipDay(): void {
+    this.tell('a day passes');
+    this.#firstDayMs += dayMs;
+  }
+
   /** Calls `action` right after a mode is next reached. It replaces an earlier one for that mode. */
   lurk(mode: Reached, action: () => void): void {
     this.#lurking.set(mode, action);
   }
 
-  stopLurking(): void {
+  /** Ends the steps. */
+  calmDown(): void {
+    this.isCalm = true;
     this.#lurking.clear();
   }
 

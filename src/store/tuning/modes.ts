@@ -18,6 +18,8 @@ export const modes = [
   'the size is measured',
   'a call waits for the size',
   'a part of the counts is divided',
+  // Damage.
+  'a scrub finds all files intact',
   // Disk space.
   'little space causes a snapshot',
   'tables are thinned',

@@ -28,6 +28,7 @@ export function createScrub({ flags, host, registry }: Setup, life: Lifetime): S
       repairs++;
       noteRepairedFile(life.problems, damage);
     },
+    onIntact: () => flags.thresholds.onMode?.('a scrub finds all files intact'),
     onFailure: (error) => noteFailedTask(life.problems, error),
   });
   life.atEnd('scrub', () => scrub.stop());

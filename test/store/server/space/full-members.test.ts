@@ -147,14 +147,14 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
   const { volume } = small;
   const reserve = volume.folder(`${volume.dataDir}/reserve`);
   for (const name of [...reserve.files.keys()]) volume.remove(`${volume.dataDir}/reserve/${name}`);
-  volume.capacityBytes = volume.usedBytes;
+  volume.fill(false);
   await cluster.pass(12_000);
 
   assert.match(problemsOf(small), /the reserve is used up.*enlarge the file system/);
   await assert.rejects(load.delete(1), noSpace);
   await load.check();
 
-  volume.capacityBytes = smallBytes;
+  volume.release();
   await load.untilTaken();
   await load.makeRoom(1);
 });

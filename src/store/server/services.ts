@@ -300,7 +300,7 @@ export class Services {
         compareKeys: () => this.#corruptionCheck.compareSoon(),
         clock,
         quota,
-        freed: () => diskSpace.keeper.freed(),
+        freeSpace: () => diskSpace.keeper.free(),
         drain,
         onMoved: () => this.preferredLeader.noteMoved(),
       }),

@@ -21,13 +21,12 @@ import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { grpcErrorOf, unary } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
-import { collectGarbage } from '../state/garbage-collection.ts';
 import { type AlarmOptions, alarmMethod, alarmsOf } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
 export interface MaintenanceOptions extends AlarmOptions {
-  /** Resolves when a disk that is nearly full has got back what it can. */
-  readonly freed: () => Promise<void>;
+  /** Resolves when the last compaction has freed what it can. */
+  readonly freeSpace: () => Promise<void>;
   readonly clock: Clock;
   /** Resolves when the member may be stopped. */
   readonly drain: () => Promise<void>;
@@ -69,10 +68,7 @@ export function maintenanceServices(
       '/etcdserverpb.Maintenance/Defragment',
       unary((_, call) => {
         const reply = (): void => call.reply(emptyMessage.encode({}));
-        const collected = machine.keyspace.isSizeExact
-          ? null
-          : collectGarbage(machine, member.loop);
-        void Promise.resolve(collected).then(options.freed).then(reply);
+        void options.freeSpace().then(reply);
       }),
     ],
     [

@@ -196,7 +196,7 @@ export class SpaceAccount implements StateSpace {
 
   /** The member leaves this much free as long as it has a reserve, because several writes may be under way. */
   get #cushionBytes(): number {
-    return this.floorBytes + Math.min(this.fileBytes, 2 * this.floorBytes);
+    return 2 * this.floorBytes + Math.min(this.fileBytes / 2, 16 * this.floorBytes);
   }
 
   /** Gives up as much of the reserve as a write needs. Null if it needs none. */
@@ -220,7 +220,7 @@ export class SpaceAccount implements StateSpace {
   async makeRoom(write: RefusedWrite): Promise<boolean> {
     if (!(await this.#isReallyFull(write))) return true;
     // A rival would take most of what a table needs. Merges can wait, and the log has what a flush would write.
-    const mayWait = this.#promisedBytes > 0 || this.writableBytes < this.deletionFloorBytes;
+    const mayWait = this.#promisedBytes > 0 || this.writableBytes < 1.5 * this.deletionFloorBytes;
     return !(write.isForTable && this.rival.isThere && mayWait) && this.#giveUp();
   }
 

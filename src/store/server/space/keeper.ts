@@ -9,12 +9,12 @@
 import type { Clock } from '../../../replica/index.ts';
 import type { LogUsage } from '../../../storage/segment-sizes.ts';
 import type { Member } from '../member/member.ts';
-import { isCollecting } from '../state/garbage-collection.ts';
+import { collectGarbage, isCollecting } from '../state/garbage-collection.ts';
 import type { MemberState } from '../state/member-state.ts';
 import type { MemberSpace } from './member-space.ts';
 
 export interface KeeperOptions {
-  readonly member: Pick<Member, 'machine' | 'thresholds' | 'renewSnapshot'>;
+  readonly member: Pick<Member, 'machine' | 'loop' | 'thresholds' | 'renewSnapshot'>;
   readonly space: MemberSpace;
   readonly state: Pick<MemberState, 'unwrittenBytes' | 'tables' | 'thin'>;
   readonly logUsage: () => LogUsage | null;
@@ -73,10 +73,12 @@ export class SpaceKeeper {
     return isWorking || mayCollect || isDue || nowMs - this.#workedMs < removalMs;
   }
 
-  /** Resolves when no more space will come back. */
-  async freed(): Promise<void> {
-    const { clock, space } = this.#options;
+  /** Resolves when the garbage of the last compaction is collected, and no more space will come back. */
+  async free(): Promise<void> {
+    const { clock, space, member } = this.#options;
+    const { machine, loop } = member;
     this.#retry();
+    if (!machine.keyspace.isSizeExact) await collectGarbage(machine, loop);
     while (space.accounts.some(({ isTight }) => isTight) && this.isFreeing)
       await new Promise<void>((resolve) => clock.after(removalMs, resolve));
   }

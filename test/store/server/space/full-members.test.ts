@@ -158,3 +158,25 @@ test('a member without a reserve and a free byte serves reads, and goes on when 
   await load.untilTaken();
   await load.makeRoom(1);
 });
+
+integrationTest('after a program that took each free byte, a defragmentation goes on', async () => {
+  const { cluster, small, load, problemsOf } = await found(1, 300);
+  for (let round = 0; round < 20; round++) await load.put(0, 10);
+  await cluster.pass(1000);
+  const { volume } = small;
+  const stopTaking = cluster.world.clock.every(50, () => {
+    volume.capacityBytes = volume.usedBytes;
+  });
+  while (!/another program takes each byte.*etcdctl defrag/.test(problemsOf(small))) {
+    await load.add(1);
+    await cluster.pass(200);
+  }
+  await load.compact();
+  await cluster.pass(1000);
+
+  stopTaking();
+  await load.call('Maintenance/Defragment', new Uint8Array(0));
+
+  await load.untilTaken();
+  await load.check();
+});

@@ -136,14 +136,12 @@ deepTest('a member outlasts a program that takes each free byte', needsSmallDisk
   after(() => clearInterval(taking));
   await load.fill(1);
   await members.untilLogged(0, /another program takes each byte.*stop that program/);
-  await load.delete(0.5);
-  await load.compact();
+  await load.check();
 
   clearInterval(taking);
   await load.call('Maintenance/Defragment', new Uint8Array(0));
 
-  await load.untilTaken();
-  await load.check();
+  await load.makeRoom(0.5);
 });
 
 deepTest("a follower gets the leader's tables once its own are gone", needsSmallDisk, async () => {

@@ -292,7 +292,7 @@ function headLines(
     return [`${path}: REFUSED, a newer version of this program has written it`];
   }
   if (findings.length > 0) {
-    return [`${path}: DAMAGED, a start refuses it. What can be read up to the damage:`];
+    return [`${path}: DAMAGED, a node cannot use it. What can be read up to the damage:`];
   }
   if (harmless.length > 0)
     return [`${path}: DAMAGED, but nothing is lost, and a node can start on it`];

@@ -147,7 +147,7 @@ test('verify says what is damaged, where, what is readable around it, and what t
   const before = filesIn(path);
   const { status, out } = wal('verify', path);
   assert.equal(status, 1);
-  assert.match(out, /n1: DAMAGED, a start refuses it/);
+  assert.match(out, /n1: DAMAGED, a node cannot use it/);
   assert.match(out, /^damaged {3}0000000001\.wal, byte \d+: a record /m);
   assert.match(out, /readable before it: the log up to record 4$/m);
   assert.match(

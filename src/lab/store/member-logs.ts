@@ -53,7 +53,9 @@ export function judgeLog(name: string, lines: readonly string[]): string[] {
     } else if (line === marks.whole) isDamaged = false;
     if (isDamaged || !tellsDamage(line)) return false;
     // The scrub may report a repair some time after it was made.
-    return !line.includes('is written again') || ![...files].some((file) => line.includes(`/${file} `));
+    return (
+      !line.includes('is written again') || ![...files].some((file) => line.includes(`/${file} `))
+    );
   });
   const full = lines.findIndex((line) => line.startsWith(marks.noSpace));
   const say = (at: number, what: string): string[] =>

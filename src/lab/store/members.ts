@@ -22,9 +22,7 @@ export interface MembersOptions {
   readonly clock: Clock;
 }
 
-const ownProgram = fileURLToPath(
-  new URL('../../../../bin/raftwright', import.meta.url),
-);
+const ownProgram = fileURLToPath(new URL('../../../../bin/raftwright', import.meta.url));
 const jumpingClock = new URL('../../../programs/jumping-clock.js', import.meta.url).href;
 const failingDisk = new URL('../../../programs/failing-disk.js', import.meta.url).href;
 
@@ -409,7 +407,8 @@ export class StoreMembers {
     for (const name of this.names) {
       const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-      if (status !== 0) this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
+      if (status !== 0)
+        this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
     }
   }
 

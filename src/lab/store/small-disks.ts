@@ -50,9 +50,12 @@ export class SmallDisks {
     let isLate = false;
     // Other faults may slow the clients down so much that their writes would take the rest of the test.
     if (!context.isOnly('space')) {
-      void pause().then(pause).then(pause).then(() => {
-        isLate = true;
-      });
+      void pause()
+        .then(pause)
+        .then(pause)
+        .then(() => {
+          isLate = true;
+        });
     }
     const filled = await this.#write(() => isLate || isOver());
     this.#limit(isTaken);
@@ -88,7 +91,9 @@ export class SmallDisks {
       const key = `${ballastPrefix}${this.#keyCount++}`;
       // It cannot be compressed.
       const value = randomBytes((valueBytes * 3) / 4).toString('base64');
-      const error = await putLarge(context.one(context.members.endpoints), key, value).catch(String);
+      const error = await putLarge(context.one(context.members.endpoints), key, value).catch(
+        String,
+      );
       if (isNoSpace(error)) isRefused = true;
       // A put that has timed out may take space, too.
       else if (error === undefined || /timed out|timeout/.test(error)) bytes += valueBytes;

@@ -38,12 +38,14 @@ for (const harm of harms) {
       for (const [at, kind] of kinds.entries()) {
         const name = members.names[(at + harms.indexOf(harm)) % 3] ?? '';
         await recover(fill(name));
-        const choose = (files: readonly string[]) => [...files].sort().find((file) => kindOf(file) === kind);
+        const choose = (files: readonly string[]) =>
+          [...files].sort().find((file) => kindOf(file) === kind);
         const logStart = members.logs.endOf(name);
         await recover(damageAndWait(context, { name, harm, isStopped: false, choose }));
         const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
         const claims = members.logs.linesOf(name, logStart).filter(tellsDamage);
-        for (const claim of claims) assert.ok(claim.includes(text.split(/,? /)[0] ?? ''), `${text}: ${claim}`);
+        for (const claim of claims)
+          assert.ok(claim.includes(text.split(/,? /)[0] ?? ''), `${text}: ${claim}`);
         t.diagnostic(`${((toMs - fromMs) / 1000).toFixed(1)} s: ${text}`);
       }
     }));

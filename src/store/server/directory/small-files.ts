@@ -1,6 +1,12 @@
 /** Remembers the small text files of a running member, so that the scrub can write a damaged one again. */
 
-import { changedText, missingText, damageOf, type FileDamage, type ScrubStep } from '../../../storage/file-damage.ts';
+import {
+  changedText,
+  damageOf,
+  type FileDamage,
+  missingText,
+  type ScrubStep,
+} from '../../../storage/file-damage.ts';
 import type { TextFiles } from './text-files.ts';
 
 export class SmallFiles implements TextFiles {

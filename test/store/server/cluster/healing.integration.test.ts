@@ -74,7 +74,10 @@ test('an only member keeps its files, and is told to restore a backup', async ()
   flipBit(join(members.dataOf(0), segment));
   const names = readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock'));
   assert.match(await members.refusal(0), /\.wal, byte \d+ is damaged.*restore a backup/);
-  assert.deepEqual(readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock')), names);
+  assert.deepEqual(
+    readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock')),
+    names,
+  );
 });
 
 test('a member heals three times a day, and again when the operator deletes the folder', async () => {

@@ -33,7 +33,14 @@ function world(preferredLeader = 'a') {
   const roster = new Roster();
   const problems = new Problems(clock, () => {});
   const preference = new PreferredLeader({
-    member: { node: 'a', hasCaughtUp: true, takesPart: true, isCorrupt: () => roster.corrupt.has('a'), replica, machine: { roster } },
+    member: {
+      node: 'a',
+      hasCaughtUp: true,
+      takesPart: true,
+      isCorrupt: () => roster.corrupt.has('a'),
+      replica,
+      machine: { roster },
+    },
     flags: { name: 'a', preferredLeader },
     ask: () => asks.push(clock.now()),
     clock,

@@ -47,7 +47,7 @@ export interface Thresholds {
   readonly tableBytes: number;
   /** Replaced tables of fewer bytes are not worth a snapshot. */
   readonly replacedBytes: number;
-  /** The reserve on a large disk: see server/space/account.ts. A large table, and debts, can each add as much. */
+  /** The reserve on a large disk: see server/space/margins.ts. A large table, and debts, can each add as much. */
   readonly reserveBytes: number;
   /** On a small or full disk, segments, memtables and tables shrink down to this size. All small margins follow it. */
   readonly leastFileBytes: number;

@@ -354,7 +354,7 @@ function registerSpace(registry: Registry, { accounts }: MeasuredParts['space'])
     },
   );
   gauge('raftwright_disk_reserve_bytes', 'The disk space that puts must leave.', () =>
-    Math.ceil(accounts.reduce((sum, { putFloorBytes }) => sum + putFloorBytes, 0)),
+    Math.ceil(accounts.reduce((sum, { margins }) => sum + margins.putFloorBytes, 0)),
   );
 }
 

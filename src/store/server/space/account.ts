@@ -17,30 +17,9 @@ import { isDiskFull } from '../../../storage/disk.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Host } from '../host.ts';
 import type { StateSpace } from '../state/state-space.ts';
+import { type Margins, marginsFor, noUsage, type Usage } from './margins.ts';
 import type { Reserve } from './reserve.ts';
 import { Rival } from './rival.ts';
-
-/** What a member has on a file system, in bytes. */
-export interface Usage {
-  /** All its files, without the reserve. */
-  readonly ownBytes: number;
-  /** Those that have its data. */
-  readonly dataBytes: number;
-  /** The most that one step needs which gives space back. */
-  readonly stepBytes: number;
-  /** The files that the next flush and the next snapshot write again, beside the present ones. */
-  readonly renewedBytes: number;
-  /** What the end of all leases would write. Nobody can refuse that. */
-  readonly leasedBytes: number;
-}
-
-export const noUsage: Usage = {
-  ownBytes: 0,
-  dataBytes: 0,
-  stepBytes: 0,
-  renewedBytes: 0,
-  leasedBytes: 0,
-};
 
 /** A write for which the file system had no space. */
 export interface RefusedWrite {
@@ -84,15 +63,8 @@ export class SpaceAccount implements StateSpace {
   onLook: () => void = () => {};
   /** The size of the file system. Infinite if it reports none. */
   totalBytes: number = Number.POSITIVE_INFINITY;
-  /** The space that this member has, or could have. */
-  shareBytes: number = Number.POSITIVE_INFINITY;
-  /** The size of new segments, memtables and tables, unless their thresholds are lower. */
-  fileBytes: number = Number.POSITIVE_INFINITY;
-  reserveBytes = 0;
-  /** The space that puts must leave: the reserve, and more if many keys have leases. */
-  putFloorBytes = 0;
-  /** The space that deletions must leave. */
-  deletionFloorBytes = 0;
+  /** At the last look. */
+  margins: Margins;
   /** All bytes by which the member's files have grown. */
   grownBytes = 0;
   readonly #options: AccountOptions;
@@ -120,6 +92,7 @@ export class SpaceAccount implements StateSpace {
   constructor(options: AccountOptions) {
     this.#options = options;
     this.path = options.path;
+    this.margins = marginsFor(noUsage, Number.POSITIVE_INFINITY, options.thresholds);
     this.rival = new Rival(options.clock);
   }
 
@@ -143,26 +116,25 @@ export class SpaceAccount implements StateSpace {
 
   /** The space for puts. Negative if the reserve is not whole, or a rival would take it. */
   get spareBytes(): number {
-    const bytes = this.availableBytes - this.putFloorBytes;
+    const bytes = this.availableBytes - this.margins.putFloorBytes;
     return this.rival.isThere ? Math.min(bytes, -1) : bytes;
   }
 
   /** The space for work that can wait. */
   get optionalBytes(): number {
-    return this.spareBytes - this.reserveBytes;
+    return this.spareBytes - this.margins.reserveBytes;
   }
 
   get isTight(): boolean {
     return this.optionalBytes < 0;
   }
 
-  /** No work takes these last bytes, because the log and the small files need them. */
-  get floorBytes(): number {
-    return 2 * this.#options.thresholds.leastFileBytes;
+  get fileBytes(): number {
+    return this.margins.fileBytes;
   }
 
   get isAtFloor(): boolean {
-    return this.writableBytes < 2 * this.floorBytes;
+    return this.writableBytes < 2 * this.margins.floorBytes;
   }
 
   /** Whether the file system has refused writes although it reports space. */
@@ -178,8 +150,8 @@ export class SpaceAccount implements StateSpace {
   claimUrgently(bytes: number): SpaceClaim | null {
     if (this.rival.isThere) return null;
     const leftBytes =
-      this.replacedBytes() > 0 ? this.deletionFloorBytes + this.#usage.leasedBytes : 0;
-    const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.floorBytes);
+      this.replacedBytes() > 0 ? this.margins.deletionFloorBytes + this.#usage.leasedBytes : 0;
+    const fits = this.availableBytes - bytes >= Math.max(leftBytes, 2 * this.margins.floorBytes);
     return fits ? this.#promise(bytes) : null;
   }
 
@@ -196,7 +168,7 @@ export class SpaceAccount implements StateSpace {
 
   /** The member leaves this much free as long as it has a reserve, because several writes may be under way. */
   get #cushionBytes(): number {
-    return 2 * this.floorBytes + Math.min(this.fileBytes / 2, 16 * this.floorBytes);
+    return 2 * this.margins.floorBytes + Math.min(this.fileBytes / 2, 16 * this.margins.floorBytes);
   }
 
   /** Gives up as much of the reserve as a write needs. Null if it needs none. */
@@ -220,7 +192,8 @@ export class SpaceAccount implements StateSpace {
   async makeRoom(write: RefusedWrite): Promise<boolean> {
     if (!(await this.#isReallyFull(write))) return true;
     // A rival would take most of what a table needs. Merges can wait, and the log has what a flush would write.
-    const mayWait = this.#promisedBytes > 0 || this.writableBytes < 1.5 * this.deletionFloorBytes;
+    const mayWait =
+      this.#promisedBytes > 0 || this.writableBytes < 1.5 * this.margins.deletionFloorBytes;
     return !(write.isForTable && this.rival.isThere && mayWait) && this.#giveUp();
   }
 
@@ -242,7 +215,7 @@ export class SpaceAccount implements StateSpace {
 
   /** Notices that another program has taken the last free bytes. */
   #compare(expectedBytes: number, foundBytes: number): void {
-    const { floorBytes } = this;
+    const { floorBytes } = this.margins;
     const isLost = foundBytes < floorBytes / 4 && expectedBytes - foundBytes >= floorBytes / 2;
     if (isLost && Number.isFinite(expectedBytes)) this.rival.noteLoss(this.#options.reserve.bytes);
   }
@@ -299,14 +272,19 @@ export class SpaceAccount implements StateSpace {
   async look(): Promise<void> {
     const grownBefore = this.grownBytes;
     this.#grownAtLook = grownBefore;
+    const { reserve } = this.#options;
+    const reserveBefore = reserve.bytes;
     const { freeBytes, totalBytes } = await this.#measure();
+    // The answer may be from before a piece was given up.
+    if (reserve.bytes < reserveBefore) return this.look();
     this.totalBytes = totalBytes;
     this.#reportedBytes = freeBytes;
     this.#compare(this.#freeBytes, freeBytes);
     this.rival.retryIfDue(this.writableBytes);
-    if (freeBytes >= this.reserveBytes + this.fileBytes) this.rival.retry();
+    if (freeBytes >= this.margins.reserveBytes + this.fileBytes) this.rival.retry();
     this.#freeBytes = this.isDistrusted ? 0 : freeBytes - (this.grownBytes - grownBefore);
-    this.#fitSizes();
+    this.#usage = this.usage();
+    this.margins = marginsFor(this.#usage, this.writableBytes, this.#options.thresholds);
     if (this.#isRunning) this.#options.clock.after(0, () => this.onLook());
   }
 
@@ -318,29 +296,12 @@ export class SpaceAccount implements StateSpace {
     return { freeBytes: found.bavail * found.bsize, totalBytes: found.blocks * found.bsize };
   }
 
-  #fitSizes(): void {
-    const { leastFileBytes, reserveBytes: mostBytes } = this.#options.thresholds;
-    this.#usage = this.usage();
-    const { ownBytes, dataBytes, stepBytes, leasedBytes } = this.#usage;
-    const share = ownBytes + this.writableBytes;
-    this.shareBytes = share;
-    this.fileBytes = Math.floor(
-      Math.max(leastFileBytes, Math.min(share / 64, this.writableBytes / 8)),
-    );
-    // One deletion can need a megabyte, however small the disk is.
-    const ofShare = Math.max(share / 8, Math.min(share / 4, 64 * leastFileBytes));
-    const usual = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
-    this.deletionFloorBytes = Math.max(usual / 2, this.floorBytes);
-    this.reserveBytes = Math.max(usual, this.deletionFloorBytes + Math.min(stepBytes, share / 3));
-    this.putFloorBytes = Math.max(this.reserveBytes, this.deletionFloorBytes + leasedBytes);
-  }
-
   /** Adds or deletes one piece of the reserve, if that is due. Resolves to whether it has. */
   async #adjustReserve(): Promise<boolean> {
     const { reserve, clock, thresholds } = this.#options;
     // After another program has taken the last byte, the debts must be paid from these files, too.
     const debtBytes = Math.min(this.#debtBytes, thresholds.reserveBytes);
-    const wantedBytes = (this.isDistrusted ? 3 : 1) * this.reserveBytes + debtBytes;
+    const wantedBytes = (this.isDistrusted ? 3 : 1) * this.margins.reserveBytes + debtBytes;
     await this.#review(wantedBytes);
     if (reserve.bytes < wantedBytes) return this.#grow(wantedBytes);
     if (this.#distrustedMs !== null && clock.now() - this.#distrustedMs > distrustMs)
@@ -364,7 +325,7 @@ export class SpaceAccount implements StateSpace {
     const { reserve, thresholds } = this.#options;
     const { leastFileBytes, segmentBytes } = thresholds;
     // Otherwise the next write would give the piece up again.
-    const leftBytes = this.#cushionBytes + this.floorBytes + this.#promisedBytes;
+    const leftBytes = this.#cushionBytes + this.margins.floorBytes + this.#promisedBytes;
     const mostBytes = (this.isDistrusted ? this.#reportedBytes : this.freeBytes) - leftBytes;
     const usualBytes = Math.max(
       leastFileBytes,

@@ -64,15 +64,15 @@ export class Intake {
         // Keys in memory can wait, and a compaction may be what lets them fit.
         const isSmall = bytes <= this.#thresholds.leastFileBytes;
         const leftBytes = isSmall
-          ? data.floorBytes - this.#state.unwrittenInMemoryBytes
-          : data.deletionFloorBytes / 2;
+          ? data.margins.floorBytes - this.#state.unwrittenInMemoryBytes
+          : data.margins.deletionFloorBytes / 2;
         const lacking = this.#lackFor(bytes, leftBytes);
         return bytes === 0 || this.#decide('entries', lacking);
       }
       case 'forwardRequest': {
         const { command } = message;
         const bytes = command.kind === 'command' ? command.command.length : 0;
-        const lacking = this.#lackFor(bytes, data.deletionFloorBytes / 2);
+        const lacking = this.#lackFor(bytes, data.margins.deletionFloorBytes / 2);
         return bytes <= tinyBytes || this.#decide('commands', lacking);
       }
       case 'snapshotRequest': {
@@ -80,7 +80,7 @@ export class Intake {
         if (message.snapshot.index !== this.#snapshotIndex) this.#state.forgetReceiving();
         this.#snapshotIndex = message.snapshot.index;
         const { missingBytes } = this.#state;
-        const lacking = missingBytes + 2 * data.floorBytes - data.availableBytes;
+        const lacking = missingBytes + 2 * data.margins.floorBytes - data.availableBytes;
         return missingBytes === 0 || this.#decide('tables', lacking);
       }
       default:
@@ -92,7 +92,7 @@ export class Intake {
   #lackFor(bytes: number, leftBytes: number): number {
     const { data, log } = this.#space;
     const ofTables = tableFactor * bytes + leftBytes - data.availableBytes;
-    return Math.max(ofTables, bytes + log.floorBytes - log.writableBytes);
+    return Math.max(ofTables, bytes + log.margins.floorBytes - log.writableBytes);
   }
 
   #decide(kind: Lack['kind'], bytes: number): boolean {

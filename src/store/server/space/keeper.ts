@@ -119,8 +119,8 @@ export class SpaceKeeper {
   /** The collector writes tombstones, which need space before they free any. So it takes turns with the steps. */
   holdCollector(): Promise<void> | null {
     const { space, member } = this.#options;
-    const { availableBytes, deletionFloorBytes } = space.data;
-    const floorBytes = Math.min(this.#collectorFloorBytes, deletionFloorBytes / 2);
+    const { availableBytes, margins } = space.data;
+    const floorBytes = Math.min(this.#collectorFloorBytes, margins.deletionFloorBytes / 2);
     // In memory, it only lowers what the next snapshot has to write.
     if (!member.machine.keyspace.isOnDisk) return null;
     if (availableBytes >= floorBytes && !this.#isResting) return null;
@@ -152,7 +152,7 @@ export class SpaceKeeper {
   /** Whether writes are refused, or soon will be. */
   get #isLacking(): boolean {
     const { space, lacksRoom } = this.#options;
-    return lacksRoom() || space.accounts.some((it) => it.spareBytes < it.reserveBytes / 2);
+    return lacksRoom() || space.accounts.some((it) => it.spareBytes < it.margins.reserveBytes / 2);
   }
 
   get #needsSnapshot(): boolean {
@@ -168,17 +168,17 @@ export class SpaceKeeper {
       const ofData = account === data ? keptBytes + state.unwrittenBytes : 0;
       const looseBytes = ofData + (account === log ? oldBytes : 0);
       if (this.#isLacking) return looseBytes >= account.fileBytes / 4;
-      return looseBytes >= (account.isTight ? account.fileBytes : account.shareBytes / 16);
+      return looseBytes >= (account.isTight ? account.fileBytes : account.margins.shareBytes / 16);
     });
   }
 
   get #needsThinning(): boolean {
     const { space, member } = this.#options;
-    const { fileBytes, grownBytes, isTight, availableBytes, deletionFloorBytes } = space.data;
+    const { fileBytes, grownBytes, isTight, availableBytes, margins } = space.data;
     if (!this.#isLacking)
       return isTight && this.#hasGarbage && member.machine.keyspace.collectedBytes >= fileBytes;
     // Puts and deletions leave garbage, too, which merges would have removed.
-    const isNearFloor = availableBytes < deletionFloorBytes + fileBytes;
+    const isNearFloor = availableBytes < margins.deletionFloorBytes + fileBytes;
     const worthBytes = isNearFloor ? fileBytes / 2 : 4 * fileBytes;
     return this.#hasGarbage || grownBytes - this.#thinnedAtBytes >= worthBytes;
   }
@@ -240,8 +240,8 @@ export class SpaceKeeper {
   }
 
   get #isCollectorStuck(): boolean {
-    const { availableBytes, floorBytes } = this.#options.space.data;
-    return this.#goOnCollecting !== null && availableBytes < 2 * floorBytes;
+    const { availableBytes, margins } = this.#options.space.data;
+    return this.#goOnCollecting !== null && availableBytes < 2 * margins.floorBytes;
   }
 
   /** It may use half of what is left, however little that is. */

@@ -10,7 +10,8 @@ import { reserveDirectory } from '../directory/state-directory.ts';
 import type { Host } from '../host.ts';
 import type { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
-import { noUsage, SpaceAccount } from './account.ts';
+import { SpaceAccount } from './account.ts';
+import { noUsage } from './margins.ts';
 import { Reserve } from './reserve.ts';
 
 type SpaceFlags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;

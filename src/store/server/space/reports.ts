@@ -75,8 +75,10 @@ export class SpaceReports {
     const hasPlace = !deferred.isFull || !space.data.isTight;
     return {
       putBytes: least(({ spareBytes }) => spareBytes),
-      deletionBytes: hasPlace ? least((it) => it.availableBytes - it.deletionFloorBytes) : -1,
-      reserveBytes: least(({ reserveBytes }) => reserveBytes),
+      deletionBytes: hasPlace
+        ? least((it) => it.availableBytes - it.margins.deletionFloorBytes)
+        : -1,
+      reserveBytes: least(({ margins }) => margins.reserveBytes),
       databaseBytes,
       get isFreeing() {
         return isFreeing();

@@ -71,11 +71,11 @@ function refusedPuts(account: SpaceAccount, { isShort, shortPeers }: Shortage): 
   const what = 'alarm NOSPACE: a disk is full, and puts are refused';
   const end = 'The alarm then ends by itself';
   if (isShort) {
-    const { path, availableBytes, putFloorBytes } = account;
+    const { path, availableBytes, margins } = account;
     const left = sizeText(Math.max(0, availableBytes));
     return {
       what,
-      cause: `${left} are left for ${path}, and the member keeps ${sizeText(putFloorBytes)} for deletions and compactions`,
+      cause: `${left} are left for ${path}, and the member keeps ${sizeText(margins.putFloorBytes)} for deletions and compactions`,
       remedy: `${moreSpaceFor(account)}, or ${shrinkState}. ${end}`,
     };
   }

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/testbed/virtual-clock.ts';
 import type { DiskFile } from '../../../../src/storage/index.ts';
-import { noUsage, SpaceAccount } from '../../../../src/store/server/space/account.ts';
+import { SpaceAccount } from '../../../../src/store/server/space/account.ts';
 import { accountedDisk } from '../../../../src/store/server/space/accounted-disk.ts';
+import { noUsage } from '../../../../src/store/server/space/margins.ts';
 import { Reserve } from '../../../../src/store/server/space/reserve.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { MemoryDisk } from '../../../storage/memory-disk.ts';
@@ -98,8 +99,8 @@ test('the reserve and the files follow the size of the disk', async () => {
   const sizesAt = async (capacityBytes: number): Promise<number[]> => {
     const system = Object.assign(new FileSystem(), { capacityBytes });
     const { account } = await system.begin();
-    assert.ok(system.pieces.bytes >= account.reserveBytes);
-    return [account.reserveBytes, account.fileBytes];
+    assert.ok(system.pieces.bytes >= account.margins.reserveBytes);
+    return [account.margins.reserveBytes, account.fileBytes];
   };
   assert.deepEqual(await sizesAt(64e6), [32_000, 1e6]);
   assert.deepEqual(await sizesAt(64_000), [16_000, 1000]);

@@ -74,6 +74,8 @@ export class SpaceAccount implements StateSpace {
   #reportedBytes = 0;
   #grownAtLook = 0;
   #promisedBytes = 0;
+  /** The growth by writes that are under way. */
+  #writingBytes = 0;
   /** At the last look. */
   #usage = noUsage;
   /**
@@ -166,23 +168,29 @@ export class SpaceAccount implements StateSpace {
     return { use, end: () => use(leftBytes) };
   }
 
-  /** The member leaves this much free as long as it has a reserve, because several writes may be under way. */
+  /** The member leaves this much free as long as it has a reserve, because files take whole blocks. */
   get #cushionBytes(): number {
     return 2 * this.margins.floorBytes + Math.min(this.fileBytes / 2, 16 * this.margins.floorBytes);
   }
 
-  /** Gives up as much of the reserve as a write needs. Null if it needs none. */
-  prepareFor(bytes: number): Promise<void> | null {
+  /** A file is about to grow. Gives up as much of the reserve as the writes under way need. Null if they need none. */
+  beginWrite(bytes: number): Promise<void> | null {
+    this.#writingBytes += bytes;
+    return bytes === 0 ? null : this.#keepCushion();
+  }
+
+  #keepCushion(): Promise<void> | null {
     // In these cases, a piece is given up only after a write has failed.
-    if (bytes === 0 || !this.#isRunning || this.isDistrusted || this.rival.isThere) return null;
-    if (this.freeBytes - bytes >= this.#cushionBytes) return null;
+    if (!this.#isRunning || this.isDistrusted || this.rival.isThere) return null;
+    if (this.freeBytes - this.#writingBytes >= this.#cushionBytes) return null;
     return this.#giveUp().then(async (isGiven) => {
-      if (isGiven) await this.prepareFor(bytes);
+      if (isGiven) await this.#keepCushion();
     });
   }
 
-  /** A file of the member has grown. */
-  noteGrowth(bytes: number): void {
+  /** That write has ended. The next look corrects the count if it has failed. */
+  endWrite(bytes: number): void {
+    this.#writingBytes -= bytes;
     this.grownBytes += bytes;
     this.#freeBytes -= bytes;
     if (this.grownBytes - this.#grownAtLook >= this.fileBytes / 2) this.lookSoon();
@@ -325,7 +333,8 @@ export class SpaceAccount implements StateSpace {
     const { reserve, thresholds } = this.#options;
     const { leastFileBytes, segmentBytes } = thresholds;
     // Otherwise the next write would give the piece up again.
-    const leftBytes = this.#cushionBytes + this.margins.floorBytes + this.#promisedBytes;
+    const leftBytes =
+      this.#cushionBytes + this.margins.floorBytes + this.#promisedBytes + this.#writingBytes;
     const mostBytes = (this.isDistrusted ? this.#reportedBytes : this.freeBytes) - leftBytes;
     const usualBytes = Math.max(
       leastFileBytes,
@@ -335,6 +344,7 @@ export class SpaceAccount implements StateSpace {
     if (bytes < usualBytes / 2) return false;
     const write = { bytes, isForTable: false };
     for (;;) {
+      this.#writingBytes += bytes;
       try {
         await reserve.grow(bytes, (written) => {
           this.#freeBytes -= written;
@@ -342,6 +352,8 @@ export class SpaceAccount implements StateSpace {
         return true;
       } catch (error) {
         if (!isDiskFull(error) || (await this.#isReallyFull(write))) return false;
+      } finally {
+        this.#writingBytes -= bytes;
       }
     }
   }

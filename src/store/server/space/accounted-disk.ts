@@ -41,36 +41,41 @@ async function withReserve<Result>(
 }
 
 function accountedFile(file: DiskFile, account: SpaceAccount, isForTable: boolean): DiskFile {
-  /** The file has at least this length. */
+  /** The file has at least this length, unless a write has failed. */
   let knownBytes = 0;
-  const growthBy = ({ length }: Uint8Array, position: number): number =>
-    Math.max(0, Math.min(length, position + length - knownBytes));
-  const note = (data: Uint8Array, position: number): void => {
-    const growth = growthBy(data, position);
-    if (growth === 0) return;
-    knownBytes = position + data.length;
-    account.noteGrowth(growth);
+  const growthBy = ({ length }: Uint8Array, position: number): number => {
+    const growth = Math.max(0, Math.min(length, position + length - knownBytes));
+    knownBytes = Math.max(knownBytes, position + length);
+    return growth;
   };
   return {
     persist(data, position, done) {
       const write = { bytes: data.length, isForTable };
+      // A segment that was opened again may have zeros beyond what is known.
+      const growth = knownBytes > position ? growthBy(data, position) : 0;
+      const end = (failure: Error | null): void => {
+        account.endWrite(growth);
+        done(failure);
+      };
       const attempt = (): void =>
         file.persist(data, position, (failure) => {
-          if (failure === null) note(data, position);
-          if (failure === null || !mayRepeat(failure)) return done(failure);
-          void account.makeRoom(write).then((hasRoom) => (hasRoom ? attempt() : done(failure)));
+          if (failure === null || !mayRepeat(failure)) return end(failure);
+          void account.makeRoom(write).then((hasRoom) => (hasRoom ? attempt() : end(failure)));
         });
-      // A segment that was opened again may have zeros beyond what is known.
-      const preparing = account.prepareFor(knownBytes > position ? growthBy(data, position) : 0);
+      const preparing = account.beginWrite(growth);
       if (preparing === null) attempt();
       else void preparing.then(attempt);
     },
     async write(data, position) {
-      const preparing = account.prepareFor(growthBy(data, position));
-      if (preparing !== null) await preparing;
-      const write = { bytes: data.length, isForTable };
-      await withReserve(account, write, () => file.write(data, position));
-      note(data, position);
+      const growth = growthBy(data, position);
+      try {
+        const preparing = account.beginWrite(growth);
+        if (preparing !== null) await preparing;
+        const write = { bytes: data.length, isForTable };
+        await withReserve(account, write, () => file.write(data, position));
+      } finally {
+        account.endWrite(growth);
+      }
     },
     sync: () => file.sync(),
     close: () => file.close(),

@@ -164,9 +164,7 @@ integrationTest('after a program that took each free byte, a defragmentation goe
   for (let round = 0; round < 20; round++) await load.put(0, 10);
   await cluster.pass(1000);
   const { volume } = small;
-  const stopTaking = cluster.world.clock.every(50, () => {
-    volume.capacityBytes = volume.usedBytes;
-  });
+  const stopTaking = cluster.world.clock.every(50, () => volume.fill(false));
   while (!/another program takes each byte.*etcdctl defrag/.test(problemsOf(small))) {
     await load.add(1);
     await cluster.pass(200);

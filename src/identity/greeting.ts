@@ -87,7 +87,7 @@ export function parseGreeting(json: string): Greeting {
 }
 
 function parseHealth(fields: Fields): Health {
-  if (fields['checked'] === undefined) {
+  if ((fields['checked'] ?? null) === null) {
     return { damage: null, isPetitioning: false, checked: null, consents: [] };
   }
   return {

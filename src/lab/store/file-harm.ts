@@ -54,7 +54,7 @@ export interface Harmed {
 }
 
 /** Nothing relies on the contents of these. */
-const holdsNoData = /^lock$|^(damaged|reserve)\/|\.tmp$/;
+const holdsNoData = /\block$|^(damaged|reserve)\/|\.tmp$/;
 
 /** Null if the file is not there, because its member has just removed it. */
 export function doHarm(directory: string, file: string, harm: Harm, random: Random): Harmed | null {

@@ -17,6 +17,7 @@ const kinds = [
   'members.json',
   'reserve/N-N',
   'state/N.table',
+  'state/lock',
   'state/manifest',
   'store.json',
 ];

@@ -407,7 +407,8 @@ export class StoreMembers {
     for (const name of this.names) {
       const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-      if (status !== 0)
+      // Ctrl-C ends it without a status.
+      if (status !== 0 && status !== null)
         this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
     }
   }

@@ -1,6 +1,6 @@
 /** A disk of limited size under a member's directory: what the test and limited-disk.ts have in common. */
 
-import { type Stats, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { filesIn } from './file-harm.ts';
 
@@ -18,16 +18,24 @@ export const blockBytes = 4096;
 
 export const inBlocks = (bytes: number): number => blockBytes * Math.ceil(bytes / blockBytes);
 
+export interface FileSize {
+  readonly ino: number;
+  readonly size: number;
+}
+
 /**
  * The space of all files below a directory. As on tmpfs, a file takes whole blocks, and a folder takes none.
  *
- * @param others more files on that disk
+ * @param others more files on that disk, or sizes that files are about to have
  */
-export function usedBytes(directory: string, others: readonly Stats[] = []): number {
+export function usedBytes(directory: string, others: readonly FileSize[] = []): number {
   const named = filesIn(directory).flatMap(
     (file) => statSync(join(directory, file), { throwIfNoEntry: false }) ?? [],
   );
   // A file may have several names.
-  const sizes = new Map([...named, ...others].map(({ ino, size }) => [ino, inBlocks(size)]));
+  const sizes = new Map<number, number>();
+  for (const { ino, size } of [...named, ...others]) {
+    sizes.set(ino, Math.max(sizes.get(ino) ?? 0, inBlocks(size)));
+  }
   return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }

@@ -6,14 +6,21 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
-import { blockBytes, type DiskLimit, inBlocks, limitVariable, usedBytes } from './disk-limit.ts';
+import {
+  blockBytes,
+  type DiskLimit,
+  type FileSize,
+  inBlocks,
+  limitVariable,
+  usedBytes,
+} from './disk-limit.ts';
 import { marks } from './member-logs.ts';
 
 let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
 /** At least this much is free. Counting takes long, so only a write that needs more counts again. */
 let knownBytes = 0;
-/** What the writes that are under way have claimed. */
-let claimedBytes = 0;
+/** The sizes that files have after the writes that are under way. */
+const claims = new Set<FileSize>();
 
 export function setLimit(wanted: DiskLimit): void {
   limit = wanted;
@@ -36,7 +43,7 @@ function deletedFiles(): fs.Stats[] {
 }
 
 function freeBytes({ directory, sizeBytes, takenBytes }: DiskLimit): number {
-  return Math.max(0, sizeBytes - takenBytes - claimedBytes - usedBytes(directory, deletedFiles()));
+  return Math.max(0, sizeBytes - takenBytes - usedBytes(directory, [...deletedFiles(), ...claims]));
 }
 
 /**
@@ -59,10 +66,9 @@ function claim(fd: number, length: number, position: unknown): () => void {
     throw Object.assign(error, { code: 'ENOSPC', syscall: 'write' });
   }
   knownBytes -= bytes;
-  claimedBytes += bytes;
-  return () => {
-    claimedBytes -= bytes;
-  };
+  const claimed = { ino: stats.ino, size: end };
+  claims.add(claimed);
+  return () => void claims.delete(claimed);
 }
 
 type Data = string | Uint8Array;

@@ -233,6 +233,9 @@ export class Member {
       account.requests.giveBack(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
+      // All members keep a result until then, also in their snapshots.
+      if (outcome.kind === 'done' && outcome.result.length > 4 * this.thresholds.leastFileBytes)
+        this.#addEmptyEntry();
       attempt(call, () => {
         onEnd?.(endOf(outcome));
         if (outcome.kind !== 'done') return call.fail(errorOf(outcome));
@@ -252,8 +255,13 @@ export class Member {
   /** Replaces the last snapshot, which keeps its tables on the disk. See `Replica.snapshotSoon`. */
   renewSnapshot(isUrgent = false): void {
     this.replica.snapshotSoon(isUrgent);
+    // A snapshot needs a new entry, and the cluster may be idle.
+    this.#addEmptyEntry();
+  }
+
+  /** It changes no key. Like each command, it confirms the results that this member has got. */
+  #addEmptyEntry(): void {
     if (!this.supports(commandKinds.batch)) return;
-    // A snapshot needs a new entry, and the cluster may be idle. An empty batch changes nothing.
     const command = Uint8Array.of(commandKinds.batch);
     void this.replica.submit({ kind: 'command', command }, this.timeoutMs);
   }

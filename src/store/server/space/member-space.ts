@@ -91,7 +91,7 @@ export class MemberSpace {
 
   /** The log store, which tells the accounts what a start has to apply again, before the state is opened. */
   counting<Command>(store: FileStore<Command>): Store<Command> {
-    return withLoading(store, {
+    const loading = withLoading(store, {
       load: () => store.load(),
       loadLog: async () => {
         const log = await store.loadLog();
@@ -104,6 +104,26 @@ export class MemberSpace {
         return log;
       },
     });
+    return {
+      ...loading,
+      saveSnapshotParts: (meta, parts, done) =>
+        store.saveSnapshotParts(meta, this.#ifFitting(parts), done),
+    };
+  }
+
+  /**
+   * The first part of a snapshot has the results that members have not confirmed yet, which no request shows in advance.
+   * If they do not fit twice, into this snapshot and the next, this one fails. `Member` confirms large results soon.
+   */
+  *#ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    const { availableBytes, floorBytes } = this.data;
+    let mostBytes = Math.max(2 * floorBytes, (availableBytes + this.#snapshotBytes) / 2);
+    for (const part of parts) {
+      if (part.length > mostBytes)
+        throw new Error('the disk has no room for the results in the snapshot');
+      mostBytes = Number.POSITIVE_INFINITY;
+      yield part;
+    }
   }
 
   /** The member has taken or loaded a snapshot. */

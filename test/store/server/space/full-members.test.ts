@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
+import { deleteRangeRequest } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { integrationTest } from '../../../tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
@@ -61,6 +62,19 @@ test('a full member refuses puts and leases, and a deletion with a compaction ma
 
   assert.equal(problemsOf(small), '');
   assert.ok((await load.fill(1)) > 0.9 * fullBytes);
+});
+
+test('a deletion that returns all values fills no disk with its result', async () => {
+  const { cluster, load } = await found(3);
+  await load.fill(1);
+  const deletion = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0', prevKv: true });
+  await load.call('KV/DeleteRange', deletion);
+  load.first = load.end;
+  await cluster.pass(1000);
+
+  await load.compact();
+  await load.untilTaken();
+  await load.check();
 });
 
 test('overwrites fill a disk with history, and a compaction alone makes room', async () => {

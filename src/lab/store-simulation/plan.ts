@@ -144,7 +144,8 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = !isSlow && dice.chance(0.2) ? 3000 : 1_500_000;
   const comparesHashes = dice.chance(0.4);
   const hasUsers = dice.chance(0.2);
-  const isTidal = dice.chance(0.15);
+  // Their deletions copy all keys at once.
+  const isTidal = dice.chance(0.15) && !hasSmallDisks;
   const largeValueBytes = isSlow ? dice.one([100_000, 300_000, 900_000]) : 0;
   // With such a short log, a follower that misses large values needs a snapshot.
   const shortLog = isSlow && dice.chance(0.5) ? { logBytes: largeValueBytes } : {};

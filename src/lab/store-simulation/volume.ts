@@ -128,6 +128,8 @@ export class Volume {
   kill(isPowerCut: boolean): void {
     this.reads.hasFailed = false;
     for (const disk of this.#folders.values()) {
+      // A file system reuses blocks only when their release is durable. Otherwise files would return and not fit.
+      if (this.capacityBytes < hugeBytes) disk.syncNames(disk.nameChanges);
       if (isPowerCut) disk.crash();
       else disk.kill();
     }

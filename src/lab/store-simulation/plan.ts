@@ -3,7 +3,7 @@
  * plan, and its steps do much the same.
  */
 
-import type { ThresholdName } from '../../store/tuning/thresholds.ts';
+import { defaultThresholds, type ThresholdName } from '../../store/tuning/thresholds.ts';
 import { Dice } from './dice.ts';
 import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
 import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
@@ -122,8 +122,13 @@ const damageEvery = 3;
 /** One seed in this many has small disks, unless it draws a network. */
 const smallDisksEvery = 4;
 
-/** Their `leastFileBytes`. Larger disks would take long to fill. */
-const smallFileBytes = 1000;
+const ofSmallDisks = {
+  // Larger disks would take long to fill.
+  leastFileBytes: 1000,
+  // A deletion that finds no place copies all its keys, however little space is left.
+  deferredDeletions: defaultThresholds.deferredDeletions,
+  reservedDeletions: defaultThresholds.reservedDeletions,
+};
 
 export function drawPlan(seed: number): Plan {
   const dice = new Dice(seed);
@@ -155,7 +160,7 @@ export function drawPlan(seed: number): Plan {
       ...own,
       ...(isTidal && tidal.thresholds),
       ...shortLog,
-      ...(hasSmallDisks && { leastFileBytes: smallFileBytes }),
+      ...(hasSmallDisks && ofSmallDisks),
       ...(victims !== 'none' && drawQuickScrub(dice)),
     }),
   );
@@ -199,7 +204,7 @@ export function drawPlan(seed: number): Plan {
 
 /** A member needs 256 times its `leastFileBytes`. In half of the runs, all disks are alike. */
 function drawCapacities(dice: Dice, count: number): number[] {
-  const draw = (): number => dice.between(256 * smallFileBytes, 600 * smallFileBytes);
+  const draw = (): number => dice.between(256, 600) * ofSmallDisks.leastFileBytes;
   return dice.chance(0.5) ? dice.some(count, draw) : Array(count).fill(draw());
 }
 

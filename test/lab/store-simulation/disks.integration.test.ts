@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { Guard } from '../../../src/identity/index.ts';
 import { drawPlan, hasNetwork, type Plan } from '../../../src/lab/store-simulation/plan.ts';
 import { simulatePlan } from '../../../src/lab/store-simulation/run.ts';
+import type { DrawnThresholds } from '../../../src/lab/store-simulation/thresholds.ts';
 import { Scrub } from '../../../src/startup/scrub.ts';
 import { SpaceAccount } from '../../../src/store/server/space/account.ts';
 
@@ -12,12 +13,14 @@ import { SpaceAccount } from '../../../src/store/server/space/account.ts';
 async function brokenRule(
   kind: 'corrupt' | 'flood',
   isSuitable: (plan: Plan) => boolean,
+  changed: DrawnThresholds = {},
 ): Promise<string | null> {
   for (let seed = 1; seed <= 2000; seed++) {
     const plan = drawPlan(seed);
     if (hasNetwork(plan) || !isSuitable(plan)) continue;
     const steps = plan.steps.filter((step) => step.kind === kind);
-    const { violation } = await simulatePlan({ ...plan, steps });
+    const thresholds = plan.thresholds.map((own) => ({ ...own, ...changed }));
+    const { violation } = await simulatePlan({ ...plan, steps, thresholds });
     if (violation !== null) return violation.rule;
   }
   return null;
@@ -29,7 +32,8 @@ const damagesTwoOfThree = ({ victims, founders }: Plan): boolean =>
 test('a consent without a check of the files is found', async (t) => {
   t.mock.method(Scrub.prototype, 'checkNow', async () => {});
   assert.equal(
-    await brokenRule('corrupt', damagesTwoOfThree),
+    // No slow scrub comes first.
+    await brokenRule('corrupt', damagesTwoOfThree, { scrubPauseMs: 1e9 }),
     'only an intact majority consents to a healing',
   );
 });

@@ -116,8 +116,8 @@ export class MemberSpace {
    * If they do not fit twice, into this snapshot and the next, this one fails. `Member` confirms large results soon.
    */
   *#ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    const { availableBytes, floorBytes } = this.data;
-    let mostBytes = Math.max(2 * floorBytes, (availableBytes + this.#snapshotBytes) / 2);
+    const { availableBytes, margins } = this.data;
+    let mostBytes = Math.max(2 * margins.floorBytes, (availableBytes + this.#snapshotBytes) / 2);
     for (const part of parts) {
       if (part.length > mostBytes)
         throw new Error('the disk has no room for the results in the snapshot');

@@ -25,6 +25,8 @@ export class Reserve {
   readonly #options: ReserveOptions;
   /** The smallest first. */
   #pieces: Piece[] = [];
+  /** Their size, for which each write asks. */
+  #piecesBytes = 0;
   /** What has been written of the next piece. */
   #growingBytes = 0;
   #nextNumber = 1;
@@ -34,7 +36,12 @@ export class Reserve {
   }
 
   get bytes(): number {
-    return this.#pieces.reduce((sum, { bytes }) => sum + bytes, this.#growingBytes);
+    return this.#piecesBytes + this.#growingBytes;
+  }
+
+  #setPieces(pieces: Piece[]): void {
+    this.#pieces = pieces.sort((a, b) => a.bytes - b.bytes);
+    this.#piecesBytes = pieces.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /**
@@ -55,7 +62,7 @@ export class Reserve {
       else if (mayDelete) await disk.remove(name).catch(() => {});
     }
     // Otherwise a piece was given up meanwhile.
-    if (this.#pieces === known) this.#pieces = found.sort(bySize);
+    if (this.#pieces === known) this.#setPieces(found);
   }
 
   /**
@@ -78,7 +85,7 @@ export class Reserve {
         onWritten(chunk.length);
       }
       await file.sync();
-      this.#pieces = [...this.#pieces, { name, bytes }].sort(bySize);
+      this.#setPieces([...this.#pieces, { name, bytes }]);
     } catch (error) {
       await disk.remove(name).catch(() => {});
       throw error;
@@ -92,11 +99,9 @@ export class Reserve {
   async giveUp(): Promise<number> {
     const [piece, ...others] = this.#pieces;
     if (piece === undefined) return 0;
-    this.#pieces = others;
+    this.#setPieces(others);
     // If it is gone already, the caller's next attempt takes the next one.
     await this.#options.disk.remove(piece.name).catch(() => {});
     return piece.bytes;
   }
 }
-
-const bySize = (a: Piece, b: Piece): number => a.bytes - b.bytes;

@@ -40,6 +40,7 @@ export class SpaceKeeper {
   readonly #options: KeeperOptions;
   /** When the snapshot was asked for that has not come yet, first and last. */
   #asked: { readonly firstMs: number; readonly lastMs: number } | null = null;
+  #lastAsk = { work: '', atMs: 0 };
   /** The steps under way, besides snapshots. */
   #steps = 0;
   #isResuming = false;
@@ -187,6 +188,10 @@ export class SpaceKeeper {
     const { member, clock } = this.#options;
     const nowMs = clock.now();
     if (this.#asked !== null && nowMs - this.#asked.lastMs < snapshotMs) return;
+    // Without new writes or steps, another snapshot at once would only follow its own empty entry.
+    const work = `${member.machine.keyspace.revision} ${this.#thinnedAtBytes}`;
+    if (work === this.#lastAsk.work && nowMs - this.#lastAsk.atMs < removalMs) return;
+    this.#lastAsk = { work, atMs: nowMs };
     this.#asked = { firstMs: this.#asked?.firstMs ?? nowMs, lastMs: nowMs };
     member.thresholds.onMode?.('little space causes a snapshot');
     member.renewSnapshot(true);

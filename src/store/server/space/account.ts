@@ -180,8 +180,9 @@ export class SpaceAccount implements StateSpace {
   }
 
   #keepCushion(): Promise<void> | null {
-    // In these cases, a piece is given up only after a write has failed.
-    if (!this.#isRunning || this.isDistrusted || this.rival.isThere) return null;
+    // In these cases, a piece is given up only after a write has failed. At a start, a full disk may mean a rival.
+    const isFullAtStart = !this.#isRunning && this.#reportedBytes < this.margins.floorBytes / 4;
+    if (isFullAtStart || this.isDistrusted || this.rival.isThere) return null;
     if (this.freeBytes - this.#writingBytes >= this.#cushionBytes) return null;
     return this.#giveUp().then(async (isGiven) => {
       if (isGiven) await this.#keepCushion();

@@ -86,7 +86,8 @@ export class MemberSpace {
       leasedBytes: state.leasedBytes,
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
-    data.unwrittenBytes = () => state.unwrittenBytes + tableFactor * this.unappliedBytes();
+    // A command may also copy the versions that it replaces.
+    data.unwrittenBytes = () => state.unwrittenBytes + 2 * tableFactor * this.unappliedBytes();
   }
 
   /** The log store, which tells the accounts what a start has to apply again, before the state is opened. */

@@ -1,7 +1,7 @@
 /** The connections of a node, with the greeting that has come over each. */
 
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
-import type { Greeting, Heard } from './greeting.ts';
+import { type Greeting, type Heard, parseGreeting } from './greeting.ts';
 
 /** This node's greeting. */
 export interface Told {
@@ -23,6 +23,15 @@ interface Watched {
 /** How a guard sees a checkpoint. */
 export type OwnCheckpoint = Watched & { -readonly [K in keyof Checkpoint]: Checkpoint[K] };
 
+/** What a gate does at a checkpoint. */
+interface Handlers {
+  greeting(checkpoint: OwnCheckpoint): string;
+  /** @throws Error saying why the peer is refused */
+  hear(checkpoint: OwnCheckpoint, greeting: Greeting | null): void;
+  /** A connection has ended over which the peer had answered. */
+  onClosed?(): void;
+}
+
 /** Ranks two processes with one name: first one that has its data, then the one at the node's address. */
 const rankOf = ({ connection, peerGreeting }: Watched): number =>
   (peerGreeting?.loss ? 0 : 2) + (connection.isOutgoing ? 1 : 0);
@@ -36,10 +45,24 @@ export class Checkpoints implements Iterable<OwnCheckpoint> {
     return this.#all.values();
   }
 
-  add(checkpoint: OwnCheckpoint): void {
-    const { peer, connection } = checkpoint;
+  /** Makes the checkpoint of a new connection. No messages pass yet. */
+  add(peer: string, connection: GatedConnection, handlers: Handlers): OwnCheckpoint {
+    const checkpoint: OwnCheckpoint = {
+      peer,
+      connection,
+      peerGreeting: undefined,
+      openSinceMs: null,
+      told: null,
+      isOpen: false,
+      greeting: () => handlers.greeting(checkpoint),
+      hear: (text) => handlers.hear(checkpoint, text === null ? null : parseGreeting(text)),
+      close: () => {
+        if (this.delete(checkpoint)) handlers.onClosed?.();
+      },
+    };
     this.#all.add(checkpoint);
     if (connection.isOutgoing && !this.#hasEnded.has(peer)) this.#hasEnded.set(peer, false);
+    return checkpoint;
   }
 
   /** Returns whether the peer had answered. */

@@ -24,7 +24,7 @@ import type { StoredLog } from '../storage/store.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import { Checkpoints, type OwnCheckpoint, type Told } from './checkpoints.ts';
 import { type Consent, obstacleOf } from './consent.ts';
-import { type Greeting, parseGreeting, type RejoinRole } from './greeting.ts';
+import type { Greeting, RejoinRole } from './greeting.ts';
 import { HealthKeeper } from './health-keeper.ts';
 import { Knowledge, type Standing } from './knowledge.ts';
 import { committedMembership, membershipOf } from './positions.ts';
@@ -249,24 +249,14 @@ export class Guard implements Gate {
   }
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
-    const checkpoint: OwnCheckpoint = {
-      peer,
-      connection,
-      peerGreeting: undefined,
-      openSinceMs: null,
-      told: null,
-      isOpen: false,
-      greeting: () => {
+    return this.#checkpoints.add(peer, connection, {
+      greeting: (checkpoint) => {
         checkpoint.told = this.#news();
         return checkpoint.told.text;
       },
-      hear: (text) => this.#hear(checkpoint, text === null ? null : parseGreeting(text)),
-      close: () => {
-        if (this.#checkpoints.delete(checkpoint)) this.#lookAfter(0);
-      },
-    };
-    this.#checkpoints.add(checkpoint);
-    return checkpoint;
+      hear: (checkpoint, greeting) => this.#hear(checkpoint, greeting),
+      onClosed: () => this.#lookAfter(0),
+    });
   }
 
   /** @throws Error saying why the peer is refused */

@@ -12,7 +12,7 @@ import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 import type { Network } from '../transport/network.ts';
 import { Checkpoints, type OwnCheckpoint } from './checkpoints.ts';
 import { type Consent, hasConsented, isChecking, obstacleOf } from './consent.ts';
-import { type Greeting, parseGreeting, shortened } from './greeting.ts';
+import { type Greeting, shortened } from './greeting.ts';
 import { bindingOf, type ClusterRecord, mergeRecords } from './record.ts';
 import { examineState } from './state-file.ts';
 import { strangeness } from './verdicts.ts';
@@ -129,19 +129,10 @@ export class Petition implements Gate {
   begin(): void {}
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
-    const checkpoint: OwnCheckpoint = {
-      peer,
-      connection,
-      peerGreeting: undefined,
-      openSinceMs: null,
-      told: null,
-      isOpen: false,
+    return this.#checkpoints.add(peer, connection, {
       greeting: () => JSON.stringify(this.#greeting),
-      hear: (text) => this.#hear(checkpoint, text === null ? null : parseGreeting(text)),
-      close: () => void this.#checkpoints.delete(checkpoint),
-    };
-    this.#checkpoints.add(checkpoint);
-    return checkpoint;
+      hear: (checkpoint, greeting) => this.#hear(checkpoint, greeting),
+    });
   }
 
   /** @throws Error saying why the peer is refused */

@@ -24,9 +24,11 @@ export interface Consent {
 export const hasConsented = (heard: Heard, run: string): boolean =>
   [...heard.values()].some((greeting) => greeting?.consents.includes(run));
 
+const hasData = ({ loss, cluster }: Greeting): boolean => loss === null && cluster !== null;
+
 /** Whether a member is still reading its files for this petition. */
 export const isChecking = (greeting: Greeting | null, run: string): boolean =>
-  greeting?.checked?.includes(run) === false && greeting.damage === null;
+  greeting?.checked?.includes(run) === false && greeting.damage === null && hasData(greeting);
 
 /**
  * Why a petition has no consent yet.
@@ -40,7 +42,7 @@ export function obstacleOf(peers: readonly string[], heard: Heard, run: string):
     if (greeting === null || greeting.checked === null)
       return `${peer} runs a version before 0.4.0`;
     if (greeting.damage !== null) return `${peer} is damaged too`;
-    if (greeting.loss !== null || greeting.cluster === null) return `${peer} has no data`;
+    if (!hasData(greeting)) return `${peer} has no data`;
     return isChecking(greeting, run) ? `${peer} checks its files` : `${peer} is intact`;
   });
   return states.join(', ');

@@ -33,11 +33,12 @@ async function petitionFor(story: Story, machine: Machine, remains: Remains) {
       obstacle = reason;
     },
   });
-  let result: Consent | null | undefined;
+  let result = undefined as Consent | null | undefined;
   void petition.run().then((consent) => {
     result = consent;
   });
-  while (result === undefined) await story.clock.advance(500);
+  await story.clock.advance(40_000);
+  assert.notEqual(result, undefined, 'the petition has ended');
   return { consent: result, obstacle };
 }
 
@@ -120,4 +121,16 @@ test('members on old copies cannot consent: the damaged files are the last copy 
   await story.start(...others);
   const { consent } = await petitionFor(story, damaged, await remainsOf(damaged));
   assert.equal(consent, null, others.map(standingOf).join());
+});
+
+test('a petition ends if only a member without data answers, so that the node can try to start again', async () => {
+  const story = new Story();
+  const [damaged, wiped, down] = await story.cluster();
+  story.stop(damaged, down);
+  wipe(wiped);
+  wiped.mayRejoin = true;
+  await story.start(wiped);
+  const { consent, obstacle } = await petitionFor(story, damaged, await remainsOf(damaged));
+  assert.equal(consent, null);
+  assert.match(obstacle, new RegExp(`${wiped.node} has no data`));
 });

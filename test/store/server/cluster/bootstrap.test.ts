@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { damageAmong, readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
+
+/** members.json as 0.4.0 writes it for an empty member that rejoins. */
+const ofRejoining = `{"checksum":"78334cde",
+  "cluster": "c",
+  "node": "a",
+  "first": [
+    "a"
+  ],
+  "addresses": {
+    "a": "127.0.0.1:2380"
+  },
+  "published": {
+    "name": "a",
+    "peerURLs": [
+      "http://127.0.0.1:2380"
+    ],
+    "generation": 0,
+    "isInherited": true
+  }
+}
+`;
+
+test('a rejoining member needs no cluster.json until it has published its own details', () => {
+  const stored = readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => ofRejoining });
+  assert.ok(stored?.published);
+  const facts = { identity: { format: 1, store: 's', node: 'a', cluster: 'c' }, record: null };
+  assert.equal(damageAmong('data', { ...facts, stored }), null);
+  const { isInherited: _, ...published } = stored.published;
+  const damage = damageAmong('data', { ...facts, stored: { ...stored, published } });
+  assert.equal(damage?.where, 'data/cluster.json');
+});

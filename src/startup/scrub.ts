@@ -15,7 +15,7 @@ export interface ScrubPace {
   readonly scrubPauseMs: number;
 }
 
-export const defaultScrubPace: ScrubPace = {
+const defaultScrubPace: ScrubPace = {
   scrubStepBytes: 512 * 1024,
   scrubBytesPerSecond: 16 * 1024 * 1024,
   scrubPauseMs: 10_000,

@@ -26,7 +26,7 @@ export function remedyOf(prospect: Prospect, flags: MemberFlags): string {
     case 'alone':
       return `restore a backup, because no other member has a copy. ${verify}, and what a repair would lose`;
     case 'noMajority':
-      return `replace it while it still votes, because --rejoin needs three voters: ${replacement(flags)}`;
+      return `--rejoin needs three voters. If another member is rejoining, wait for it. Otherwise ${replacement(flags)}`;
     case 'unknown':
       return `move ${shellWord(dataDir)} away, and start it with --rejoin: too little is left to recognise its cluster. ${verify}`;
   }

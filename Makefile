@@ -22,12 +22,12 @@ run: build ## five nodes, twenty seconds, partitions on: is it linearizable?
 maelstrom: build ## under the real Maelstrom: each workload, and lin-kv twice more, some eight minutes; ARGS='hard ring'
 	maelstrom/run $(or $(ARGS),default)
 
-test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in two minutes; ONLY=raft runs a folder or a file
+test: $(if $(ONLY),,check) unit ## build, lint, and run the quick tests, in three minutes; ONLY=raft runs a folder or a file
 
 unit: dist/.built ## the quick tests without the linter
 	node dist/test/run.js test $(ONLY)
 
-integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in ten minutes; ONLY=store
+integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chromium or Prometheus, in up to half an hour; ONLY=store
 	@sh test/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 

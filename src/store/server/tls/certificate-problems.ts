@@ -70,7 +70,7 @@ export function certificateProblems(
   return new Map(findings.map(({ file, problem }) => [file, problem]));
 }
 
-function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
+export function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
   const { side, files, cert, chain, authority } = use;
   const [first] = chain;
   // Members do not check the certificates that they make themselves.

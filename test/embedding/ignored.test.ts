@@ -1,6 +1,7 @@
 /** The entries of the package refuse arguments that would have no effect, or a wrong one. */
 
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { LocalNetwork, startNode } from '../../src/embedding/index.ts';
 import * as checker from '../../src/lab/checker/index.ts';
@@ -31,7 +32,7 @@ test('nodes, machines and disks', async () => {
     storage: 'memory',
     clock,
   });
-  const service = new KeyValueService(new MaelstromNode(), 'lin-kv');
+  const service = new KeyValueService(new MaelstromNode({ output: new PassThrough() }), 'lin-kv');
   const sessions = (options: object) => new SessionMachine(js(new EchoMachine()), js(options));
   await assertRefused([
     [

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { callBytes } from '../../../rpc/shares.ts';
 import type { Client } from './client.ts';
 import { type HttpExchange, http1Exchange } from './http-exchange.ts';
-import { isWebSocket, WebSocketExchange } from './websocket.ts';
+import { hasBody, isWebSocket, WebSocketExchange } from './websocket.ts';
 
 export interface Http1Events {
   readonly onRequest: (exchange: HttpExchange, client: Client) => void;
@@ -22,8 +22,9 @@ const serverOptions = {
   maxHeaderSize: 64 * 1024,
   // As in etcd, idle connections stay open: a client would lose the request that it sends as one closes.
   keepAliveTimeout: 0,
-  // Node.js 26 keeps the body of an upgrade, so such a request cannot be parsed again. Node.js 20 lacks this option.
-  shouldUpgradeCallback: isWebSocket,
+  // Node.js drops what it has read behind a declined upgrade, so `#onUpgrade` parses such a request again. That is not
+  // possible with a body, which Node.js 26 reads itself. Node.js 20 lacks this option, and leaves the body unread.
+  shouldUpgradeCallback: ({ headers }: IncomingMessage) => !hasBody(headers),
 };
 
 interface Connection {

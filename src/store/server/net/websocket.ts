@@ -4,16 +4,20 @@
  */
 
 import { createHash } from 'node:crypto';
-import { type IncomingMessage, STATUS_CODES } from 'node:http';
+import { type IncomingHttpHeaders, type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { addressOf } from './address.ts';
 import type { Fields, HttpExchange } from './http-exchange.ts';
 import { FrameReader, frameHead, opcodes } from './websocket-frames.ts';
 
+export const hasBody = (headers: IncomingHttpHeaders): boolean =>
+  'transfer-encoding' in headers || Number(headers['content-length']) > 0;
+
 /** Whether a request is the handshake of a WebSocket. */
 export const isWebSocket = ({ method, headers }: IncomingMessage): boolean =>
   method === 'GET' &&
+  !hasBody(headers) &&
   headers.upgrade?.toLowerCase() === 'websocket' &&
   headers['sec-websocket-version'] === '13' &&
   headers['sec-websocket-key'] !== undefined;

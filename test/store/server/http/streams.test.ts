@@ -126,6 +126,35 @@ test('a connection stays open, whatever its requests were', async (t) => {
   assert.equal(seen.puts, 14);
 });
 
+test('a request that offers another protocol is answered, however it arrives', async (t) => {
+  const { port, seen, accounts } = await start(t);
+  const wire = new Wire(port);
+  const statusOfNext = async (): Promise<number> => {
+    const head = await wire.head();
+    await wire.text(head);
+    return head.status;
+  };
+  const h2c = { Connection: 'Upgrade, HTTP2-Settings', Upgrade: 'h2c', 'HTTP2-Settings': '' };
+  for (const [verb, headers, body, status] of [
+    // As Java's client sends it.
+    ['POST', { ...h2c, 'Content-Length': '2' }, '{}', 200],
+    ['POST', { ...h2c, 'Transfer-Encoding': 'chunked' }, '2\r\n{}\r\n0\r\n\r\n', 200],
+    ['POST', { Connection: 'Upgrade', Upgrade: 'TLS/1.2', 'Content-Length': '2' }, '{}', 200],
+    ['GET', { ...handshake, 'Content-Length': '2' }, '{}', 501],
+  ] as const) {
+    const requests = accounts.length;
+    wire.send({ target: putting.target, verb, headers });
+    await until(() => accounts.length > requests);
+    wire.socket.write(body);
+    assert.equal(await statusOfNext(), status);
+  }
+  wire.socket.cork();
+  wire.send({ target: '/', headers: h2c });
+  wire.send(putting);
+  wire.socket.uncork();
+  assert.deepEqual([await statusOfNext(), await statusOfNext(), seen.puts], [200, 200, 4]);
+});
+
 test('over a WebSocket, each message is one frame, and pings are answered between them', async (t) => {
   const { port, lastWatch, listener } = await start(t);
   const wire = new Wire(port);

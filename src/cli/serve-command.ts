@@ -74,7 +74,8 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --max-txn-ops N                the most operations in a transaction (128)
   --quota-backend-bytes N        how large the state may become; -1: no limit (2147483648)
   --memory-bytes SIZE            the memory that it may use, such as 512MiB (the limit of its
-                                 container or of Node.js's heap). Other limits follow from it
+                                 container or of Node.js's heap). Other limits follow from it.
+                                 In each SIZE, K, M, G and T are powers of 1024: 2G is 2GiB
   --keys-in-memory-bytes SIZE    a state above this size moves to disk (1/16 of the memory, up to 256MiB)
   --memtable-bytes SIZE          with the state on disk, flush changes at this size (1/64, up to 16MiB)
   --auto-compaction-mode MODE    periodic or revision (periodic)

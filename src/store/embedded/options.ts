@@ -1,8 +1,8 @@
 /** The options of `startStore` and `startCluster`, and the flags of `raftwright serve` that they stand for. */
 
-import { totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { memoryLimit } from '../../common/memory-limit.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
 import type { Codec, Credentials } from '../client/index.ts';
@@ -147,7 +147,7 @@ export function sharedFlags(
   if (rootPassword === '') throw new TypeError('rootPassword must not be empty');
   for (const flag of flags ?? []) checkFlag(flag);
   // The rest is the program's.
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || totalmem()) / 4;
+  const memoryBytes = memoryLimit() / 4;
   return [
     `--memory-bytes=${Math.max(128, Math.floor(memoryBytes / 2 ** 20))}MiB`,
     ...(log ? [] : ['--log-level=warn']),

@@ -31,7 +31,7 @@ export function numberOf(text: string): number {
   return sign === '-' ? 0 - number : number;
 }
 
-/** A size in bytes, or with a unit as Kubernetes and systemd write it, such as 512Mi, 512MiB or 2G. */
+/** A size in bytes, or with a unit. As in systemd and Docker, each unit is a power of 1,024: 2G, 2Gi and 2GiB are 2^31. */
 export function size(name: string, text: string, least: number, most: number): number {
   const [, count, unit] = /^(.*?)(?:([kmgt])i?b?)?$/is.exec(text) ?? [];
   const power = unit === undefined ? 0 : 1 + 'kmgt'.indexOf(unit.toLowerCase());

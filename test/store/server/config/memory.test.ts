@@ -7,7 +7,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const memoryOf = (...args: string[]) => parseMemberFlags(args, {}).thresholds;
 
-test('a size may have a unit, in any letter case', () => {
+test('a size may have a unit, which is a power of 1,024, in any letter case', () => {
   for (const text of ['268435456', '256M', '256Mi', '256MiB', '256mb', '0.25G', '256 MiB']) {
     assert.equal(memoryOf('--memory-bytes', text).budgetBytes, 2 ** 28, text);
   }

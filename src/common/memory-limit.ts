@@ -1,0 +1,55 @@
+/** How much memory this process may use. */
+
+import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { posix } from 'node:path';
+
+/** The machine's memory, or the limit of the process's own control group. V8 sizes its heap by it. In bytes. */
+export const ownMemoryLimit = (): number =>
+  Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+
+/** Like `ownMemoryLimit`, but the groups above the process count too, such as a slice of systemd. */
+export const memoryLimit = (): number => Math.min(ownMemoryLimit(), limitOfGroups(textOf));
+
+/** Both versions of control groups, by their lines in /proc/self/cgroup. (cgroups(7)) */
+const hierarchies = [
+  { line: /^0::(.*)$/m, root: '/sys/fs/cgroup', files: ['memory.max', 'memory.high'] },
+  {
+    line: /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m,
+    root: '/sys/fs/cgroup/memory',
+    // The second file also knows the groups that a container cannot see.
+    files: ['memory.limit_in_bytes', 'memory.stat'],
+  },
+];
+
+/**
+ * The lowest limit of the process's control group and of those above it, in bytes. Infinite if there is none.
+ *
+ * @param read returns a file's text, which is empty if the file cannot be read
+ */
+export function limitOfGroups(read: (path: string) => string): number {
+  const membership = read('/proc/self/cgroup');
+  const paths = hierarchies.flatMap(({ line, root, files }) => {
+    const [, group] = line.exec(membership) ?? [];
+    // Such a group is outside the process's namespace, so the visible groups are not above it.
+    if (group === undefined || group.startsWith('/..')) return [];
+    return withAncestors(group).flatMap((it) => files.map((file) => posix.join(root, it, file)));
+  });
+  return Math.min(...paths.map((path) => limitIn(read(path))));
+}
+
+const withAncestors = (group: string): string[] =>
+  group.split('/').map((_, at, names) => names.slice(0, at + 1).join('/'));
+
+function limitIn(text: string): number {
+  const [, bytes] = /^(?:hierarchical_memory_limit )?(\d+)$/m.exec(text) ?? [];
+  return Number(bytes) || Number.POSITIVE_INFINITY;
+}
+
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -276,6 +276,15 @@ test('a clock that is set while members run changes nothing: its time is only sh
   ]);
 });
 
+test('only commands change their process: the library leaves that to its program', () => {
+  // Even without an argument, `umask` clears the mask for a moment, for all threads.
+  const change = /\b(umask|chdir|setFlagsFromString|setPriority|setDefault\w+)\(|\bon(ce)?\('SIG/;
+  for (const { file, text } of sources) {
+    if (!/^(cli|lab\/cli)\//.test(file)) assert.doesNotMatch(text, change, `src/${file}`);
+    assert.doesNotMatch(text, /\bumask\(\)/, `src/${file}`);
+  }
+});
+
 test('a file has one job, so none is longer than 600 lines', () => {
   for (const { file, text } of sources) {
     const lines = text.split('\n').length;

@@ -127,7 +127,7 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
 
 async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise<number> {
   // Its files have all keys and the hashes of passwords, which are for nobody else on the machine.
-  process.umask(0o077);
+  const socketMode = 0o777 & ~process.umask(0o077);
   const log = logAbove(flags.logLevel, output, flags.logFormat);
   for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
   if (flags.local > 0) return await runLocal(flags, given, output);
@@ -135,7 +135,7 @@ async function run(flags: MemberFlags, given: Given, output: LogOutput): Promise
   log('info', 'starting a member', { version, 'memory-bytes': flags.thresholds.budgetBytes });
   fitGarbageCollector(flags.thresholds.budgetBytes);
   compileEarly();
-  const running = await serve(flags, log).catch((error: unknown) => {
+  const running = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
     const { dataDir } = flags;
     const told = { error: withAdvice(error, dataDir), 'data-dir': dataDir };
     log('fatal', 'the member cannot start', told);

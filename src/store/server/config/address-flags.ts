@@ -30,8 +30,6 @@ export interface AddressFlags {
   readonly discovery: Discovery | null;
   /** The cluster runs already, and this member was added to it. */
   readonly isJoining: boolean;
-  /** The permissions of Unix sockets for clients: those that the umask at the start allows. */
-  readonly socketMode: number;
 }
 
 /** etcd's default of --initial-cluster. It stands for this member alone, whatever its name. */
@@ -74,7 +72,6 @@ export function addressesOf(given: Given, dataDir: string): AddressFlags {
     founder: name,
     discovery,
     isJoining,
-    socketMode: 0o777 & ~process.umask(),
   };
 }
 

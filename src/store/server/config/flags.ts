@@ -36,6 +36,8 @@ export interface MemberFlags
   readonly preferredLeader: string | null;
   readonly isWithoutSync: boolean;
   readonly http: HttpFlags;
+  /** The permissions of Unix sockets for clients. Left out: those that the umask allows. */
+  readonly socketMode?: number;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members to run in this terminal; 0: this process is one. */

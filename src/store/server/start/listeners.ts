@@ -126,7 +126,7 @@ export class Listeners implements Front {
         ),
     });
     this.#listeners.push(listener);
-    if (address.path !== undefined) chmodSync(address.path, flags.socketMode);
+    if (address.path && flags.socketMode !== undefined) chmodSync(address.path, flags.socketMode);
     const isLocal = address.path !== undefined || /^(127\.|::1$)/.test(address.host);
     const what = methods.size === 0 ? 'metrics' : 'client traffic';
     const fields = { address: addressText({ ...socketAddressOf(url), port: listener.port }) };

@@ -5,9 +5,12 @@ WORKDIR /build
 COPY . .
 # The npm package is built already, and has no build.js.
 RUN if [ -f build.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
+# Mozilla's certificate authorities, which Node.js carries. Debian's slim image has none.
+RUN node --print "tls.rootCertificates.join('\n')" > ca-certificates.crt
 
 FROM debian:bookworm-slim
 COPY --from=build /usr/local/bin/node /usr/local/bin/node
+COPY --from=build /build/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /opt/raftwright
 COPY --from=build /build/package.json /build/LICENSE ./
 COPY --from=build /build/bin/raftwright /build/deploy/health-check bin/

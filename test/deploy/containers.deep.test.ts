@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { rootCertificates } from 'node:tls';
 import { pack } from '../package/packed.ts';
 import { hangMs, repositoryFile } from '../process.ts';
 import { type Container, Containers } from './containers.ts';
@@ -101,6 +102,13 @@ test(
     }
   },
 );
+
+test('any user of the image has the usual certificate authorities', asRoot, async (t) => {
+  const container = await (await containersFor(t)).start({ ...plainContainer, user: '7:8' });
+  const print = "fs.readFileSync('/etc/ssl/certs/ca-certificates.crt', 'utf8')";
+  const { stdout } = await container.exec('node', '--print', print);
+  assert.equal(stdout.trim(), rootCertificates.join('\n'));
+});
 
 test('the image can be built from the npm package, too', asRoot, async (t) => {
   execFileSync('tar', ['-xf', pack().path, '-C', directory]);

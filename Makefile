@@ -1,5 +1,6 @@
 # `make run` and `make test` need Node.js 20.19 or newer, git and make. npm brings the compiler and the linter.
 # `make integration` and `make deep` also need Go, and the programs that `make tools` installs.
+# `make newest` and `make deep` need micromamba, which installs programs into .tools.
 
 # npm keeps its downloads and logs in the clone.
 export npm_config_cache ?= $(CURDIR)/.npm
@@ -9,8 +10,13 @@ SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -
 BIN := node_modules/.bin
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
+NEWEST_NODE := 26
+ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
+# The integration tests of what Node.js does itself: sockets, HTTP and TLS.
+NETWORK_TESTS := rpc fuzz/http fuzz/transport store/server/http store/server/net store/server/tls \
+  store/server/cluster/unix-sockets store/client/client store/client/failures store/client/tls
 
-.PHONY: help run maelstrom test tools unit integration fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
+.PHONY: help run maelstrom test tools unit integration newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1	/' | expand -t 26
@@ -31,6 +37,12 @@ integration: build $(ETCD_TOOLS) ## the slower tests, and those with etcd, Chrom
 	@sh test/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
+newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick tests and those of the network on the newest Node.js, in five minutes
+	@sh test/tools.sh check
+	@$(ON_NEWEST) --version
+	$(ON_NEWEST) dist/test/run.js test
+	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
+
 deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds, in forty minutes; ONLY=lsm
 	@sh test/tools.sh check
 	node dist/test/run.js deep $(ONLY)
@@ -44,6 +56,12 @@ check: build ## run the linter, and check the format and the types of pages
 
 $(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
 	sh test/etcd/build.sh
+	@touch $@
+
+.tools/node-%/.installed:
+	sh test/conda.sh $(@D) nodejs=$*
+	@# Its bin has other programs too, such as openssl.
+	@mkdir $(@D)/only && ln -s ../bin/node $(@D)/only
 	@touch $@
 
 fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other
@@ -125,4 +143,4 @@ torture: build ## minutes of kills and failing system calls on real processes: m
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/storage/torture/*.test.js
 
 clean: ## remove what was built, installed and stored
-	rm -rf dist node_modules .npm store test/api-reference/node_modules test/etcd/bin
+	rm -rf dist node_modules .npm .tools store test/api-reference/node_modules test/etcd/bin

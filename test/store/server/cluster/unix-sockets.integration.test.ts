@@ -1,7 +1,7 @@
 /** A cluster that has no port. */
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -11,6 +11,7 @@ import { program } from '../members.ts';
 test('members and ctl reach each other at Unix sockets, with and without TLS', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'unix-'));
   const peers = [`unix://${directory}/p0`, `unixs://${directory}/p1`];
+  process.umask(0o007);
   const children = peers.map(
     (peer, at) =>
       new Child(program, [
@@ -28,4 +29,5 @@ test('members and ctl reach each other at Unix sockets, with and without TLS', a
   const flags = [`--endpoints=unix://${directory}/c1,`, `--command-timeout=${hangMs / 1000}s`];
   const { stdout, stderr } = await run(program, ['ctl', ...flags, 'member', 'list']);
   for (const peer of peers) assert.ok(stdout.includes(peer), stdout + stderr);
+  assert.equal(statSync(`${directory}/c0`).mode & 0o777, 0o770, 'the umask decides who can connect');
 });

@@ -56,6 +56,7 @@ const product: { readonly [folder: string]: Rule } = {
   'store/tuning': { values: [] },
   'store/mvcc': { values: ['store/tuning'] },
   'store/bolt': { values: [] },
+  'store/x509': { values: ['common', 'node:'] },
   lsm: { values: ['storage', 'common'], types: ['machine'] },
   'store/server': {
     values: [
@@ -65,6 +66,7 @@ const product: { readonly [folder: string]: Rule } = {
         'store/mvcc',
         'store/tuning',
         'store/bolt',
+        'store/x509',
         'store/client',
         'startup',
         'lsm',
@@ -78,7 +80,7 @@ const product: { readonly [folder: string]: Rule } = {
       ...['common', 'observe/metrics', 'observe/instruments', 'observe/pages', 'node:'],
     ],
   },
-  'store/client': { values: ['store/api', 'rpc', 'common', 'node:'] },
+  'store/client': { values: ['store/api', 'store/x509', 'rpc', 'common', 'node:'] },
   'store/embedded': { values: ['store/client', 'store/api', 'rpc', 'storage', 'common', 'node:'] },
   'store/thread': {
     values: ['store/server', 'transport', 'common', 'node:'],

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import type { PeerCertificate } from 'node:tls';
 import { frame, frameHeader } from '../../src/transport/tcp/frames.ts';
 import { helloBody, parseAddress } from '../../src/transport/tcp/hello.ts';
 import { maxStrangers } from '../../src/transport/tcp/options.ts';
@@ -404,4 +405,14 @@ test('with tls, only who has a certificate of the authority is heard', async (t)
   );
   assert.ok([c, d].every(({ told }) => !told.includes('connected a')));
   assert.ok(!a.told.some((line) => /connected [cd]$/.test(line)));
+});
+
+test('a check of callers sees their certificates, and they are told its verdict', async (t) => {
+  const addresses = await freeAddresses('a', 'b');
+  const tls = { ...own, ca: own.cert };
+  const checkCaller = async ({ subject }: PeerCertificate) => `is for ${subject.CN}`;
+  await open(t, 'a', addresses, { tls: { ...tls, checkCaller } });
+  const b = await open(t, 'b', addresses, { tls });
+  const refusal = 'refused by a: the certificate of the caller is for raftwright tests';
+  await until('b is refused', () => b.told.includes(refusal));
 });

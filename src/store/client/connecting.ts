@@ -2,7 +2,6 @@
 
 import { connect as connectTcp, isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { addressText } from '../../common/socket-address.ts';
 import { GrpcClient } from '../../rpc/grpc/client.ts';
@@ -11,6 +10,7 @@ import { frames } from '../../rpc/http2/protocol.ts';
 import { after } from '../../rpc/timers.ts';
 import type { Endpoint } from './endpoints.ts';
 import { keepAlive } from './keepalive.ts';
+import { connectSecurely } from './trusting.ts';
 
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
 const answerMs = 5000;
@@ -65,7 +65,7 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
   const name = addressText(address);
   return new Promise((resolve, reject) => {
     const socket = tls
-      ? connectTls({
+      ? connectSecurely({
           ...(isIP(host) ? {} : { servername: host }),
           ...tls,
           ...address,
@@ -97,6 +97,7 @@ function connectTo({ tls, ...address }: Endpoint, closed: AbortSignal): Promise<
     const text = `the server has closed the connection. ${reason}`;
     socket.once('close', () => fail(codes.unavailable, text));
     socket.once(tls ? 'secureConnect' : 'connect', () => {
+      if (socket.destroyed) return;
       const client = new GrpcClient(socket, path === undefined ? name : 'localhost');
       socket.once('data', (first: Buffer) => {
         if (first[3] !== frames.settings) {

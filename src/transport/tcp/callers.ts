@@ -10,7 +10,7 @@ import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
 import { GreetingChanges } from '../greeting-changes.ts';
 import { type Pong, ReceivingMeter } from '../lane-meter.ts';
-import { callerFault, certificateFault, foreignProtocol, handshakeFault } from './faults.ts';
+import { foreignProtocol, handshakeFault } from './faults.ts';
 import { type Frame, FrameFault, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
 import {
   type Address,
@@ -21,6 +21,7 @@ import {
   parseJoin,
   shown,
 } from './hello.ts';
+import { judgeCallers, type Verdicts } from './judge-callers.ts';
 import {
   closingMs,
   maxHelloTimeoutMs,
@@ -84,11 +85,11 @@ export class Callers {
   readonly #callers = new Map<string, Caller>();
   readonly #stopWatching: Cancel;
   #strangers = 0;
-  #checkCaller: NonNullable<TcpNetworkOptions['tls']>['checkCaller'];
+  #tls: TcpNetworkOptions['tls'];
 
   private constructor(options: CallersOptions) {
     this.#options = options;
-    this.#checkCaller = options.tls?.checkCaller;
+    this.#tls = options.tls;
     this.#stopWatching = options.clock.every(pingIntervalMs, () => this.#dropSilentPeers());
   }
 
@@ -97,7 +98,7 @@ export class Callers {
     for (const server of this.#servers) {
       if (server instanceof TlsServer) server.setSecureContext(tls);
     }
-    this.#checkCaller = tls.checkCaller;
+    this.#tls = tls;
   }
 
   /** @throws Error when an address cannot be used */
@@ -144,12 +145,14 @@ export class Callers {
     const server = createTlsServer(
       { ...tls, requestCert, rejectUnauthorized: false, handshakeTimeout: maxHelloTimeoutMs },
       (socket) => {
-        if (requestCert && tls.rejectUnauthorized !== false) void this.#examine(socket);
-        else this.#called(socket);
+        if (verdictOf === null) this.#called(socket);
+        else void this.#examine(socket, verdictOf);
       },
     );
+    const isChecked = requestCert && tls.rejectUnauthorized !== false;
+    const verdictOf = isChecked ? judgeCallers(server, () => this.#tls ?? tls) : null;
     server.on('tlsClientError', (error, socket) => {
-      const fault = handshakeFault(socket, error);
+      const fault = handshakeFault(error);
       if (fault !== null) this.#noteTurnedAway(socket, fault, null);
       // Node.js leaves it open after the time limit of the handshake.
       socket.destroy();
@@ -158,11 +161,11 @@ export class Callers {
   }
 
   /** Of an untrusted caller, only the name in the first bytes is read. It does not take the place of a stranger. */
-  async #examine(socket: TLSSocket): Promise<void> {
+  async #examine(socket: TLSSocket, verdictOf: Verdicts): Promise<void> {
     const cancel = this.#options.clock.after(maxHelloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
     socket.on('close', cancel);
-    const reason = distrustOf(socket) ?? (await callerFault(socket, this.#checkCaller));
+    const reason = await verdictOf(socket);
     if (socket.destroyed) return;
     if (reason === null) {
       cancel();
@@ -391,14 +394,6 @@ export class Callers {
       if (silentMs >= 2 * this.#options.silenceMs(caller.name)) caller.socket.destroy();
     }
   }
-}
-
-/** Why a caller's certificate is not accepted, or null. */
-function distrustOf(socket: TLSSocket): string | null {
-  // A caller that resumes a session which had no certificate counts as authorized.
-  if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';
-  if (socket.authorized) return null;
-  return `the certificate of the caller ${certificateFault(socket, 'clientAuth')}`;
 }
 
 function claimedName(chunk: Buffer): string | null {

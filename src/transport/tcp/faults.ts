@@ -3,9 +3,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
-import { remoteHostOf } from '../../common/socket-address.ts';
 import { FrameFault } from './frames.ts';
-import type { TcpNetworkOptions } from './options.ts';
 
 const unknownAuthority = 'is signed by an authority that is not trusted';
 
@@ -36,19 +34,6 @@ export function certificateFault(
   const code = String(socket.authorizationError);
   if (code === 'INVALID_PURPOSE') return `does not allow ${purpose}`;
   return certificateFaults.get(code) ?? `cannot be verified (${code})`;
-}
-
-/** Why `check` refuses the certificate of a caller, or null. A check that throws refuses it. */
-export async function callerFault(
-  socket: TLSSocket,
-  check: NonNullable<TcpNetworkOptions['tls']>['checkCaller'],
-): Promise<string | null> {
-  try {
-    const fault = (await check?.(socket.getPeerCertificate(true), remoteHostOf(socket))) ?? null;
-    return fault === null ? null : `the certificate of the caller ${fault}`;
-  } catch (error) {
-    return `the certificate of the caller cannot be verified (${messageOf(error)})`;
-  }
 }
 
 /** OpenSSL's own message begins with addresses and the names of its source files. */
@@ -118,9 +103,7 @@ export function foreignProtocol(first: Buffer): string | null {
  *
  * @param error of the server's event `tlsClientError`
  */
-export function handshakeFault(socket: TLSSocket, error: Error): string | null {
-  const fault = certificateFault(socket, 'clientAuth');
-  if (fault !== null) return `the certificate of the caller ${fault}`;
+export function handshakeFault(error: Error): string | null {
   if (!error.message.includes('SSL routines')) return null;
   const reason = tlsFault(error);
   if (lacksTls.test(reason)) return 'the caller does not speak TLS, and this port needs it';

@@ -53,7 +53,15 @@ export function connectTo(
   const { isPlain, ...place } = address;
   const options = { ...place, lookup, autoSelectFamilyAttemptTimeout: addressAttemptMs };
   if (tls === undefined || isPlain) return connectTcp({ ...options, noDelay: true }, onOpen);
-  return connectTls({ ...options, ...callOptions(tls, place.host) }, onOpen);
+  const secure = { ...options, ...callOptions(tls, place.host) };
+  const { verifier, rejectUnauthorized } = tls;
+  if (!verifier || rejectUnauthorized === false) return connectTls(secure, onOpen);
+  const socket = connectTls({ ...secure, rejectUnauthorized: false }, () => {
+    const reason = verifier.ofCalled(socket, place.host);
+    if (reason === null) onOpen();
+    else socket.destroy(new Error(reason));
+  });
+  return socket;
 }
 
 export function helloBody(

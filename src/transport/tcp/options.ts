@@ -1,6 +1,6 @@
 /** The options of a network over TCP. */
 
-import type { DetailedPeerCertificate, PeerCertificate, TlsOptions } from 'node:tls';
+import type { DetailedPeerCertificate, PeerCertificate, TLSSocket, TlsOptions } from 'node:tls';
 import type { OptionKinds } from '../../common/options.ts';
 
 /** The options of `TcpNetwork`. */
@@ -37,8 +37,8 @@ export interface TcpNetworkOptions {
   > & {
     /** False: callers need no certificate, so everyone can claim to be a node. Default: true. */
     readonly requestCert?: boolean;
-    /** What this node shows when it calls another one. Default: `key` and `cert`. */
-    readonly asCaller?: Pick<TlsOptions, 'key' | 'cert'>;
+    /** What this node uses when it calls another one. Default: `key`, `cert` and `ca`. */
+    readonly asCaller?: Pick<TlsOptions, 'key' | 'cert' | 'ca'>;
     /** Checks the certificate of a node that was called, as in node:tls. Default: no check. */
     readonly checkServerIdentity?: (host: string, shown: PeerCertificate) => Error | undefined;
     /**
@@ -49,6 +49,11 @@ export interface TcpNetworkOptions {
       certificate: DetailedPeerCertificate,
       address: string | undefined,
     ) => Promise<string | null>;
+    /**
+     * Takes the place of all other checks of certificates, including that of the authority. It judges a connection
+     * once, so turn off renegotiation in `secureOptions`.
+     */
+    readonly verifier?: Verifier;
   };
   /** The longest message, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
@@ -73,6 +78,14 @@ export interface TcpNetworkOptions {
    * peer is accepted.
    */
   readonly admit?: (peer: string, about: string | null) => void;
+}
+
+/** Judges the other side of a connection, once, when the handshake has ended. */
+export interface Verifier {
+  /** Resolves to null, or to why the caller is refused, such as "the caller has no certificate". */
+  ofCaller(socket: TLSSocket): Promise<string | null>;
+  /** Returns null, or why the node at this host is refused, such as "its certificate has expired". It must not throw. */
+  ofCalled(socket: TLSSocket, host: string): string | null;
 }
 
 /** Events of connections, for logs and metrics. Called after each event. They must not throw. */
@@ -130,6 +143,7 @@ export const tlsOptionKinds: OptionKinds<NonNullable<TcpNetworkOptions['tls']>> 
   asCaller: 'object',
   checkServerIdentity: 'function',
   checkCaller: 'function',
+  verifier: 'object',
 };
 
 export const tcpObserverKinds: OptionKinds<TcpObserver> = {

@@ -116,6 +116,11 @@ const lasting: Remedies = [
       `check the clock of ${checker}, and the date from which --peer-cert-file of ${holder} is valid`,
   ],
   [
+    /certificate.* is not acceptable/,
+    ({ holder }) =>
+      `issue the certificate of ${holder}, or the authority that the cause names, again without this fault`,
+  ],
+  [
     /authority that is not trusted|cannot be verified/,
     ({ holder, checker }) =>
       `give ${holder} a certificate of the cluster's authority, or add its authority to --peer-trusted-ca-file of ${checker}`,

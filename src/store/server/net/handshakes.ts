@@ -37,6 +37,11 @@ const kinds: readonly (readonly [kind: string, cause: RegExp, remedy: string])[]
     'renew the certificate of the client. If it is valid, check its authority, and the clock of this machine',
   ],
   [
+    'chain',
+    /is not acceptable/,
+    'issue the certificate or the authority that the cause names again, without this fault',
+  ],
+  [
     'purpose',
     /clientAuth/,
     'give the client a certificate whose extended key usage has clientAuth',
@@ -63,7 +68,7 @@ export function watchHandshakes(server: Server, problems: Problems): void {
   // A socket only remembers its address if it was asked while it was open.
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
-    const fault = handshakeFault(socket, error);
+    const fault = handshakeFault(error);
     if (fault !== null) noteRefusal(problems, socket, fault);
     // Node.js leaves it open after the time limit of the handshake.
     socket.destroy();
@@ -80,5 +85,5 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: string
   });
 }
 
-/** Node.js closes the socket before it reports a bad certificate. Only the TCP socket below it still knows the host. */
+/** Node.js closes the socket before it reports a failure. Only the TCP socket below it still knows the host. */
 const hostOf = (socket: TLSSocket): string => remoteHostOf(carrierOf(socket)) ?? 'an unknown host';

@@ -184,7 +184,8 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
 
 function certificateNameOf(socket: Socket): string | undefined {
   const name = socket instanceof TLSSocket ? socket.getPeerCertificate().subject?.CN : undefined;
-  return typeof name === 'string' ? name : undefined;
+  // Of several common names, Go takes the last.
+  return [name].flat().at(-1);
 }
 
 type Serving = ListenerOptions & { readonly openStreams: OpenStreams };

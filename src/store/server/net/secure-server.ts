@@ -1,7 +1,7 @@
 /** The TLS side of a listener for clients. */
 
 import { Server, type TLSSocket, type TlsOptions } from 'node:tls';
-import { callerFault } from '../../../transport/index.ts';
+import { judgeCallers } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { noteRefusal, watchHandshakes } from './handshakes.ts';
@@ -10,7 +10,7 @@ import { noteRefusal, watchHandshakes } from './handshakes.ts';
 const handshakeMs = 10_000;
 
 export class SecureServer extends Server {
-  #checkCaller: Certificates['checkCaller'];
+  #tls: Certificates;
 
   /** @param onAccepted gets the connections whose certificates have passed all checks */
   constructor(
@@ -19,12 +19,20 @@ export class SecureServer extends Server {
     onAccepted: (socket: TLSSocket) => void,
   ) {
     super(optionsOf(tls));
-    this.#checkCaller = tls.checkCaller;
+    this.#tls = tls;
     if (problems) watchHandshakes(this, problems);
+    if (tls.requestCert) this.#verifyCallers(problems, onAccepted);
+    else this.on('secureConnection', onAccepted);
+  }
+
+  #verifyCallers(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
+    const verdictOf = judgeCallers(this, () => this.#tls);
+    // `rejectUnauthorized` does two things. The alert for a client without a certificate is wanted, and OpenSSL's
+    // verdict on a certificate is not. Only this private field separates them. Without it, both verdicts would count.
+    this.on('keylog', (_line, socket) => Object.assign(socket, { _rejectUnauthorized: false }));
     this.on('secureConnection', async (socket) => {
-      if (!tls.requestCert || this.#checkCaller === undefined) return onAccepted(socket);
       socket.on('error', () => {});
-      const fault = await callerFault(socket, this.#checkCaller);
+      const fault = await verdictOf(socket);
       if (fault === null) return onAccepted(socket);
       if (problems) noteRefusal(problems, socket, fault);
       socket.destroy();
@@ -34,7 +42,7 @@ export class SecureServer extends Server {
   /** Uses other certificates for new connections. */
   renew(tls: Certificates): void {
     this.setSecureContext(optionsOf(tls));
-    this.#checkCaller = tls.checkCaller;
+    this.#tls = tls;
   }
 }
 

@@ -6,7 +6,8 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
-import { findingsOf, usesOf } from '../tls/certificate-problems.ts';
+import { allProblems, type JudgedProblem, unlisted } from '../tls/certificate-problems.ts';
+import { type CertificateUse, usesOf } from '../tls/certificate-uses.ts';
 import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
 
 export interface KeyMaterial {
@@ -33,27 +34,29 @@ export async function readKeyMaterial({
   };
 }
 
-/**
- * What a member with these flags would report about its certificates at its start. It writes nothing.
- * A problem is fatal if the member would not start, or connections would fail.
- */
-export function judgeCertificates(flags: MemberFlags): (Problem & { readonly isFatal: boolean })[] {
-  const places = [
-    { side: 'peer', files: flags.peerTls, urls: flags.advertisePeerUrls },
-    { side: 'client', files: flags.clientTls, urls: flags.advertiseClientUrls },
-  ] as const;
-  return places.flatMap(({ side, files: given, urls }) => {
-    if (given === null) return [];
+/** What a member with these flags would report about its certificates at its start. It writes nothing. */
+export function judgeCertificates(flags: MemberFlags): JudgedProblem[] {
+  const uses: CertificateUse[] = [];
+  const unusable: Problem[] = [];
+  for (const [side, given, urls] of [
+    ['peer', flags.peerTls, flags.advertisePeerUrls],
+    ['client', flags.clientTls, flags.advertiseClientUrls],
+  ] as const) {
+    if (given === null) continue;
     // The member makes such a certificate at its start.
     const files = given.own === null ? given : { ...given, pair: null };
     try {
-      return usesOf({ side, files, urls, isRenewed: false }, readCertificates(files))
-        .flatMap((use) => findingsOf(use, timeOfDayMs()))
-        .map(({ problem, rank }) => ({ ...problem, isFatal: rank < 2 }));
+      const certificates = readCertificates(files);
+      const serials = certificates.revocations?.serials;
+      if (serials instanceof Error) unusable.push(unlisted(serials));
+      uses.push(...usesOf({ side, files, urls, isRenewed: false }, certificates));
     } catch (error) {
       const cause = messageOf(error);
-      const remedy = systemRemedy(cause) ?? 'correct the file';
-      return [{ what: 'a certificate cannot be used', cause, remedy, isFatal: true }];
+      const remedy = systemRemedy(cause) ?? 'correct or replace the file';
+      unusable.push({ what: 'a certificate cannot be used', cause, remedy });
     }
-  });
+  }
+  // Members and clients may share files.
+  const fatal = new Map(unusable.map((problem) => [problem.cause, { ...problem, isFatal: true }]));
+  return [...fatal.values(), ...allProblems(uses, timeOfDayMs())];
 }

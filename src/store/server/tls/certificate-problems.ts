@@ -1,61 +1,38 @@
 /** What is wrong with a member's own certificates, or will be soon. */
 
-import { X509Certificate } from 'node:crypto';
+import {
+  allows,
+  type Certificate,
+  isFor,
+  isSame,
+  titleOf,
+  type Verdict,
+  verify,
+} from '../../x509/index.ts';
 import type { Problem } from '../log/problems.ts';
-import { type CertificateFiles, type Certificates, certificatesIn } from './certificates.ts';
-import { isFor } from './names.ts';
+import type { CertificateUse } from './certificate-uses.ts';
+import { hostsOf, nameFault, revocationFault } from './checks.ts';
 
-/** One certificate of a member, and what it is used for. */
-export interface CertificateUse {
-  readonly side: 'peer' | 'client';
-  readonly files: CertificateFiles;
-  /** The file of this certificate. */
-  readonly cert: string;
-  /** The certificate, and then those of intermediate authorities. */
-  readonly chain: readonly X509Certificate[];
-  readonly authority: X509Certificate | undefined;
-  readonly needed: readonly Purpose[];
-  /** The advertised addresses at which it is shown. */
-  readonly urls: readonly string[];
-  /** Whether the files were replaced while the member ran. */
-  readonly isRenewed: boolean;
+/** The worst comes first. A host that does not match may be tolerated for years, so it must not hide another problem. */
+const ranks = { invalid: 0, refused: 1, soon: 2, doubtful: 3, clientHost: 4, peerHost: 5 } as const;
+
+interface Finding {
+  readonly file: string;
+  readonly rank: number;
+  readonly problem: Problem;
 }
 
-type Purpose = keyof typeof purposes;
+export interface JudgedProblem extends Problem {
+  /** Whether the member cannot start, or its connections fail. */
+  readonly isFatal: boolean;
+}
 
 const dayMs = 24 * 60 * 60_000;
-
-const purposes = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
-
-const parse = (contents: string): X509Certificate[] =>
-  certificatesIn(contents).map((text) => new X509Certificate(text));
-
-const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo);
 
 const dateText = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
 
 /** When a certificate expires, for the log. */
-export const validUntil = (certificate: X509Certificate): string => dateText(endOf(certificate));
-
-/** The certificates of one side. Reading a long list of authorities takes time, so this is done once. */
-export function usesOf(
-  place: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
-  { cert = '', asCaller, ca = [] }: Certificates,
-): CertificateUse[] {
-  const { side, files } = place;
-  const { pair, callerPair } = files;
-  const trusted = files.ca === null ? [] : ca.flatMap(parse);
-  const use = (file: string, contents: string, needed: Purpose[]): CertificateUse => {
-    const chain = parse(contents);
-    const urls = needed.includes('serverAuth') ? place.urls : [];
-    return { ...place, cert: file, chain, authority: authorityOf(chain, trusted), needed, urls };
-  };
-  const calling: Purpose[] = side === 'peer' && files.isDemanded ? ['clientAuth'] : [];
-  return [
-    ...(pair ? [use(pair.cert, cert, ['serverAuth', ...(asCaller ? [] : calling)])] : []),
-    ...(callerPair && asCaller ? [use(callerPair.cert, asCaller.cert, calling)] : []),
-  ];
-}
+export const validUntil = ({ toMs }: Certificate): string => dateText(toMs);
 
 /**
  * The worst problem of each file. Members and clients may share files.
@@ -70,37 +47,40 @@ export function certificateProblems(
   return new Map(findings.map(({ file, problem }) => [file, problem]));
 }
 
-export function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
-  const { side, files, cert, chain, authority } = use;
-  const [first] = chain;
+/** Each problem once, the worst first. */
+export function allProblems(uses: readonly CertificateUse[], nowMs: number): JudgedProblem[] {
+  const findings = uses.flatMap((use) => findingsOf(use, nowMs)).sort((a, b) => a.rank - b.rank);
+  const judged = findings.map(({ problem, rank }) => ({
+    ...problem,
+    isFatal: rank <= ranks.refused,
+  }));
+  return [...new Map(judged.map((problem) => [problem.cause, problem])).values()];
+}
+
+function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
+  const { side, files, chain, authorities, needed } = use;
   // Members do not check the certificates that they make themselves.
-  if (first === undefined || (side === 'peer' && files.own !== null)) return [];
+  if (side === 'peer' && files.own !== null) return [];
+  const verdicts = needed.map((purpose) => verify(chain, { authorities, purpose, nowMs }));
+  const inUse = new Set(verdicts.flatMap(({ path }) => path));
+  // Clients may have an authority of their own.
+  const [latest] = authorities;
+  if (files.ca && latest && !authorities.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
+    inUse.add(latest);
+  }
   return [
-    ...chain.flatMap((certificate) => dateProblems(use, cert, certificate, nowMs)),
-    ...(files.ca && authority ? dateProblems(use, files.ca, authority, nowMs) : []),
-    ...purposeProblems(use, first),
-    ...hostProblems(use, first),
+    ...[...inUse].flatMap((certificate) => dateProblems(use, certificate, nowMs)),
+    ...purposeProblems(use),
+    ...verdicts.flatMap((verdict) => chainProblems(use, verdict)),
+    ...nameProblems(use),
+    ...revocationProblems(use),
+    ...signingProblems(use),
+    ...hostProblems(use),
   ];
 }
 
-interface Finding {
-  readonly file: string;
-  /**
-   * The lowest rank is the worst. A host that does not match may be tolerated for years, so that problem must not hide
-   * another one.
-   */
-  readonly rank: number;
-  readonly problem: Problem;
-}
-
-/** The authority whose expiry matters. A file may also have earlier ones, which nobody uses any more. */
-function authorityOf(
-  chain: readonly X509Certificate[],
-  trusted: readonly X509Certificate[],
-): X509Certificate | undefined {
-  const issuers = trusted.filter((it) => chain.some((issued) => issued.checkIssued(it)));
-  return [...(issuers.length > 0 ? issuers : trusted)].sort((a, b) => endOf(b) - endOf(a))[0];
-}
+const fileOf = ({ chain, cert, files }: CertificateUse, certificate: Certificate): string =>
+  chain.includes(certificate) ? cert : (files.ca ?? 'the authorities of the system');
 
 function replace({ files, cert }: CertificateUse, file: string, by: string): string {
   return files.own !== null && file === cert
@@ -108,19 +88,16 @@ function replace({ files, cert }: CertificateUse, file: string, by: string): str
     : `replace ${file} by ${by}. The member loads it without a restart`;
 }
 
-function dateProblems(
-  use: CertificateUse,
-  file: string,
-  certificate: X509Certificate,
-  nowMs: number,
-): Finding[] {
-  const [fromMs, toMs] = [Date.parse(certificate.validFrom), endOf(certificate)];
-  const subject = (certificate.subject ?? '').replaceAll('\n', ', ');
-  const named = `the ${file === use.cert ? 'certificate' : 'authority'} "${subject}" in ${file}`;
+function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: number): Finding[] {
+  const { fromMs, toMs, x509 } = certificate;
+  const file = fileOf(use, certificate);
+  const named = `the ${file === use.cert ? 'certificate' : 'authority'} ${titleOf(x509)} in ${file}`;
   const remedy = replace(use, file, 'a renewed one');
   if (nowMs > toMs) {
     const cause = `${named} expired at ${dateText(toMs)}, so new connections fail`;
-    return [{ file, rank: 0, problem: { what: 'a certificate has expired', cause, remedy } }];
+    return [
+      { file, rank: ranks.invalid, problem: { what: 'a certificate has expired', cause, remedy } },
+    ];
   }
   if (nowMs < fromMs) {
     const problem = {
@@ -128,7 +105,7 @@ function dateProblems(
       cause: `${named} is valid from ${dateText(fromMs)} on, and it is ${dateText(nowMs)}`,
       remedy: 'correct the clock of this machine, or of the one that has issued the certificate',
     };
-    return [{ file, rank: 0, problem }];
+    return [{ file, rank: ranks.invalid, problem }];
   }
   // Tools renew short-lived certificates when a third of their time is left. A renewal shows that there is such a tool.
   const soonMs = Math.max(
@@ -137,38 +114,104 @@ function dateProblems(
   );
   if (toMs - nowMs > soonMs) return [];
   const cause = `${named} expires at ${dateText(toMs)}, in ${((toMs - nowMs) / dayMs).toFixed(1)} days`;
-  return [{ file, rank: 2, problem: { what: 'a certificate expires soon', cause, remedy } }];
+  return [
+    { file, rank: ranks.soon, problem: { what: 'a certificate expires soon', cause, remedy } },
+  ];
 }
 
-function purposeProblems(use: CertificateUse, own: X509Certificate): Finding[] {
-  const { side, cert, needed } = use;
-  // Despite its name, this is the extended key usage. A certificate without one allows everything.
-  const allowed: readonly string[] | undefined = own.keyUsage;
-  const lacking = needed.filter((purpose) => allowed?.includes(purposes[purpose]) === false);
+const refusal = (file: string, cause: string, remedy: string): Finding => ({
+  file,
+  rank: ranks.refused,
+  problem: { what: 'a certificate will be refused', cause, remedy },
+});
+
+/** Other members may have other flags and authorities, although that is rare. */
+const doubt = (file: string, cause: string, remedy: string): Finding => ({
+  file,
+  rank: ranks.doubtful,
+  problem: { what: 'members with the same settings refuse this certificate', cause, remedy },
+});
+
+function purposeProblems(use: CertificateUse): Finding[] {
+  const { side, cert, chain, needed } = use;
+  const lacking = needed.filter((purpose) => !allows(chain[0], purpose));
   if (lacking.length === 0) return [];
   const problem = {
     what: 'a certificate lacks an extended key usage',
     cause: `${cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
     remedy: replace(use, cert, `one whose extended key usage has ${needed.join(' and ')}`),
   };
-  return [{ file: cert, rank: 1, problem }];
+  return [{ file: cert, rank: ranks.refused, problem }];
 }
 
-function hostProblems(use: CertificateUse, own: X509Certificate): Finding[] {
-  const { side, files, cert, urls } = use;
+function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[] {
+  const { side, files, cert } = use;
+  if (fault?.kind === 'other') {
+    const file = fileOf(use, path.at(-1) ?? path[0]);
+    return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this fault'))];
+  }
+  // Nothing tells which authorities the clients trust.
+  if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
+  const remedy = `append its intermediate authorities to ${cert}, or add its authority to ${files.ca} at all members`;
+  return [doubt(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
+}
+
+function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
+  const fault = side === 'peer' ? nameFault(chain[0], files.rules) : null;
+  if (fault === null) return [];
+  const flag = `--peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`;
+  return [doubt(cert, `${cert} ${fault}`, `add its name to ${flag} at all members`)];
+}
+
+function revocationProblems(use: CertificateUse): Finding[] {
+  const { side, files, cert, chain, revocations } = use;
+  // A list that cannot be used is a problem of its own.
+  if (side === 'client' || !revocations || revocations.serials instanceof Error) return [];
+  const fault = revocationFault(chain, revocations);
+  const remedy = replace(use, cert, `one that ${files.crl} does not list`);
+  return fault === null ? [] : [refusal(cert, `${cert} ${fault}`, remedy)];
+}
+
+/** Go ignores the key usage. OpenSSL does not sign with such a key in TLS 1.2. */
+function signingProblems(use: CertificateUse): Finding[] {
+  const { files, cert, chain, needed } = use;
+  const [{ key, keyUsage }] = chain;
+  const cannotSign = key.kind.startsWith('P-') && keyUsage?.signs === false;
+  if (!cannotSign || !needed.includes('serverAuth')) return [];
+  const { minVersion, maxVersion } = files.protocol;
+  const isOnlyVersion = maxVersion === 'TLSv1.2';
+  // Members choose the newest version.
+  if (minVersion === 'TLSv1.3' || (use.side === 'peer' && !isOnlyVersion)) return [];
+  const problem = {
+    what: 'a certificate does not work with TLS 1.2',
+    cause: `${cert} has an ECDSA key, and its key usage lacks digitalSignature`,
+    remedy: `use only TLS 1.3 (--tls-min-version), or ${replace(use, cert, 'one whose key usage has digitalSignature')}`,
+  };
+  return [{ file: cert, rank: isOnlyVersion ? ranks.refused : ranks.doubtful, problem }];
+}
+
+function hostProblems(use: CertificateUse): Finding[] {
+  const { side, files, cert, chain, urls } = use;
+  const [own] = chain;
   const hosts = urls
     .map((url) => URL.parse(url))
     .flatMap((url) => (url?.protocol === 'https:' ? url.hostname.replace(/^\[|\]$/g, '') : []))
     .filter((host) => host !== '0.0.0.0' && host !== '::');
-  const lacking = [...new Set(hosts)].filter((host) => !isFor(own, host)).join(', ');
+  const lacking = [...new Set(hosts)].filter((host) => !isFor(own.names, host)).join(', ');
   if (lacking === '') return [];
   const flag = side === 'peer' ? '--initial-advertise-peer-urls' : '--advertise-client-urls';
   const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
   const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not match the advertised host',
-    cause: `${cert} is for ${own.subjectAltName ?? 'no host'}, and not for ${lacking}. ${effect}`,
+    cause: `${cert} is for ${hostsOf(own)}, and not for ${lacking}. ${effect}`,
     remedy: `correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
   };
-  return [{ file: cert, rank: side === 'peer' ? 4 : 3, problem }];
+  return [{ file: cert, rank: side === 'peer' ? ranks.peerHost : ranks.clientHost, problem }];
 }
+
+export const unlisted = ({ message }: Error): Problem => ({
+  what: 'a revocation list cannot be used',
+  cause: `${message}. So every certificate is refused`,
+  remedy: 'put a complete list there that the member may read. No restart is needed',
+});

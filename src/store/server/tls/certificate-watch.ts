@@ -7,12 +7,8 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import {
-  type CertificateUse,
-  certificateProblems,
-  usesOf,
-  validUntil,
-} from './certificate-problems.ts';
+import { certificateProblems, unlisted, validUntil } from './certificate-problems.ts';
+import { type CertificateUse, usesOf } from './certificate-uses.ts';
 import { type CertificateFiles, type Certificates, readCertificates } from './certificates.ts';
 
 type Place = Pick<CertificateUse, 'side' | 'files' | 'urls'>;
@@ -121,16 +117,10 @@ class Side {
     this.uses = usesOf({ isRenewed: this.#isRenewed, ...this.#place }, certificates);
     this.#certificates = certificates;
     for (const { cert: file, chain } of this.uses) {
-      this.#log('info', 'new certificate', { file, validUntil: chain[0] && validUntil(chain[0]) });
+      this.#log('info', 'new certificate', { file, validUntil: validUntil(chain[0]) });
     }
   }
 }
-
-const unlisted = ({ message }: Error): Problem => ({
-  what: 'a revocation list cannot be used',
-  cause: `${message}. So every certificate is refused`,
-  remedy: 'put a complete list there that the member may read. No restart is needed',
-});
 
 const namesOf = ({ pair, callerPair, ca }: CertificateFiles): string[] =>
   [pair?.cert, pair?.key, callerPair?.cert, callerPair?.key, ca].flatMap((file) => file ?? []);

@@ -3,19 +3,32 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { createSecureContext, type SecureVersion } from 'node:tls';
+import { createSecureContext, DEFAULT_CIPHERS, type SecureVersion } from 'node:tls';
 import { messageOf } from '../../../common/message-of.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
-import { type Checks, checksOf, type Rules } from './checks.ts';
+import type { Verifier } from '../../../transport/index.ts';
+import {
+  type Certificate,
+  type Chain,
+  certificatesIn,
+  readPem,
+  titleOf,
+} from '../../x509/index.ts';
+import { type Rules, verifierOf } from './checks.ts';
 import { RevocationList } from './revocations.ts';
-import { selfSigned, trustedAuthority } from './self-signed.ts';
+import { selfSigned } from './self-signed.ts';
 import { orNone, readSystemAuthorities } from './system-authorities.ts';
 
 /** A certificate and its key: their files, or their contents. */
 export interface KeyPair {
   readonly cert: string;
   readonly key: string;
+}
+
+interface Identity extends KeyPair {
+  /** All that the file has. */
+  readonly chain: Chain;
 }
 
 /** As in node:tls. */
@@ -51,34 +64,51 @@ export interface OwnCertificate {
 }
 
 /** The options for node:tls, and for the `tls` of a `TcpNetwork`. */
-export interface Certificates extends Partial<KeyPair>, Protocol, Checks {
-  readonly asCaller?: KeyPair;
-  /** To Node.js, an empty list means no authority, but an empty string means all authorities that it knows. */
-  readonly ca?: string[];
-  readonly requestCert?: boolean;
+export interface Certificates extends Partial<Identity>, Protocol {
+  readonly asCaller?: Identity & { readonly ca: string[] };
+  /** OpenSSL names them to callers, and completes a certificate's chain with them. Its verdict does not count. */
+  readonly ca: string[];
+  readonly requestCert: boolean;
   /** Members cannot check certificates that they have made themselves. */
-  readonly rejectUnauthorized?: boolean;
+  readonly rejectUnauthorized: boolean;
+  readonly verifier: Verifier;
+  readonly authorities: readonly Certificate[];
   readonly revocations?: RevocationList;
-  readonly secureOptions?: number;
+  readonly secureOptions: number;
 }
 
 /** @throws Error naming the file that cannot be used */
 export function readCertificates(files: CertificateFiles): Certificates {
-  const { pair, callerPair, ca, crl, own } = files;
-  const authorities = ca !== null ? read(ca, parse) : files.trustsSystem ? ofSystem() : null;
+  const { pair, callerPair, isDemanded, ca, crl, own } = files;
+  const authorities = ca !== null ? read(ca, chainIn) : files.trustsSystem ? ofSystem() : [];
   const revocations = crl === null ? null : new RevocationList(crl);
+  const ciphers = withLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
+  const asCalled = pair && readPair(pair, ciphers);
+  const asCaller = callerPair ? readPair(callerPair, ciphers) : asCalled;
   return {
     ...files.protocol,
-    ...(pair && readPair(pair)),
-    ...(callerPair && { asCaller: readPair(callerPair) }),
-    ...(authorities && { ca: authorities.map(({ trusted }) => trusted) }),
-    requestCert: files.isDemanded,
+    ciphers,
+    ...asCalled,
+    // Without authorities, OpenSSL shows only what the file has, as etcd does.
+    ...(asCaller && { asCaller: { ...asCaller, ca: [] } }),
+    ca: authorities.filter(canBeShown).map(({ x509 }) => String(x509)),
+    requestCert: isDemanded,
     rejectUnauthorized: own === null,
-    // A session that is resumed has lost its intermediate authorities, which may be revoked.
-    ...(revocations && { revocations, secureOptions: constants.SSL_OP_NO_TICKET }),
-    ...checksOf(files.rules, revocations, authorities?.map(({ parsed }) => parsed) ?? []),
+    verifier: verifierOf(authorities, revocations, files.rules),
+    authorities,
+    ...(revocations && { revocations }),
+    // A caller is verified once. It could renegotiate with another certificate, and a resumed session has no chain.
+    secureOptions:
+      constants.SSL_OP_NO_RENEGOTIATION | (isDemanded ? constants.SSL_OP_NO_TICKET : 0),
   };
 }
+
+/**
+ * As in Go, RSA may have 1024 bits. Whether OpenSSL allows that by default depends on the version of Node.js. The
+ * level can only stand among suites of TLS 1.2, whose names do not begin with TLS.
+ */
+const withLevel = (ciphers: string): string =>
+  ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;
 
 function read<Result>(file: string, take: (contents: string) => Result): Result {
   try {
@@ -89,49 +119,53 @@ function read<Result>(file: string, take: (contents: string) => Result): Result 
   }
 }
 
-function readPair(files: KeyPair): KeyPair {
-  const chain = read(files.cert, parse).map(({ parsed }) => parsed);
-  const pair = { cert: chain.join(''), key: read(files.key, checkedKey) };
+function readPair(files: KeyPair, ciphers: string): Identity {
+  const chain = read(files.cert, chainIn);
+  const [own, ...rest] = chain;
+  const shown = [own, ...rest.filter(canBeShown)].map(({ x509 }) => x509);
+  const pair = { cert: shown.join(''), key: read(files.key, checkedKey) };
   // Node.js notices this only if both are of the same type.
-  if (!chain[0]?.checkPrivateKey(createPrivateKey(pair.key))) {
+  if (!own.x509.checkPrivateKey(createPrivateKey(pair.key))) {
     throw new Error(`the key in ${files.key} is not that of the certificate in ${files.cert}`);
   }
-  createSecureContext(pair);
-  return pair;
+  const unusable = (fault: string): Error =>
+    new Error(`cannot use ${files.cert}: the certificate ${titleOf(own.x509)} ${fault}`);
+  const fault =
+    own.key.kind === 'P-224' ? 'has a key of P-224, which Node.js does not use' : own.key.fault;
+  if (fault !== null) throw unusable(fault);
+  try {
+    createSecureContext({ ...pair, ciphers });
+  } catch (error) {
+    throw unusable(own.signatureFault ?? `is refused by OpenSSL (${messageOf(error)})`);
+  }
+  return { ...pair, chain };
 }
 
-interface Parsed {
-  readonly parsed: X509Certificate;
-  /** As PEM for an authority, which need not be a root, as in etcd. */
-  readonly trusted: string;
-}
+/**
+ * OpenSSL fails instead of showing an authority with a weak key or signature. Nobody needs it: it only counts for
+ * those who trust it, and they have it.
+ */
+const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
+  (key.kind !== 'RSA' || key.fault === null) &&
+  (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
 
 /**
  * Files may be read while they are written.
  *
  * @throws Error when there is no certificate, or one cannot be read
  */
-function parse(contents: string): Parsed[] {
-  const texts = certificatesIn(contents);
-  if (texts.length === 0) throw new Error('it has no certificate');
-  return texts.map((text) => {
-    const parsed = new X509Certificate(text);
-    // This format already states the purposes of the trust.
-    const isTrusted = text.startsWith('-----BEGIN TRUSTED ');
-    return { parsed, trusted: isTrusted ? text : trustedAuthority(parsed.raw) };
-  });
+function chainIn(contents: string): Chain {
+  const [first, ...rest] = certificatesIn(contents).map(readPem);
+  if (first === undefined) throw new Error('it has no certificate');
+  return [first, ...rest];
 }
 
-/** The certificates in a file, each as PEM. */
-export const certificatesIn = (contents: string): readonly string[] =>
-  contents.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN .*CERTIFICATE-----/.test(part));
-
-let systemAuthorities: Parsed[] | undefined;
+let systemAuthorities: Certificate[] | undefined;
 
 /** As in Go, they are read once. Most are in several files. */
-function ofSystem(): Parsed[] {
+function ofSystem(): Certificate[] {
   systemAuthorities ??= [...new Set(readSystemAuthorities().flatMap(certificatesIn))].flatMap(
-    (text) => orNone(() => parse(text)),
+    (text) => orNone(() => [readPem(text)]),
   );
   return systemAuthorities;
 }

@@ -1,9 +1,21 @@
-/** What the other side's certificate must fulfil, besides coming from a trusted authority. */
+/** What the other side's certificate must fulfil. */
 
-import { X509Certificate } from 'node:crypto';
-import type { DetailedPeerCertificate, PeerCertificate } from 'node:tls';
-import { isFor, mayCallFrom } from './names.ts';
-import { type RevocationList, serialOf } from './revocations.ts';
+import { remoteHostOf } from '../../../common/socket-address.ts';
+import { timeOfDayMs } from '../../../common/time-of-day.ts';
+import type { Verifier } from '../../../transport/index.ts';
+import {
+  type Certificate,
+  type Chain,
+  isFor,
+  isSame,
+  missing,
+  type Purpose,
+  quoted,
+  shownChains,
+  verify,
+} from '../../x509/index.ts';
+import { mayCallFrom } from './caller-address.ts';
+import type { RevocationList } from './revocations.ts';
 
 export interface Rules {
   /** If there are any, the certificate must have one of these common names. */
@@ -16,80 +28,60 @@ export interface Rules {
   readonly checksCallerAddress: boolean;
 }
 
-/** As in the `tls` of a `TcpNetwork`. */
-export interface Checks {
-  readonly checkCaller?: (
-    certificate: DetailedPeerCertificate,
-    address: string | undefined,
-  ) => Promise<string | null>;
-  readonly checkServerIdentity?: (host: string, certificate: PeerCertificate) => Error | undefined;
-}
-
-/** @param authorities the trusted ones */
-export function checksOf(
-  rules: Rules,
+export function verifierOf(
+  authorities: readonly Certificate[],
   list: RevocationList | null,
-  authorities: readonly X509Certificate[],
-): Checks {
-  const { commonNames, hosts, checksCalledHost, checksCallerAddress } = rules;
-  const hasNames = commonNames.length + hosts.length > 0;
-  if (!hasNames && list === null && !checksCalledHost && !checksCallerAddress) return {};
-  const faultOf = (shown: PeerCertificate): string | null =>
-    (list && revocationFault(shown, list, authorities)) ?? nameFault(shown, rules);
+  rules: Rules,
+): Verifier {
+  const faultOf = (shown: Chain, purpose: Purpose): string | null =>
+    verify(shown, { authorities, purpose, nowMs: timeOfDayMs() }).fault?.text ??
+    (list && revocationFault(shown, list)) ??
+    nameFault(shown[0], rules);
   return {
-    async checkCaller(shown, address) {
-      const fault = faultOf(shown);
-      if (fault !== null || !checksCallerAddress || address === undefined) return fault;
-      if (await mayCallFrom(new X509Certificate(shown.raw), address)) return null;
-      return `is not for the address ${address}, but for ${hostsOf(shown)}`;
+    async ofCaller(socket) {
+      let own: Certificate | undefined;
+      const fault = shownChains.faultOf(socket, (shown) => {
+        [own] = shown;
+        return faultOf(shown, 'clientAuth');
+      });
+      if (fault === missing) return 'the caller has no certificate';
+      if (fault !== null || own === undefined) return `the certificate of the caller ${fault}`;
+      const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
+      if (address === undefined || (await mayCallFrom(own.names, address))) return null;
+      return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(own)}`;
     },
-    checkServerIdentity(host, shown) {
-      const fits = !checksCalledHost || isFor(new X509Certificate(shown.raw), host);
-      const fault = fits
-        ? faultOf(shown)
-        : `is not for the host ${host}, but for ${hostsOf(shown)}`;
-      return fault === null ? undefined : new Error(`its certificate ${fault}`);
+    ofCalled(socket, host) {
+      const fault = shownChains.faultOf(socket, ([own, ...rest]) => {
+        // OpenSSL adds the trusted authority to a member's chain. Its serial number is not from the list's issuer.
+        const below = rest.filter((it) => !authorities.some((other) => isSame(it, other)));
+        const fits = !rules.checksCalledHost || isFor(own.names, host);
+        return (
+          faultOf([own, ...below], 'serverAuth') ??
+          (fits ? null : `is not for the host ${host}, but for ${hostsOf(own)}`)
+        );
+      });
+      return fault === null ? null : `its certificate ${fault}`;
     },
   };
 }
 
-/** The most characters of a certificate's names in a message. */
+/** The most characters of a certificate's hosts in a message. */
 const maxShown = 200;
 
-const hostsOf = ({ subjectaltname = 'no host' }: PeerCertificate): string =>
-  subjectaltname.slice(0, maxShown);
+export const hostsOf = ({ x509 }: Certificate): string =>
+  x509.subjectAltName?.slice(0, maxShown) ?? 'no host';
 
-function nameFault(shown: PeerCertificate, { commonNames, hosts }: Rules): string | null {
-  // Of several common names, Go takes the last.
-  const name = [shown.subject?.CN ?? ''].flat().at(-1) ?? '';
-  if (commonNames.length > 0 && !commonNames.includes(name)) {
-    return `has a common name that is not allowed: ${JSON.stringify(name.slice(0, maxShown))}`;
+export function nameFault(own: Certificate, { commonNames, hosts }: Rules): string | null {
+  if (commonNames.length > 0 && !commonNames.includes(own.commonName)) {
+    return `has a common name that is not allowed: ${quoted(own.commonName)}`;
   }
-  if (hosts.length === 0) return null;
-  const certificate = new X509Certificate(shown.raw);
-  if (hosts.some((host) => isFor(certificate, host))) return null;
-  return `is for no host that is allowed, but for ${hostsOf(shown)}`;
+  if (hosts.length === 0 || hosts.some((host) => isFor(own.names, host))) return null;
+  return `is for no host that is allowed, but for ${hostsOf(own)}`;
 }
 
-/**
- * Looks at each certificate on the way to a trusted authority. Node.js links them by their names only, so the
- * signatures are checked again: otherwise a forged certificate could hide a revoked one of the same name.
- */
-function revocationFault(
-  shown: PeerCertificate & { readonly issuerCertificate?: DetailedPeerCertificate },
-  list: RevocationList,
-  authorities: readonly X509Certificate[],
-): string | null {
-  const { serials } = list;
+/** As in etcd, each certificate that was shown counts, even one that is not needed. */
+export function revocationFault(shown: Chain, { serials }: RevocationList): string | null {
   if (serials instanceof Error) return 'is refused, because the revocation list cannot be used';
-  const certificate = new X509Certificate(shown.raw);
-  const serial = serialOf(certificate.serialNumber);
-  if (serials.has(serial)) return `is revoked (serial number ${serial})`;
-  const isSignedBy = (issuer: X509Certificate): boolean =>
-    certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
-  if (authorities.some((it) => it.raw.equals(shown.raw) || isSignedBy(it))) return null;
-  const next = shown.issuerCertificate;
-  return next !== undefined && next !== shown && isSignedBy(new X509Certificate(next.raw))
-    ? revocationFault(next, list, authorities)
-    : 'cannot be verified (its chain has a certificate that does not belong there)';
+  const revoked = shown.find(({ serial }) => serials.has(serial));
+  return revoked ? `is revoked (serial number ${revoked.serial})` : null;
 }

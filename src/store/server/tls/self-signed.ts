@@ -33,8 +33,6 @@ const ecdsaWithSha256 = sequence(identifier('2a8648ce3d040302'));
 const organization = identifier('55040a');
 /** 2.5.29.17 */
 const subjectAltName = identifier('551d11');
-/** 2.5.29.37.0 */
-const anyExtendedKeyUsage = identifier('551d2500');
 
 function time(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replace(/\.\d+|[-:T]/g, '');
@@ -92,16 +90,4 @@ export function selfSigned({ hosts, fromMs, toMs }: SelfSignedOptions): {
     cert: pem('CERTIFICATE', sequence(contents, ecdsaWithSha256, bits)),
     key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
   };
-}
-
-/**
- * Writes the certificate of an authority in OpenSSL's format for trusted ones, which adds what they are
- * trusted for. OpenSSL then accepts a chain that ends there, as Go does. Otherwise, it wants one that ends
- * with a certificate that signs itself. `tls.Server` ignores `allowPartialTrustChain`.
- *
- * @param certificate as DER
- */
-export function trustedAuthority(certificate: Uint8Array): string {
-  const trust = sequence(sequence(anyExtendedKeyUsage));
-  return pem('TRUSTED CERTIFICATE', Buffer.concat([certificate, trust]));
 }

@@ -4,27 +4,36 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { connect as connectTls, createServer } from 'node:tls';
-import { watchHandshakes } from '../../../../src/store/server/net/handshakes.ts';
+import { connect as connectTls } from 'node:tls';
+import { SecureServer } from '../../../../src/store/server/net/secure-server.ts';
 import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
-import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { parseAddress } from '../../../../src/transport/index.ts';
-import { foreign, own, serverOnly } from '../../../transport/certificates.ts';
+import { foreign } from '../../../transport/certificates.ts';
 import { addressOf, listening, until } from '../../../transport/tcp-world.ts';
+import {
+  address,
+  authority,
+  critical,
+  type Extension,
+  has,
+  host,
+  leaf,
+} from '../../x509/issuing.ts';
 import { ended, told } from '../log/told.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
-type Pair = typeof own;
+type Pair = typeof foreign;
+
+const root = authority(null, { days: [-400, 4000] });
+const hosts = [host('db.example'), address(...Array<number>(15).fill(0), 1)];
 
 /** A certificate that is valid between these days from now. */
-function valid(from: number, to: number, hosts = ['db.example', '[::1]']): Pair {
-  const [fromMs = 0, toMs = 0] = [from, to].map((days) => Date.now() + days * 86_400_000);
-  return selfSigned({ hosts, fromMs, toMs });
-}
+const valid = (from: number, to: number, ...extensions: readonly Extension[]): Pair =>
+  leaf(root, { days: [from, to], extensions: [has.names(...hosts), ...extensions] });
 
 /** A member that uses the same files for members and for clients. */
-function watched(t: TestContext, first: Pair, authorities = own.cert) {
+function watched(t: TestContext, first: Pair, authorities = root.cert) {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-certificates-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const [cert = '', key = '', ca = ''] = ['cert', 'key', 'ca'].map((name) => join(directory, name));
@@ -40,25 +49,36 @@ function watched(t: TestContext, first: Pair, authorities = own.cert) {
   const peerTls = filesOf('peer', flagsOf('peer', shown, ca));
   const clientTls = filesOf('client', flagsOf('client', shown, ca));
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
+  const certificates = readCertificates(clientTls);
   const renew = (): void => {};
   watchCertificates({
     ...world,
     sides: [
       { side: 'peer', files: peerTls, urls: [], certificates: readCertificates(peerTls), renew },
-      { side: 'client', files: clientTls, urls, certificates: readCertificates(clientTls), renew },
+      { side: 'client', files: clientTls, urls, certificates, renew },
     ],
   });
   const textAbout = (file: string) => (): string => world.textOf(`certificate:${file}`);
-  return { ...world, write, key, aboutCert: textAbout(cert), aboutAuthority: textAbout(ca) };
+  return {
+    ...world,
+    certificates,
+    write,
+    key,
+    aboutCert: textAbout(cert),
+    aboutAuthority: textAbout(ca),
+  };
 }
 
 for (const [pair, problem] of [
   [valid(-9, -1), /has expired/],
   [valid(1, 400), /not valid yet/],
   [valid(-340, 25), /expires soon.*in 25.0 days/],
-  [valid(-1, 2, ['elsewhere']), /expires soon/],
-  [valid(-1, 400, ['db.example']), /not match.*not for ::1\./],
-  [serverOnly, /lacks clientAuth/],
+  [valid(-1, 2, has.names(host('elsewhere'))), /expires soon/],
+  [valid(-1, 400, has.names(host('db.example'))), /not match.*not for ::1\./],
+  [valid(-1, 400, has.purposes('server')), /lacks clientAuth/],
+  [valid(-1, 400, critical(has.unknown())), /will be refused.*critical extension 1.2.3.4/],
+  [valid(-1, 400, has.usage('encipher')), /TLS 1.2.*lacks digitalSignature/],
+  [leaf(null, { extensions: [has.names(...hosts)] }), /same settings.*not trusted/],
 ] as const) {
   test(`one warning until the certificate is replaced: ${problem.source}`, async (t) => {
     const { clock, lines, write, aboutCert } = watched(t, pair);
@@ -79,9 +99,9 @@ test('short-lived certificates that are renewed in time are no problem', async (
 });
 
 test('an authority that has expired is reported, unless it has a successor', (t) => {
-  const old = valid(-9, -1).cert;
-  assert.match(watched(t, own, old).aboutAuthority(), /the authority .* expired/);
-  assert.equal(watched(t, own, old + own.cert).aboutAuthority(), '');
+  const old = authority(null, { subject: root.subject, keys: root.keys, days: [-9, -1] }).cert;
+  assert.match(watched(t, valid(-1, 400), old).aboutAuthority(), /the authority .* expired/);
+  assert.equal(watched(t, valid(-1, 400), old + root.cert).aboutAuthority(), '');
 });
 
 test('files that cannot be used are reported, unless the next look finds them whole', async (t) => {
@@ -111,19 +131,21 @@ test('a renewal that fails does not hide that the earlier certificate expires', 
 
 test('each kind of failed handshake of clients is one problem, and a probe is none', async (t) => {
   const { problems, textOf } = told();
-  const server = createServer({ ...own, ca: own.cert, requestCert: true });
+  const { certificates } = watched(t, valid(-1, 400));
+  const server = new SecureServer(certificates, problems, () => assert.fail('it was accepted'));
   t.after(() => server.close());
-  watchHandshakes(server, problems);
-  let failures = 0;
-  server.on('tlsClientError', () => failures++);
-  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const { port } = parseAddress(addressOf(await listening(server)));
+  const host = '127.0.0.1';
   const sockets: Socket[] = [
     connect(port, host).end(),
     connect(port, host).end('GET / HTTP/1.1\r\n\r\n'),
     ...[{}, {}, foreign].map((it) => connectTls({ host, port, ...it, rejectUnauthorized: false })),
   ];
   for (const socket of sockets) socket.on('error', () => {}).resume();
-  await until('all have failed', () => failures === sockets.length);
+  await until(
+    'all have failed',
+    () => sockets.every(({ closed }) => closed) && problems.open.length >= 3,
+  );
   assert.equal(problems.open.length, 3);
   assert.match(textOf('client-tls:plain'), /use https/);
   assert.match(textOf('client-tls:no-certificate'), /--cert and --key/);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,14 +8,15 @@ import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { linkProblem } from '../../../../src/store/server/cluster/link-problems.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { SecureServer } from '../../../../src/store/server/net/secure-server.ts';
+import { mayCallFrom } from '../../../../src/store/server/tls/caller-address.ts';
 import { watchCertificates } from '../../../../src/store/server/tls/certificate-watch.ts';
 import {
   type Certificates,
   readCertificates,
 } from '../../../../src/store/server/tls/certificates.ts';
-import { isFor, mayCallFrom } from '../../../../src/store/server/tls/names.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
 import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { isFor, type Names, readPem } from '../../../../src/store/x509/index.ts';
 import { askNode, parseAddress } from '../../../../src/transport/index.ts';
 import {
   addressOf,
@@ -75,7 +76,7 @@ async function clientPort(t: TestContext, flags: readonly string[]) {
       socket.on('data', () => resolve(`${socket.getProtocol()} ${socket.getCipher().name}`));
       socket.on('error', () => {}).on('close', () => resolve(null));
     });
-  return { call, textOf };
+  return { call, textOf, server, port };
 }
 
 test('the versions and suites of the flags are the only ones', async (t) => {
@@ -110,17 +111,33 @@ test('a revoked authority revokes its clients, also in a session that they resum
   assert.ok(await call(good));
 });
 
-test('a certificate that has only the name of a revoked authority does not hide it', async () => {
-  const flags = [
-    ...flagsOf('client', good, root.certFile),
-    `--client-crl-file=${written('a.crl', listsBad)}`,
-  ];
-  const { checkCaller } = readCertificates(filesOf('client', flags));
-  const [shown, issuerCertificate] = [below, new Authority(root)].map(({ cert }) =>
-    new X509Certificate(cert).toLegacyObject(),
+test('a session is not resumed, so a client loses its access with its authority', async (t) => {
+  const { call, server } = await clientPort(t, []);
+  const clients = [chained, { ...chained, maxVersion: 'TLSv1.2' }] as const;
+  for (const each of [...clients, ...clients]) assert.ok(await call(each));
+  const others = flagsOf('client', good, new Authority().certFile);
+  server.renew(readCertificates(filesOf('client', others)));
+  for (const each of clients) assert.equal(await call(each), null);
+});
+
+test('a client cannot renegotiate after it was verified', async (t) => {
+  const tls = readCertificates(filesOf('client', flagsOf('client', good, root.certFile)));
+  const server = new SecureServer(tls, undefined, (socket) => socket.resume().write('welcome'));
+  t.after(() => server.close());
+  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const socket = connect({ host, port, ca: root.cert, ...good, maxVersion: 'TLSv1.2' });
+  t.after(() => socket.destroy());
+  await once(socket, 'data');
+  const outcome = await new Promise((resolve) =>
+    socket.on('error', resolve).renegotiate({}, resolve),
   );
-  const fault = await checkCaller?.({ ...shown, issuerCertificate } as never, undefined);
-  assert.match(String(fault), /cannot be verified/);
+  assert.match(String(outcome), /no renegotiation/);
+});
+
+test('a client without a certificate gets the alert that says so', async (t) => {
+  const { port } = await clientPort(t, []);
+  const [error] = await once(connect({ host: '127.0.0.1', port, ca: root.cert }).resume(), 'error');
+  assert.match(String(error), /certificate required/);
 });
 
 test('a list that is cut off, or is no list, revokes everything and is reported', () => {
@@ -257,8 +274,8 @@ test('a member tells the name that it calls, and no address', async (t) => {
   assert.deepEqual(names, ['localhost', false]);
 });
 
-const certificateFor = (...hosts: readonly string[]): X509Certificate =>
-  new X509Certificate(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert);
+const certificateFor = (...hosts: readonly string[]): Names =>
+  readPem(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert).names;
 
 test('a wildcard stands for one label, and a comma in a name does not make two', () => {
   const certificate = certificateFor('*.Local', '[::1]', 'x, DNS:forged');
@@ -282,6 +299,6 @@ test('a caller fits its address by a name in either direction, without waiting f
     mayCallFrom(certificateFor(...hosts), address, resolver);
   assert.ok(await may('192.0.2.1', 'slow', 'a'));
   assert.ok(await may('192.0.2.2', '*.example'));
-  assert.ok(await mayCallFrom(new X509Certificate(root.cert), '192.0.2.3', resolver));
+  assert.ok(await mayCallFrom(readPem(String(root.cert)).names, '192.0.2.3', resolver));
   assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });

@@ -1,27 +1,7 @@
-/** Compares the names in a certificate with hosts and addresses, by the rules of Go and etcd. */
+/** Compares the names in a caller's certificate with its address, by etcd's rules. */
 
-import type { X509Certificate } from 'node:crypto';
 import { lookup, lookupService } from 'node:dns/promises';
-import { isIP } from 'node:net';
-
-/** Node.js escapes the commas in a name. */
-const alternativeNames = ({ subjectAltName = '' }: X509Certificate, kind: string): string[] =>
-  subjectAltName
-    .split(', ')
-    .flatMap((name) => (name.startsWith(`${kind}:`) ? name.slice(kind.length + 1) : []));
-
-/**
- * Whether the certificate is for this host. Its common name is ignored.
- *
- * @param host a name, or an IP address with or without brackets
- */
-export function isFor(certificate: X509Certificate, host: string): boolean {
-  const address = host.replace(/^\[|\]$|%.*/g, '');
-  if (isIP(address) !== 0) return certificate.checkIP(address) !== undefined;
-  const name = host.toLowerCase().replace(/\.$/, '');
-  const fitting = [name, name.replace(/^[^.]+/, '*')];
-  return alternativeNames(certificate, 'DNS').some((it) => fitting.includes(it.toLowerCase()));
-}
+import { isFor, type Names } from '../../x509/index.ts';
 
 /** The system's names and addresses. Both functions reject if there are none. */
 export interface Resolver {
@@ -39,13 +19,13 @@ const system: Resolver = {
  * address, or a name that leads to the address, or the name to which the address leads.
  */
 export async function mayCallFrom(
-  certificate: X509Certificate,
+  certificate: Names,
   address: string,
   resolver: Resolver = system,
 ): Promise<boolean> {
-  const names = alternativeNames(certificate, 'DNS');
+  const names = certificate.hosts;
   if (isFor(certificate, address)) return true;
-  if (names.length === 0) return alternativeNames(certificate, 'IP Address').length === 0;
+  if (names.length === 0) return certificate.addresses.length === 0;
   const covers = (found: string): boolean =>
     names.some((name) => (name.startsWith('*.') ? found.endsWith(name.slice(1)) : found === name));
   const attempts = [

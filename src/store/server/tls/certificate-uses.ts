@@ -1,0 +1,44 @@
+/** Which certificates a member shows, to whom, and for what. */
+
+import type { Certificate, Chain, Purpose } from '../../x509/index.ts';
+import type { CertificateFiles, Certificates } from './certificates.ts';
+
+/** One certificate of a member, and what it is used for. */
+export interface CertificateUse extends Pick<Certificates, 'authorities' | 'revocations'> {
+  readonly side: 'peer' | 'client';
+  readonly files: CertificateFiles;
+  /** The file of this certificate. */
+  readonly cert: string;
+  /** The certificate, and then those of intermediate authorities. */
+  readonly chain: Chain;
+  readonly needed: readonly Purpose[];
+  /** The advertised addresses at which it is shown. */
+  readonly urls: readonly string[];
+  /** Whether the files were replaced while the member ran. */
+  readonly isRenewed: boolean;
+}
+
+/** A file may also have earlier authorities, which nobody uses any more. So the search must find them last. */
+const latestFirst = (certificates: readonly Certificate[]): Certificate[] =>
+  [...certificates].sort((a, b) => b.toMs - a.toMs);
+
+/** The certificates of one side. */
+export function usesOf(
+  place: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
+  { chain, asCaller, authorities, revocations }: Certificates,
+): CertificateUse[] {
+  const { side, files } = place;
+  const { pair, callerPair } = files;
+  const trust = { authorities: latestFirst(authorities), ...(revocations && { revocations }) };
+  const use = (file: string, [own, ...rest]: Chain, needed: Purpose[]): CertificateUse => {
+    const urls = needed.includes('serverAuth') ? place.urls : [];
+    return { ...place, ...trust, cert: file, chain: [own, ...latestFirst(rest)], needed, urls };
+  };
+  const calling: Purpose[] = side === 'peer' && files.isDemanded ? ['clientAuth'] : [];
+  return [
+    ...(pair && chain
+      ? [use(pair.cert, chain, ['serverAuth', ...(callerPair ? [] : calling)])]
+      : []),
+    ...(callerPair && asCaller ? [use(callerPair.cert, asCaller.chain, calling)] : []),
+  ];
+}

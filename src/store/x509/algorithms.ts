@@ -1,0 +1,110 @@
+/** The keys and signatures that Go accepts. A fault is the end of a sentence about a certificate. */
+
+import {
+  bitsOf,
+  demand,
+  hexOf,
+  identifierOf,
+  integerOf,
+  optional,
+  partsOf,
+  type Value,
+  valueIn,
+} from './der.ts';
+
+const none = '0500';
+
+export interface Key {
+  /** Such as `RSA`, `P-256` or `Ed25519`. */
+  readonly kind: string;
+  /** Of RSA. Otherwise 0. */
+  readonly bits: number;
+  /** Why its signatures do not count. */
+  readonly fault: string | null;
+}
+
+const curves = new Map([
+  ['1.3.132.0.33', 'P-224'],
+  ['1.2.840.10045.3.1.7', 'P-256'],
+  ['1.3.132.0.34', 'P-384'],
+  ['1.3.132.0.35', 'P-521'],
+]);
+
+/** @throws Error when Go cannot read the key */
+export function keyOf(info: Value | undefined): Key {
+  const [algorithm, contents] = partsOf(info);
+  const [identifier, parameters] = partsOf(algorithm);
+  const bytes = bitsOf(contents);
+  switch (identifierOf(identifier)) {
+    case '1.2.840.113549.1.1.1':
+      demand(hexOf(parameters) === none);
+      return rsaKeyOf(valueIn(bytes));
+    case '1.2.840.10045.2.1': {
+      const kind = parameters?.tag === identifier?.tag && curves.get(identifierOf(parameters));
+      if (!kind) throw new Error('has a key without the name of the curve P-256, P-384 or P-521');
+      if (bytes[0] !== 4) throw new Error('has a compressed key');
+      return { kind, bits: 0, fault: null };
+    }
+    case '1.3.101.112':
+      demand(parameters === undefined && bytes.length === 32);
+      return { kind: 'Ed25519', bits: 0, fault: null };
+    default:
+      return { kind: 'other', bits: 0, fault: 'has a key that is not plain RSA, ECDSA or Ed25519' };
+  }
+}
+
+function rsaKeyOf(numbers: Value): Key {
+  const [modulus = 0n, exponent = 0n] = partsOf(numbers).map((part) => integerOf(part));
+  demand(modulus > 0n && exponent > 0n && exponent < 2n ** 63n);
+  const bits = modulus.toString(2).length;
+  const key = { kind: 'RSA', bits };
+  if (bits < 1024) return { ...key, fault: `has an RSA key of only ${bits} bits` };
+  const isUsual = exponent > 1n && exponent < 2n ** 31n && exponent % 2n === 1n;
+  return { ...key, fault: isUsual ? null : 'has an RSA key with an unusual exponent' };
+}
+
+/** RSA and ECDSA, each with SHA-256, SHA-384 and SHA-512. */
+const strong = /^1\.2\.840\.(113549\.1\.1\.1[123]|10045\.4\.3\.[234])$/;
+
+const refused = new Map([
+  ['1.2.840.113549.1.1.4', 'MD5'],
+  ['1.2.840.113549.1.1.5', 'SHA-1'],
+  ['1.2.840.10045.4.1', 'SHA-1'],
+  ['1.2.840.113549.1.1.14', 'SHA-224'],
+  ['1.2.840.10045.4.3.1', 'SHA-224'],
+  ['2.16.840.1.101.3.4.3.2', 'DSA'],
+  ['1.3.101.113', 'Ed448'],
+]);
+
+/** Why a signature of this algorithm does not count. */
+export function signatureFaultOf(algorithm: Value | undefined): string | null {
+  const [identifier, parameters] = partsOf(algorithm);
+  const name = identifierOf(identifier);
+  if (strong.test(name) || (name === '1.3.101.112' && parameters === undefined)) return null;
+  if (name !== '1.2.840.113549.1.1.10') {
+    return `is signed with ${refused.get(name) ?? `the algorithm ${name}`}`;
+  }
+  if (isUsualPss(parameters)) return null;
+  return 'is signed with RSA-PSS, but not with SHA-256, SHA-384 or SHA-512 and a salt of the same length';
+}
+
+const hashBytes = new Map([
+  ['2.16.840.1.101.3.4.2.1', 32n],
+  ['2.16.840.1.101.3.4.2.2', 48n],
+  ['2.16.840.1.101.3.4.2.3', 64n],
+]);
+
+/** RFC 4055, section 3.1. */
+function isUsualPss(parameters: Value | undefined): boolean {
+  const parts = partsOf(parameters);
+  const [hash, mask, salt, trailer] = [0xa0, 0xa1, 0xa2, 0xa3]
+    .map((tag) => optional(parts, tag))
+    .map((part) => part && valueIn(part.body));
+  if (!hash || !mask || !salt) return false;
+  const bytesOf = (algorithm: Value | undefined): bigint | undefined => {
+    const [identifier, more] = partsOf(algorithm);
+    return ['', none].includes(hexOf(more)) ? hashBytes.get(identifierOf(identifier)) : undefined;
+  };
+  const lengths = [bytesOf(hash), bytesOf(partsOf(mask)[1])];
+  return lengths.every((it) => it === integerOf(salt)) && (!trailer || integerOf(trailer) === 1n);
+}

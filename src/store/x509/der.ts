@@ -1,0 +1,125 @@
+/**
+ * Reads DER, the format of certificates and revocation lists. A value is a tag, a length, and a body, which may be
+ * further values. Each function throws `Malformed` if it meets something else than it expects.
+ */
+
+export const tags = {
+  boolean: 0x01,
+  integer: 0x02,
+  bits: 0x03,
+  octets: 0x04,
+  identifier: 0x06,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  sequence: 0x30,
+  set: 0x31,
+} as const;
+
+export interface Value {
+  readonly tag: number;
+  readonly body: Buffer;
+  /** With the tag and the length. */
+  readonly whole: Buffer;
+}
+
+export class Malformed extends Error {
+  override readonly message: string = 'is malformed';
+}
+
+export function demand(isWellFormed: boolean): asserts isWellFormed {
+  if (!isWellFormed) throw new Malformed();
+}
+
+/** The value with which these bytes begin. */
+export function valueIn(der: Buffer): Value {
+  const [tag = 0, first = 0] = [der[0], der[1]];
+  // A length of 128 or more follows a byte that says how many bytes the length has.
+  const start = first < 128 ? 2 : 2 + first - 128;
+  const digits = der.subarray(2, start);
+  const length = first < 128 ? first : digits.reduce((sum, digit) => 256 * sum + digit, 0);
+  const isShortest = first < 128 || (length >= 128 && digits[0] !== 0);
+  demand(isShortest && tag % 32 !== 31 && start + length <= der.length);
+  return { tag, body: der.subarray(start, start + length), whole: der.subarray(0, start + length) };
+}
+
+export function bodyOf(value: Value | undefined, tag: number): Buffer {
+  demand(value?.tag === tag);
+  return value.body;
+}
+
+export function partsOf(value: Value | undefined, tag: number = tags.sequence): Value[] {
+  const parts: Value[] = [];
+  for (let rest = bodyOf(value, tag); rest.length > 0; ) {
+    const part = valueIn(rest);
+    parts.push(part);
+    rest = rest.subarray(part.whole.length);
+  }
+  return parts;
+}
+
+/** Removes the first of these parts and returns it, if it has this tag. */
+export const optional = (parts: Value[], tag: number): Value | undefined =>
+  parts[0]?.tag === tag ? parts.shift() : undefined;
+
+/** For comparisons, and as a key. */
+export const hexOf = (value: Value | undefined): string => value?.whole.toString('hex') ?? '';
+
+/** A value that is left out is false. */
+export function isTrue(value: Value | undefined): boolean {
+  demand(['', '010100', '0101ff'].includes(hexOf(value)));
+  return value?.body[0] === 0xff;
+}
+
+export function integerOf(value: Value | undefined, tag: number = tags.integer): bigint {
+  const body = bodyOf(value, tag);
+  const hex = body.toString('hex');
+  demand(hex !== '' && !/^(00[0-7]|ff[89a-f])/.test(hex));
+  return BigInt.asIntN(8 * body.length, BigInt(`0x${hex}`));
+}
+
+/** The first bit is the highest of the first byte. */
+export function bitsOf(value: Value | undefined): Buffer {
+  const body = bodyOf(value, tags.bits);
+  const [unused = 8] = body;
+  const bytes = body.subarray(1);
+  demand(unused < 8 && (bytes.at(-1) ?? 1) % 2 ** unused === 0);
+  return bytes;
+}
+
+/**
+ * An object identifier, such as 2.5.29.17.
+ *
+ * @param limit of each of its numbers. Those above 2^53 are rounded
+ */
+export function identifierOf(value: Value | undefined, limit: number = 2 ** 31): string {
+  const body = bodyOf(value, tags.identifier);
+  const numbers: number[] = [];
+  let number = 0;
+  // Each byte has seven bits of a number. The eighth says that more follow.
+  for (const byte of body) {
+    number = 128 * number + (byte % 128);
+    demand(number < limit && (number > 0 || byte === 0));
+    if (byte >= 128) continue;
+    numbers.push(number);
+    number = 0;
+  }
+  const [both, ...rest] = numbers;
+  demand(both !== undefined && number === 0);
+  const first = Math.min(Math.floor(both / 40), 2);
+  return [first, both - 40 * first, ...rest].join('.');
+}
+
+/** In milliseconds since 1970. */
+export function timeOf(value: Value | undefined): number {
+  const isShort = value?.tag === tags.utcTime;
+  const text = bodyOf(value, isShort ? tags.utcTime : tags.generalizedTime).toString('latin1');
+  const century = isShort ? (text < '50' ? '20' : '19') : '';
+  const form = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(Z|[+-](?!0000)\d{4})$/;
+  const [, year, month, day, hour, minute, second, zone] = form.exec(century + text) ?? [];
+  const local = `${year}-${month}-${day}T${hour}:${minute}:${second ?? '00'}`;
+  const ms = Date.parse(local + zone);
+  // `Date` takes the 30th of February.
+  demand(!Number.isNaN(ms) && new Date(`${local}Z`).toISOString().startsWith(local));
+  demand(isShort || second !== undefined);
+  return ms;
+}

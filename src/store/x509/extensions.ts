@@ -1,0 +1,128 @@
+/** The extensions of a certificate (RFC 5280, section 4.2), as Go reads them. */
+
+import {
+  bitsOf,
+  bodyOf,
+  demand,
+  identifierOf,
+  integerOf,
+  isTrue,
+  optional,
+  partsOf,
+  tags,
+  type Value,
+  valueIn,
+} from './der.ts';
+import { type NameConstraints, nameConstraintsOf } from './name-constraints.ts';
+import { alternativeNamesOf, countOf, type Names } from './names.ts';
+import { type Policies, policiesOf } from './policies.ts';
+
+export interface Extensions {
+  /** What its basic constraints say; null if it has none. */
+  readonly isAuthority: boolean | null;
+  /** The most intermediate authorities below it. */
+  readonly maxPathLength: number;
+  /** Null if it has no key usage. */
+  readonly keyUsage: { readonly signs: boolean; readonly signsCertificates: boolean } | null;
+  /** Its extended key usage, as object identifiers. */
+  readonly purposes: readonly string[];
+  readonly names: Names;
+  readonly nameConstraints: NameConstraints | null;
+  readonly policies: Policies;
+  /** The identifiers of its key and of its issuer's key, or empty. They are only hints. */
+  readonly keyId: string;
+  readonly issuerKeyId: string;
+  /** A critical extension that Go does not understand, or null. */
+  readonly unknownCritical: string | null;
+}
+
+const identifiers = {
+  subjectKeyIdentifier: '2.5.29.14',
+  keyUsage: '2.5.29.15',
+  subjectAltName: '2.5.29.17',
+  basicConstraints: '2.5.29.19',
+  nameConstraints: '2.5.29.30',
+  crlDistributionPoints: '2.5.29.31',
+  certificatePolicies: '2.5.29.32',
+  policyMappings: '2.5.29.33',
+  authorityKeyIdentifier: '2.5.29.35',
+  policyConstraints: '2.5.29.36',
+  extendedKeyUsage: '2.5.29.37',
+  inhibitAnyPolicy: '2.5.29.54',
+  authorityInfoAccess: '1.3.6.1.5.5.7.1.1',
+} as const;
+
+type Name = keyof typeof identifiers;
+
+const known = new Map<string, string>(Object.entries(identifiers).map(([name, id]) => [id, name]));
+
+const neverCritical = ['subjectKeyIdentifier', 'authorityKeyIdentifier', 'authorityInfoAccess'];
+
+/** @throws Error when Go cannot read them */
+export function extensionsOf(list: readonly Value[]): Extensions {
+  const { bodies, critical } = indexOf(list);
+  const find = (name: Name): Value | undefined => {
+    const body = bodies.get(name);
+    return body && valueIn(body);
+  };
+  const partsIn = (name: Name): Value[] => (bodies.has(name) ? partsOf(find(name)) : []);
+  const basic = partsIn('basicConstraints');
+  const isAuthority = isTrue(optional(basic, tags.boolean));
+  const maxPathLength = basic[0]?.tag === tags.integer ? Number(integerOf(basic[0])) : null;
+  demand(maxPathLength === null || (maxPathLength >= 0 && maxPathLength < 2 ** 63));
+  const names = alternativeNamesOf(partsIn('subjectAltName'));
+  const [constraints, keyId] = [find('nameConstraints'), find('subjectKeyIdentifier')];
+  const nameConstraints = constraints ? nameConstraintsOf(constraints) : null;
+  demand(!constraints || constraints.whole.length === bodies.get('nameConstraints')?.length);
+  checkPointers(partsIn('crlDistributionPoints'), partsIn('authorityInfoAccess'));
+  const isUnderstood = (name: string): boolean => {
+    if (name === 'subjectAltName') return countOf(names) > 0;
+    return name === 'nameConstraints' ? !nameConstraints?.hasOthers : name in identifiers;
+  };
+  return {
+    isAuthority: bodies.has('basicConstraints') ? isAuthority : null,
+    maxPathLength: maxPathLength ?? Infinity,
+    keyUsage: keyUsageOf(find('keyUsage')),
+    purposes: partsIn('extendedKeyUsage').map((purpose) => identifierOf(purpose)),
+    names,
+    nameConstraints,
+    policies: policiesOf(find),
+    keyId: keyId ? bodyOf(keyId, tags.octets).toString('hex') : '',
+    issuerKeyId: optional(partsIn('authorityKeyIdentifier'), 0x80)?.body.toString('hex') ?? '',
+    unknownCritical: critical.find((name) => !isUnderstood(name)) ?? null,
+  };
+}
+
+/** Extensions that are known go by their names, and others by their identifiers. */
+function indexOf(list: readonly Value[]): { bodies: Map<string, Buffer>; critical: string[] } {
+  const bodies = new Map<string, Buffer>();
+  const critical: string[] = [];
+  for (const extension of list) {
+    const parts = partsOf(extension);
+    const identifier = identifierOf(parts.shift());
+    const name = known.get(identifier) ?? identifier;
+    if (bodies.has(name)) throw new Error(`has the extension ${name} twice`);
+    if (isTrue(optional(parts, tags.boolean))) {
+      if (neverCritical.includes(name)) throw new Error(`marks the extension ${name} as critical`);
+      critical.push(name);
+    }
+    bodies.set(name, bodyOf(parts[0], tags.octets));
+  }
+  return { bodies, critical };
+}
+
+/** As in Go, a key usage that allows nothing counts as none. */
+function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
+  const [first = 0, second = 0] = extension ? bitsOf(extension) : [];
+  if (first === 0 && second < 0x80) return null;
+  return { signs: (first & 0x80) !== 0, signsCertificates: (first & 0x04) !== 0 };
+}
+
+/** Nobody fetches the revocation lists and issuers to which these point. But Go refuses malformed ones. */
+function checkPointers(lists: readonly Value[], issuers: readonly Value[]): void {
+  for (const list of lists) {
+    const place = optional(partsOf(list), 0xa0);
+    if (place) partsOf(valueIn(place.body), 0xa0);
+  }
+  for (const issuer of issuers) identifierOf(partsOf(issuer)[0]);
+}

@@ -1,0 +1,111 @@
+/**
+ * An authority may limit the alternative names of the certificates below it (RFC 5280, section 4.2.1.10). As in Go,
+ * it cannot limit their subjects.
+ */
+
+import { isIP } from 'node:net';
+import { demand, optional, partsOf, type Value } from './der.ts';
+import { addressText, countOf, hostOfUri, isDomain, type Names, namesOf } from './names.ts';
+
+export interface NameConstraints {
+  /** A kind of name that has none here is not limited. */
+  readonly permitted: Names;
+  readonly excluded: Names;
+  /** Whether there are constraints on kinds of names that Go does not know. */
+  readonly hasOthers: boolean;
+}
+
+export function nameConstraintsOf(extension: Value): NameConstraints {
+  const parts = partsOf(extension);
+  const [first = [], second = []] = [0xa0, 0xa1].map((tag) => {
+    const list = optional(parts, tag);
+    return (list ? partsOf(list, tag) : []).map((subtree) => {
+      const [base] = partsOf(subtree);
+      demand(base !== undefined);
+      return base;
+    });
+  });
+  const [permitted, excluded] = [namesOf(first), namesOf(second)];
+  const count = first.length + second.length;
+  demand(parts.length === 0 && count > 0 && [permitted, excluded].every(areConstraints));
+  return { permitted, excluded, hasOthers: countOf(permitted) + countOf(excluded) < count };
+}
+
+function areConstraints({ hosts, addresses, emails, uris }: Names): boolean {
+  const isSuffix = (text: string): boolean => isDomain(text.replace(/^\.(?=.)/, ''));
+  const isRange = (range: Buffer): boolean => {
+    const mask = range.toString('hex', range.length / 2);
+    return [8, 32].includes(range.length) && /^f*[8ce]?0*$/.test(mask);
+  };
+  return (
+    hosts.every(isSuffix) &&
+    addresses.every(isRange) &&
+    emails.every((it) => (it.includes('@') ? domainOfEmail(it) !== null : isSuffix(it))) &&
+    uris.every((it) => isSuffix(it) && isIP(it) === 0)
+  );
+}
+
+/** Null if the address is malformed, or needs quotes. */
+function domainOfEmail(email: string): string | null {
+  const [, local = '', domain = ''] = /^([\w!#-'*+\--/=?^`{-~]+)@(.*)$/.exec(email) ?? [];
+  return local !== '' && isDomain(local) && isDomain(domain) ? domain : null;
+}
+
+/** `example.org` covers itself and all names below it, `.example.org` only those below, and an empty one all names. */
+function covers(constraint: string, name: string): boolean {
+  const [suffix, lower] = [constraint.toLowerCase(), name.toLowerCase()];
+  return lower === suffix || lower.endsWith(suffix.replace(/^(?=[^.])/, '.'));
+}
+
+/** The first of these names that the constraints do not allow, or null. */
+export function forbiddenName(names: Names, constraints: NameConstraints): string | null {
+  const { permitted, excluded } = constraints;
+  const allowsDomain = (kind: 'hosts' | 'uris' | 'emails', name: string, email = ''): boolean => {
+    const matches = (it: string): boolean =>
+      kind === 'emails' && it.includes('@') ? isSameEmail(it, email) : covers(it, name);
+    // A wildcard must not stand for a name that is excluded.
+    const overlaps = (it: string): boolean =>
+      name.startsWith('*') && parentOf(it) !== '' && parentOf(it) === parentOf(name);
+    const isPermitted = permitted[kind].length === 0 || permitted[kind].some(matches);
+    return (
+      isDomain(name) && isPermitted && !excluded[kind].some((it) => matches(it) || overlaps(it))
+    );
+  };
+  const allowsUri = (uri: string): boolean => {
+    const host = hostOfUri(uri) ?? '';
+    return /^[^[]/.test(host) && isIP(host) === 0 && allowsDomain('uris', host);
+  };
+  const allowsEmail = (email: string): boolean => {
+    const domain = domainOfEmail(email);
+    return domain !== null && allowsDomain('emails', domain, email);
+  };
+  const allowsAddress = (address: Buffer): boolean => {
+    const contains = (range: Buffer): boolean => isInRange(address, range);
+    const isPermitted = permitted.addresses.length === 0 || permitted.addresses.some(contains);
+    return isPermitted && !excluded.addresses.some(contains);
+  };
+  const address = names.addresses.find((it) => !allowsAddress(it));
+  return (
+    (address && addressText(address)) ??
+    names.hosts.find((host) => !allowsDomain('hosts', host)) ??
+    names.uris.find((uri) => !allowsUri(uri)) ??
+    names.emails.find((email) => !allowsEmail(email)) ??
+    null
+  );
+}
+
+const parentOf = (name: string): string => name.toLowerCase().replace(/^[^.]*/, '');
+
+function isSameEmail(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((it) => it.replace(/@.*/, (end) => end.toLowerCase()));
+  return first === second;
+}
+
+function isInRange(address: Buffer, range: Buffer): boolean {
+  const { length } = address;
+  const differs = (byte: number, at: number): boolean =>
+    ((byte ^ range.readUint8(at)) & range.readUint8(length + at)) !== 0;
+  // To Go, an address of IPv4 that is written as IPv6 is in no range of IPv6.
+  const isDisguised = length === 16 && isIP(addressText(address)) === 4;
+  return range.length === 2 * length && !isDisguised && !address.some(differs);
+}

@@ -1,0 +1,78 @@
+/** The alternative names of a certificate, and how Go compares them with a host. */
+
+import { isAscii } from 'node:buffer';
+import { isIP, SocketAddress } from 'node:net';
+import { demand, type Value } from './der.ts';
+
+/** The kinds that Go knows. A constraint on names has the same kinds. */
+export interface Names {
+  readonly hosts: readonly string[];
+  /** In a constraint, a mask follows the address. */
+  readonly addresses: readonly Buffer[];
+  readonly emails: readonly string[];
+  readonly uris: readonly string[];
+}
+
+export function namesOf(values: readonly Value[]): Names {
+  const bodies = (tag: number): Buffer[] =>
+    values.filter((value) => value.tag === tag).map(({ body }) => body);
+  const texts = (tag: number): string[] =>
+    bodies(tag).map((body) => {
+      if (!isAscii(body)) throw new Error('has a host, an email address or a URI beyond ASCII');
+      return body.toString();
+    });
+  return { emails: texts(0x81), hosts: texts(0x82), uris: texts(0x86), addresses: bodies(0x87) };
+}
+
+export const countOf = ({ hosts, addresses, emails, uris }: Names): number =>
+  hosts.length + addresses.length + emails.length + uris.length;
+
+/** @throws Error when Go cannot read one of them */
+export function alternativeNamesOf(values: readonly Value[]): Names {
+  const names = namesOf(values);
+  demand(names.addresses.every(({ length }) => length === 4 || length === 16));
+  if (names.uris.every((uri) => hostOfUri(uri) !== null)) return names;
+  throw new Error('has a malformed URI among its names');
+}
+
+/** Go only refuses empty labels, spaces and control characters. */
+export const isDomain = (name: string): boolean =>
+  name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label));
+
+/** Without its port. Empty if the URI has no host, and null if it is malformed. */
+export function hostOfUri(uri: string): string | null {
+  if (/[^ -~]/.test(uri)) return null;
+  const form = /^([a-z][a-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)[^#]*(.*)$/i;
+  const [, scheme, authority = '', path = '', fragment = ''] = form.exec(uri) ?? [];
+  const isOpaque = scheme !== undefined && !path.startsWith('/');
+  const hasBadEscape = /%(?![\da-f]{2})/i.test(authority + (isOpaque ? '' : path) + fragment);
+  if (hasBadEscape || (!scheme && /^[^/]*:/.test(path))) return null;
+  const parts = /^(?:[\w!$-.:;=@~]*@)?([\w!"$&-.;-<=>~]*|\[([\da-f:.]+)\])(:\d*)?$/i;
+  const [, host, address, port = ''] = parts.exec(authority) ?? [];
+  if (host === undefined || (address !== undefined && isIP(address) !== 6)) return null;
+  return isDomain(host + port) ? host : null;
+}
+
+/** One spelling for each IP address, also for one of IPv4 that is written as IPv6. */
+function canonical(address: string): string {
+  if (isIP(address) === 4) return address;
+  return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=.*\.)/, '');
+}
+
+export const addressText = (bytes: Buffer): string =>
+  canonical(bytes.length === 4 ? bytes.join('.') : bytes.toString('hex').replace(/.{4}\B/g, '$&:'));
+
+/**
+ * Whether a certificate with these names is for this host. Its common name does not count.
+ *
+ * @param host a name, or an IP address with or without brackets
+ */
+export function isFor({ hosts, addresses }: Names, host: string): boolean {
+  const address = host.replace(/^\[|\]$|%.*/g, '');
+  if (isIP(address) !== 0) return addresses.map(addressText).includes(canonical(address));
+  const isPlain = (text: string): boolean => text.split('.').every((it) => /^\w[\w-]*$/.test(it));
+  const exact = host.toLowerCase();
+  const name = exact.replace(/\.$/, '');
+  const fitting = isPlain(name) ? [exact, name, name.replace(/^[^.]+\./, '*.')] : [exact];
+  return name !== '' && hosts.some((it) => fitting.includes(it.toLowerCase()));
+}

@@ -1,0 +1,84 @@
+/**
+ * An authority may demand that the certificates below it share a policy (RFC 5280, section 6.1). Any policy will do,
+ * so a set of the policies that are still possible takes the place of the standard's tree.
+ */
+
+import { demand, hexOf, identifierOf, integerOf, optional, partsOf, type Value } from './der.ts';
+
+export interface Policies {
+  readonly own: readonly string[];
+  /** A policy of the issuer, and one that stands for it further down. */
+  readonly mappings: readonly (readonly [string, string])[];
+  /** The number of further certificates after which a policy is demanded, mappings end, and `any` ends. */
+  readonly untilDemanded: number;
+  readonly untilNoMapping: number;
+  readonly untilNoAny: number;
+}
+
+/** 2.5.29.32.0 */
+const any = '0604551d2000';
+
+function policyOf(value: Value | undefined): string {
+  identifierOf(value, Infinity);
+  return hexOf(value);
+}
+
+function limitOf(value: Value | undefined): number {
+  const limit = value === undefined ? Infinity : Number(integerOf(value, value.tag));
+  demand(limit >= 0 && (value?.body.length ?? 0) <= 8);
+  return limit;
+}
+
+/** From the extensions of these names. */
+export function policiesOf(
+  extension: (
+    name: 'certificatePolicies' | 'policyMappings' | 'policyConstraints' | 'inhibitAnyPolicy',
+  ) => Value | undefined,
+): Policies {
+  const listOf = (value: Value | undefined): Value[] => (value ? partsOf(value) : []);
+  const own = listOf(extension('certificatePolicies')).map((it) => policyOf(partsOf(it)[0]));
+  const constraints = listOf(extension('policyConstraints'));
+  const inhibition = extension('inhibitAnyPolicy');
+  demand(new Set(own).size === own.length && (!inhibition || integerOf(inhibition) >= 0n));
+  return {
+    own,
+    mappings: listOf(extension('policyMappings'))
+      .map((mapping) => partsOf(mapping))
+      .map(([from, to]) => [policyOf(from), policyOf(to)]),
+    untilDemanded: limitOf(optional(constraints, 0x80)),
+    untilNoMapping: limitOf(optional(constraints, 0x81)),
+    untilNoAny: limitOf(inhibition),
+  };
+}
+
+/** @param chain from the top down, without the trusted authority, whose policies do not count */
+export function keepsPolicies(
+  chain: readonly { readonly policies: Policies; readonly isSelfIssued: boolean }[],
+): boolean {
+  let possible: readonly string[] = [any];
+  let [untilDemanded, untilNoMapping, untilNoAny] = [Infinity, Infinity, Infinity];
+  for (const [at, { policies, isSelfIssued }] of chain.entries()) {
+    const isLast = at === chain.length - 1;
+    // An authority that has changed its key is still one authority.
+    const step = isSelfIssued && !isLast ? 0 : 1;
+    const above = new Set(possible);
+    const named = policies.own.filter((it) => it !== any && (above.has(it) || above.has(any)));
+    const inherits = policies.own.includes(any) && (untilNoAny > 0 || step === 0);
+    possible = inherits ? [...named, ...above] : named;
+    if (!isLast && policies.own.length > 0) {
+      const mayMap = untilNoMapping > 0;
+      if (mayMap && policies.mappings.flat().includes(any)) return false;
+      possible = mapped(new Set(possible), policies.mappings, mayMap);
+    }
+    untilDemanded = Math.min(untilDemanded - step, policies.untilDemanded);
+    untilNoMapping = Math.min(untilNoMapping - step, policies.untilNoMapping);
+    untilNoAny = Math.min(untilNoAny - step, policies.untilNoAny);
+  }
+  return untilDemanded > 0 || possible.length > 0;
+}
+
+function mapped(possible: Set<string>, mappings: Policies['mappings'], mayMap: boolean): string[] {
+  const effective = mappings.filter(([from]) => possible.has(from) || possible.has(any));
+  for (const [from] of mappings) possible.delete(from);
+  return [...possible, ...(mayMap ? effective.map(([, to]) => to) : [])];
+}

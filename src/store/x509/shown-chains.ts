@@ -1,0 +1,83 @@
+/**
+ * Gets the certificates that the other side of a connection has shown. Node.js has two ways:
+ *
+ * - `getPeerX509Certificate` gives all of them. But Node.js 20 and 22, and early versions of 24 and 26, then forget
+ *   all but the first, and never free their memory. Any caller could use that to fill the memory.
+ * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or have
+ *   the name of another one.
+ *
+ * So the first way is used until it has lost some memory. From then on, it is only used for a chain that the second
+ * way cannot verify, and its result is kept.
+ */
+
+import { X509Certificate } from 'node:crypto';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { messageOf } from '../../common/message-of.ts';
+import { type Certificate, readCertificate } from './certificate.ts';
+import type { Chain } from './verify.ts';
+
+/** Returns what is wrong with a chain, as the end of a sentence about its first certificate, or null. */
+type Judge = (chain: Chain) => string | null;
+
+/** The fault of a side that has shown nothing. */
+export const missing = 'is missing';
+
+const caveat =
+  '. If it has intermediate authorities, this version of Node.js may have missed one: put them in order, or restart';
+
+export class ShownChains {
+  readonly #maxLostBytes: number;
+  #lostBytes = 0;
+  /** By the fingerprint of the first certificate. Each has lost memory, so their number is limited, too. */
+  readonly #unusual = new Map<string, readonly X509Certificate[]>();
+
+  /** @param maxLostBytes a quarter of it may be lost on chains of any kind */
+  constructor(maxLostBytes: number) {
+    this.#maxLostBytes = maxLostBytes;
+  }
+
+  /** What `judge` says about the chain. Call it once for a socket, when its handshake ends. */
+  faultOf(socket: TLSSocket, judge: Judge): string | null {
+    if (this.#lostBytes < this.#maxLostBytes / 4) return judged(this.#readAll(socket), judge);
+    const path = onePathOf(socket);
+    const fault = judged(path, judge);
+    if (fault === null || path[0] === undefined) return fault;
+    const key = path[0].fingerprint256;
+    if (judged(this.#unusual.get(key) ?? [], judge) === null) return null;
+    if (this.#lostBytes >= this.#maxLostBytes) return `${fault}${caveat}`;
+    const all = this.#readAll(socket);
+    const verdict = judged(all, judge);
+    if (verdict === null) this.#unusual.set(key, all);
+    return verdict;
+  }
+
+  #readAll(socket: TLSSocket): X509Certificate[] {
+    const all: X509Certificate[] = [];
+    for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
+    if (all.length > 1 && !socket.getPeerX509Certificate()?.issuerCertificate) {
+      // An estimate of OpenSSL's structures.
+      for (const { raw } of all.slice(1)) this.#lostBytes += 4096 + 4 * raw.length;
+    }
+    return all;
+  }
+}
+
+/** The memory is lost for the whole process. */
+export const shownChains: ShownChains = new ShownChains(16 * 2 ** 20);
+
+function onePathOf(socket: TLSSocket): X509Certificate[] {
+  const path = new Set<DetailedPeerCertificate>();
+  let next = socket.getPeerCertificate(true);
+  // A root is its own issuer.
+  for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
+  return [...path].map(({ raw }) => new X509Certificate(raw));
+}
+
+function judged(shown: readonly X509Certificate[], judge: Judge): string | null {
+  try {
+    const [own, ...rest]: Certificate[] = shown.map(readCertificate);
+    return own === undefined ? missing : judge([own, ...rest]);
+  } catch (error) {
+    return `is not acceptable: ${messageOf(error)}`;
+  }
+}

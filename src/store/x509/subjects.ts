@@ -1,0 +1,46 @@
+/** The names of owners and issuers, such as `O=Example, CN=db`. */
+
+import { isAscii, isUtf8 } from 'node:buffer';
+import { demand, identifierOf, partsOf, tags, type Value } from './der.ts';
+
+/**
+ * Of several common names, Go takes the last. Empty if there is none.
+ *
+ * @throws Error when Go cannot read a part of the name
+ */
+export function commonNameOf(name: Value | undefined): string {
+  let commonName = '';
+  for (const attribute of partsOf(name).flatMap((set) => partsOf(set, tags.set))) {
+    const [type, value] = partsOf(attribute);
+    demand(value !== undefined);
+    const text = textOf(value);
+    if (text === null) throw new Error('has a name whose characters do not fit their ASN.1 type');
+    if (identifierOf(type) === '2.5.4.3') commonName = text;
+  }
+  return commonName;
+}
+
+const types = { utf8: 12, numeric: 18, printable: 19, teletex: 20, ascii: 22, utf16: 30 } as const;
+
+function textOf({ tag, body }: Value): string | null {
+  const text = body.toString('latin1');
+  switch (tag) {
+    case types.utf8:
+      return isUtf8(body) ? body.toString() : null;
+    case types.numeric:
+      return /^[\d ]*$/.test(text) ? text : null;
+    case types.printable:
+      return /^[a-z\d &-/:=?]*$/i.test(text) ? text : null;
+    case types.teletex:
+      return text;
+    case types.ascii:
+      return isAscii(body) ? text : null;
+    case types.utf16: {
+      if (body.length % 2 !== 0) return null;
+      const wide = Buffer.from(body).swap16().toString('utf16le').replace(/\0$/, '');
+      return /[\ud800-\udfff\ufdd0-\ufdef\ufffe\uffff]/.test(wide) ? null : wide;
+    }
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Looks for a path from a certificate to a trusted authority, by the rules of Go's crypto/x509, which are etcd's.
+ *
+ * OpenSSL has other rules. It judges key usage and `nsCertType`, does not know `anyExtendedKeyUsage`, and gives up if
+ * the first issuer of the right name does not fit. But it accepts more algorithms, and looser authorities.
+ */
+
+import { type Certificate, isSame, quoted, titleOf } from './certificate.ts';
+import { forbiddenName } from './name-constraints.ts';
+import { keepsPolicies } from './policies.ts';
+
+export type Purpose = keyof typeof purposes;
+
+const purposes = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+const anyPurpose = '2.5.29.37.0';
+
+/** A certificate, and then further ones. */
+export type Chain = readonly [Certificate, ...Certificate[]];
+
+export interface Demands {
+  /** They need not be roots. */
+  readonly authorities: readonly Certificate[];
+  readonly purpose: Purpose;
+  /** The time of day. */
+  readonly nowMs: number;
+}
+
+export interface Fault {
+  /** `purpose` is only for the first certificate. */
+  readonly kind: 'untrusted' | 'dates' | 'purpose' | 'other';
+  /** The end of a sentence about the first certificate. */
+  readonly text: string;
+}
+
+export interface Verdict {
+  /** Each is signed by the next. The last one is trusted, or the search has failed there. */
+  readonly path: Chain;
+  readonly fault: Fault | null;
+}
+
+/** Go's limits. The first bounds the work for a chain in which many certificates have the same name. */
+const maxIssuersTried = 100;
+const maxRsaBits = 8192;
+
+export const untrusted: Fault = {
+  kind: 'untrusted',
+  text: 'is signed by an authority that is not trusted',
+};
+
+export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolean =>
+  own.length === 0 || own.includes(anyPurpose) || own.includes(purposes[purpose]);
+
+/** @param shown as the other side has sent it. The order of the further certificates does not matter */
+export function verify(shown: Chain, demands: Demands): Verdict {
+  const [own, ...intermediates] = shown;
+  const { authorities } = demands;
+  const huge = shown.find(({ key }) => key.bits > maxRsaBits);
+  if (huge) {
+    return refused(huge === own ? [own] : [own, huge], `has more than ${maxRsaBits} bits of RSA`);
+  }
+  let triesLeft = maxIssuersTried;
+  const search = (path: Chain, isTrusted: boolean): Verdict => {
+    const last = lastOf(path);
+    const refusal = refusalOfLast(path, isTrusted, demands);
+    if (refusal !== null || isTrusted) return refusal ?? judgeConstraints(path);
+    if (last.signatureFault !== null && !last.isSelfIssued) {
+      return refused(path, last.signatureFault);
+    }
+    const failures: Verdict[] = [];
+    for (const pool of [authorities, intermediates]) {
+      for (const issuer of possibleIssuers(last, pool)) {
+        if (triesLeft-- <= 0) break;
+        if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
+        const verdict = search([...path, issuer], pool === authorities);
+        if (verdict.fault === null) return verdict;
+        failures.push(verdict);
+      }
+    }
+    const telling = failures.find(({ fault }) => fault !== untrusted) ?? failures[0];
+    return telling ?? { path, fault: untrusted };
+  };
+  return search(
+    [own],
+    authorities.some((it) => isSame(it, own)),
+  );
+}
+
+const lastOf = (path: Chain): Certificate => path.at(-1) ?? path[0];
+
+/** Those with the right key identifier come first, and those with a wrong one last. */
+function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Certificate[] {
+  const { issuer, issuerKeyId } = issued;
+  const rankOf = ({ keyId }: Certificate): number =>
+    keyId === issuerKeyId ? 0 : keyId === '' || issuerKeyId === '' ? 1 : 2;
+  return pool.filter(({ subject }) => subject === issuer).sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Authorities that sign each other would make a circle. */
+const isTwin = (one: Certificate, other: Certificate): boolean =>
+  one.subject === other.subject &&
+  one.keyInfo === other.keyInfo &&
+  one.x509.subjectAltName === other.x509.subjectAltName;
+
+function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate): boolean {
+  try {
+    return signatureFault === null && x509.verify(issuer.x509.publicKey);
+  } catch {
+    // OpenSSL cannot read the key.
+    return false;
+  }
+}
+
+/** @param text about the last certificate of the path */
+function refused(path: Chain, text: string, kind: Fault['kind'] = 'other'): Verdict {
+  if (path.length === 1 && kind !== 'other') return { path, fault: { kind, text } };
+  const culprit = path.length === 1 ? 'it' : `its authority ${titleOf(lastOf(path).x509)}`;
+  return { path, fault: { kind, text: `is not acceptable: ${culprit} ${text}` } };
+}
+
+/** Null if the last certificate of the path may stand there. */
+function refusalOfLast(path: Chain, isTrusted: boolean, demands: Demands): Verdict | null {
+  const last = lastOf(path);
+  const { purpose, nowMs } = demands;
+  if (nowMs > last.toMs) return refused(path, 'has expired', 'dates');
+  if (nowMs < last.fromMs) return refused(path, 'is not valid yet', 'dates');
+  if (!allows(last, purpose)) {
+    return refused(path, `does not allow ${purpose}`, path.length === 1 ? 'purpose' : 'other');
+  }
+  if (last.unknownCritical !== null) {
+    return refused(
+      path,
+      `has the critical extension ${last.unknownCritical}, with unknown contents`,
+    );
+  }
+  const text =
+    last.key.fault ?? (path.length > 1 ? issuerFault(last, path.length - 2, isTrusted) : null);
+  return text === null ? null : refused(path, text);
+}
+
+/** @param depth the number of authorities below it */
+function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
+  const { isAuthority, version, keyUsage, maxPathLength } = issuer;
+  // An early version cannot say what it is, so only the operator can make it an authority.
+  if (!(isAuthority ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
+  if (keyUsage?.signsCertificates === false) return 'lacks keyCertSign in its key usage';
+  if (depth <= maxPathLength) return null;
+  return `allows only ${maxPathLength} authorities below it (pathlen)`;
+}
+
+/** This may take long for many names, so it waits until a trusted authority stands behind them. */
+function judgeConstraints(path: Chain): Verdict {
+  const [own, ...issuers] = path;
+  for (const [at, { nameConstraints }] of issuers.entries()) {
+    const part: Chain = [own, ...issuers.slice(0, at + 1)];
+    for (const { names } of part.slice(0, -1)) {
+      const name = nameConstraints && forbiddenName(names, nameConstraints);
+      if (name !== null) return refused(part, `has name constraints that forbid ${quoted(name)}`);
+    }
+  }
+  if (keepsPolicies(path.slice(0, -1).reverse())) return { path, fault: null };
+  return refused([own], 'lacks a certificate policy that its authorities demand');
+}

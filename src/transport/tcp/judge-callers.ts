@@ -1,0 +1,43 @@
+/** Judges the certificates of a server's callers, after their handshakes. */
+
+import type { Server, TLSSocket } from 'node:tls';
+import { messageOf } from '../../common/message-of.ts';
+import { remoteHostOf } from '../../common/socket-address.ts';
+import { certificateFault } from './faults.ts';
+import type { TcpNetworkOptions } from './options.ts';
+
+type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verifier'>;
+
+/** Resolves to why a caller is refused, or null. A check that throws refuses it. */
+export type Verdicts = (socket: TLSSocket) => Promise<string | null>;
+
+/** @param current the checks, which change when certificates are renewed */
+export function judgeCallers(server: Server, current: () => Checks): Verdicts {
+  const verdicts = new WeakMap<TLSSocket, Promise<string | null>>();
+  const verdictOf: Verdicts = (socket) => {
+    const verdict =
+      verdicts.get(socket) ??
+      judge(socket, current()).catch(
+        (error) => `the certificate of the caller cannot be verified (${messageOf(error)})`,
+      );
+    verdicts.set(socket, verdict);
+    return verdict;
+  };
+  // A verifier must see the socket before Node.js, which drops the intermediate authorities in versions such as 24.21
+  // and 26.8. No other event has the socket before its handshake ends.
+  server.on('keylog', (_line, socket) => {
+    if (!current().verifier || verdicts.has(socket)) return;
+    socket.prependOnceListener('secure', () => current().verifier && verdictOf(socket));
+  });
+  return verdictOf;
+}
+
+async function judge(socket: TLSSocket, { verifier, checkCaller }: Checks): Promise<string | null> {
+  if (verifier) return verifier.ofCaller(socket);
+  // A caller that resumes a session which had no certificate counts as authorized.
+  if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';
+  const fault = socket.authorized
+    ? ((await checkCaller?.(socket.getPeerCertificate(true), remoteHostOf(socket))) ?? null)
+    : (certificateFault(socket, 'clientAuth') ?? 'cannot be verified');
+  return fault === null ? null : `the certificate of the caller ${fault}`;
+}

@@ -1,0 +1,83 @@
+/** What a start, and a dry run of a restore, say about a member's own certificates. */
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { judgeCertificates } from '../../../../src/store/server/start/key-material.ts';
+import { type Certificates, cases } from '../../x509/chains.ts';
+import { authority, curve, has, leaf, pemOf, revoke } from '../../x509/issuing.ts';
+import { flagsOf, type Side } from './settings.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-judge-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function written(name: string, contents: string | Buffer): string {
+  writeFileSync(join(directory, name), contents);
+  return join(directory, name);
+}
+
+const root = authority(null);
+
+function judged(side: Side, { shown, trusted }: Certificates, ...more: readonly string[]): string {
+  const pair = { certFile: written('cert', pemOf(shown)), keyFile: written('key', shown[0].key) };
+  const flags = flagsOf(side, pair, written('ca', pemOf([...trusted, root])));
+  const listen = `--listen-${side}-urls=https://127.0.0.1:1`;
+  return judgeCertificates(parseMemberFlags([listen, ...flags, ...more], {}))
+    .map(({ isFatal, what, cause }) => `${isFatal ? 'fatal' : 'warning'}: ${what}: ${cause}`)
+    .join('\n');
+}
+
+test('a chain that etcd accepts has no problem, and another one has its true cause', () => {
+  for (const each of cases) {
+    const fault = each.faultOf('serverAuth') ?? each.faultOf('clientAuth');
+    // These have messages of their own.
+    const expected = fault && new RegExp(`${fault.source}|has expired|lacks \\w+Auth`);
+    assert.match(judged('peer', each), expected ?? /^$/, each.name);
+  }
+});
+
+const signedByRoot = (order = {}): Certificates => ({ shown: [leaf(root, order)], trusted: [] });
+
+test('clients may trust another authority than the member, but no weak signature', () => {
+  const stranger = authority(null);
+  assert.equal(judged('client', { shown: [leaf(stranger)], trusted: [] }), '');
+  const weak = authority(stranger, { hash: 'sha1' });
+  assert.match(judged('client', { shown: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
+});
+
+test('the keys that Go can use and Node.js cannot are named', () => {
+  assert.match(judged('client', signedByRoot({ keys: curve('P-224') })), /^fatal.*P-224/);
+  const mute = signedByRoot({ extensions: [has.usage('encipher')] });
+  assert.match(judged('client', mute), /^warning.*lacks digitalSignature/);
+  assert.equal(judged('client', mute, '--tls-min-version=TLS1.3'), '');
+  assert.equal(judged('peer', mute), '');
+  assert.match(judged('peer', mute, '--tls-max-version=TLS1.2'), /^fatal.*lacks digitalSignature/);
+});
+
+test("a member's certificate is compared with its allowed names and its revocation list", () => {
+  const own = signedByRoot();
+  assert.match(judged('peer', own, '--peer-cert-allowed-cn=other'), /^warning.*not allowed/);
+  const list = `--peer-crl-file=${written('crl', revoke(root, own.shown))}`;
+  assert.match(judged('peer', own, list), /^fatal.*is revoked/);
+  written('crl', 'no list');
+  assert.match(judged('peer', own, list), /^fatal.*list cannot be used/);
+});
+
+test('trust settings of OpenSSL are refused, because they may withdraw the trust', () => {
+  const der = Buffer.from(root.cert.replace(/-----.*/g, ''), 'base64');
+  const rejected = Buffer.concat([der, Buffer.from('3008a0060604551d2500', 'hex')]);
+  const [begin, end] = ['BEGIN', 'END'].map((word) => `-----${word} TRUSTED CERTIFICATE-----\n`);
+  const cert = `${begin}${rejected.toString('base64').replace(/.{1,64}/g, '$&\n')}${end}`;
+  const trusted = [{ ...root, cert }];
+  assert.match(judged('client', { ...signedByRoot(), trusted }), /^fatal.*trust settings/);
+});
+
+test('certificates that a member would make are not made', () => {
+  const data = join(directory, 'data');
+  const flags = ['--auto-tls', '--listen-client-urls=https://127.0.0.1:1', `--data-dir=${data}`];
+  assert.deepEqual(judgeCertificates(parseMemberFlags(flags, {})), []);
+  assert.equal(existsSync(data), false);
+});

@@ -1,0 +1,200 @@
+/** Real handshakes with each chain of chains.ts, at the store and at etcd. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer as createTcpServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { connect, createServer, type SecureVersion, type TlsOptions } from 'node:tls';
+import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { connectSecurely } from '../../../src/store/client/trusting.ts';
+import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
+import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
+import { askNode, parseAddress, type Reply } from '../../../src/transport/index.ts';
+import { Child } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
+import {
+  addressOf,
+  stoppedClock as clock,
+  freeAddresses,
+  listening,
+  openStation,
+} from '../../transport/tcp-world.ts';
+import { needsEtcd } from '../client/stores.ts';
+import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
+import { type Case, cases, casesOfCallers } from './chains.ts';
+import { authority, leaf, pemOf, revoke } from './issuing.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'raftwright-chains-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function written(name: string, contents: string | Buffer): string {
+  writeFileSync(join(directory, name), contents);
+  return join(directory, name);
+}
+
+const root = authority(null);
+const own = leaf(root);
+const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
+const ca = written('ca.crt', pemOf([root, ...casesOfCallers.flatMap(({ trusted }) => trusted)]));
+const revoked = casesOfCallers.flatMap((it) => it.revoked ?? []);
+const crl = written('revoked.crl', revoke(root, revoked));
+const flags = (side: Side): string[] => [...flagsOf(side, pair, ca), `--${side}-crl-file=${crl}`];
+const settings = (side: Side) => readCertificates(filesOf(side, flags(side)));
+
+/** Shows exactly this chain, however weak it is, and accepts any other side. */
+const showing = ({ shown }: Case) =>
+  ({
+    cert: pemOf(shown),
+    key: shown[0].key,
+    ca: [],
+    ciphers: 'DEFAULT:@SECLEVEL=0',
+    rejectUnauthorized: false,
+  }) satisfies TlsOptions;
+
+/** The verdicts, as lists of names, so that a failure shows all differences. */
+async function compare(
+  all: readonly Case[],
+  purpose: 'clientAuth' | 'serverAuth',
+  isAccepted: (each: Case) => Promise<boolean>,
+): Promise<void> {
+  const wrong: string[] = [];
+  for (const each of all) {
+    const isRight = (await isAccepted(each)) === (each.faultOf(purpose) === null);
+    if (!isRight) wrong.push(each.name);
+  }
+  assert.deepEqual(wrong, []);
+}
+
+/** Whether the port answers a caller with each chain. */
+async function compareCallers(port: number): Promise<void> {
+  for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
+    await compare(casesOfCallers, 'clientAuth', (each) => {
+      const socket = connect({ host: '127.0.0.1', port, ...showing(each), maxVersion });
+      socket.on('error', () => {}).write('GET /version HTTP/1.0\r\n\r\n');
+      return new Promise((resolve) => {
+        socket.on('data', () => resolve(true)).on('close', () => resolve(false));
+      });
+    });
+  }
+}
+
+test('the port for clients accepts the chains that etcd accepts, and no others', async (t) => {
+  const server = new SecureServer(settings('client'), undefined, (socket) => {
+    socket.once('data', () => socket.end('welcome'));
+  });
+  t.after(() => server.close());
+  await compareCallers(parseAddress(addressOf(await listening(server))).port);
+});
+
+const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1 };
+
+function isAnswer(reply: Reply, fault: RegExp | null): boolean {
+  if (reply.kind !== 'answer' && fault !== null) assert.match(reply.reason, fault);
+  return reply.kind === 'answer';
+}
+
+async function station(t: TestContext, tls: ReturnType<typeof settings | typeof showing>) {
+  const addresses = await freeAddresses('a', 'b');
+  const introduction = async (): Promise<string> => 'welcome';
+  const { links, network } = await openStation('b', addresses, { tls, clock, introduction });
+  t.after(() => links.close());
+  return { address: parseAddress(addresses['b'] ?? ''), network };
+}
+
+test('so does the port for members, and it tells the caller the cause', async (t) => {
+  const { address } = await station(t, settings('peer'));
+  await compare(casesOfCallers, 'clientAuth', async (each) => {
+    const reply = await askNode({ ...question, address, tls: showing(each) });
+    return isAnswer(reply, each.faultOf('clientAuth'));
+  });
+});
+
+test('so does a member that calls another one', async (t) => {
+  const { address, network } = await station(t, { ...settings('peer'), rejectUnauthorized: false });
+  const tls = settings('peer');
+  await compare(cases, 'serverAuth', async (each) => {
+    network.renewTls(showing(each));
+    return isAnswer(await askNode({ ...question, address, tls }), each.faultOf('serverAuth'));
+  });
+});
+
+test('members connect that both have a chain that etcd accepts', async (t) => {
+  const { address, network } = await station(t, settings('peer'));
+  const usable = cases.filter(({ faultOf }) => !faultOf('serverAuth') && !faultOf('clientAuth'));
+  await compare(usable, 'serverAuth', async ({ shown, trusted }) => {
+    const certFile = written('member.crt', pemOf(shown));
+    const files = { certFile, keyFile: written('member.key', shown[0].key) };
+    const member = flagsOf('peer', files, written('members.crt', pemOf(trusted)));
+    const tls = readCertificates(filesOf('peer', member));
+    network.renewTls(tls);
+    const versions = [tls, { ...tls, maxVersion: 'TLSv1.2' } as const];
+    const replies = await Promise.all(
+      versions.map((it) => askNode({ ...question, address, tls: it })),
+    );
+    return replies.every(({ kind }) => kind === 'answer');
+  });
+});
+
+test('the client library accepts the servers that etcd accepts', async (t) => {
+  const server = createServer((socket) => socket.on('error', () => {}).end('welcome'));
+  t.after(() => server.close());
+  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const certain = /another root|forged|expired|only for/;
+  const chosen = cases.filter((it) => it.faultOf('serverAuth') === null || certain.test(it.name));
+  await compare(chosen, 'serverAuth', (each) => {
+    server.setSecureContext(showing(each));
+    const socket = connectSecurely({ host, port, ca: pemOf([root, ...each.trusted]) });
+    return new Promise((resolve) => {
+      socket.on('data', () => resolve(true)).on('error', () => resolve(false));
+    });
+  });
+});
+
+/** @param others further members, as in --initial-cluster */
+async function startEtcd(t: TestContext, others = ''): Promise<{ child: Child; ports: number[] }> {
+  const ports = [...(await freePorts(2))];
+  const [client, peer] = ports.map((port) => `https://127.0.0.1:${port}`);
+  const child = new Child('etcd', [
+    ...['--name=e', `--data-dir=${mkdtempSync(join(directory, 'etcd-'))}`],
+    ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
+    ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+    ...[`--initial-cluster=e=${peer}${others}`, ...flags('client'), ...flags('peer')],
+  ]);
+  t.after(async () => {
+    child.process.kill('SIGKILL');
+    await child.ended;
+  });
+  return { child, ports };
+}
+
+test('etcd has these verdicts for clients and members that call it', needsEtcd, async (t) => {
+  const { child, ports } = await startEtcd(t);
+  await child.until(({ stderr }) => /serving client traffic securely/.test(stderr));
+  for (const port of ports) await compareCallers(port);
+});
+
+deepTest('etcd has these verdicts for a member that it calls', needsEtcd, async (t) => {
+  const front = createTcpServer();
+  t.after(() => front.close());
+  const { port } = parseAddress(addressOf(await listening(front)));
+  let onCall: ((socket: Socket) => void) | undefined;
+  front.on('connection', (socket) => (onCall ? onCall(socket) : socket.destroy()));
+  await startEtcd(t, `,other=https://127.0.0.1:${port}`);
+  await compare(cases, 'serverAuth', async (each) => {
+    const socket = await new Promise<Socket>((resolve) => {
+      onCall = (called) => {
+        onCall = undefined;
+        resolve(called);
+      };
+    });
+    const isAccepted = await new Promise<boolean>((resolve) => {
+      createServer(showing(each), () => resolve(true))
+        .on('tlsClientError', () => resolve(false))
+        .emit('connection', socket);
+    });
+    socket.destroy();
+    return isAccepted;
+  });
+});

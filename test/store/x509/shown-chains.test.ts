@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { test } from 'node:test';
+import type { TLSSocket } from 'node:tls';
+import { type Chain, readPem, verify } from '../../../src/store/x509/index.ts';
+import { ShownChains } from '../../../src/store/x509/shown-chains.ts';
+import { authority, type Issued, leaf } from './issuing.ts';
+
+const root = authority(null);
+const between = authority(root);
+const demands = { authorities: [readPem(root.cert)], purpose: 'clientAuth' } as const;
+const judge = (chain: Chain): string | null =>
+  verify(chain, { ...demands, nowMs: Date.now() }).fault?.kind ?? null;
+
+/** Sockets of a Node.js that loses intermediate authorities, or of one that does not. */
+function world(isLosing: boolean) {
+  const chains = new ShownChains(100_000);
+  const counts = { lost: 0 };
+  const linked = ([first, ...rest]: readonly Issued[]): object | undefined =>
+    first &&
+    Object.defineProperty(new X509Certificate(first.cert), 'issuerCertificate', {
+      value: linked(rest),
+    });
+  /** @param path the number of certificates that OpenSSL can link */
+  const call = (all: readonly Issued[], path = all.length): string | null => {
+    let kept = all;
+    const socket = {
+      getPeerCertificate: () => linked(kept.slice(0, path)) ?? {},
+      getPeerX509Certificate() {
+        const chain = linked(kept);
+        if (isLosing) counts.lost += kept.slice(1).length;
+        if (isLosing) kept = kept.slice(0, 1);
+        return chain;
+      },
+    };
+    return chains.faultOf(socket as unknown as TLSSocket, judge);
+  };
+  return { call, counts };
+}
+
+test('callers cannot make Node.js lose more and more memory', () => {
+  const { call, counts } = world(true);
+  const [usual, unusual] = [leaf(between), leaf(between)];
+  const stranger = authority(null);
+  for (let round = 0; round < 30; round++) {
+    assert.equal(call([usual, between]), null);
+    assert.equal(call([unusual, between], 1), null);
+  }
+  assert.ok(counts.lost < 10, 'callers that are accepted stop losing memory');
+  for (let round = 0; round < 30; round++) {
+    assert.match(String(call([leaf(stranger), stranger])), /^untrusted/);
+  }
+  assert.ok(counts.lost < 25, 'and so do others');
+  assert.equal(call([leaf(between), between]), null);
+  assert.equal(call([unusual, between], 1), null);
+  assert.match(String(call([leaf(between), between], 1)), /untrusted.*restart/);
+  assert.equal(call([]), 'is missing');
+});
+
+test('a Node.js that loses nothing always gives the whole chain', () => {
+  const { call } = world(false);
+  for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
+});

@@ -23,7 +23,7 @@ export function connectSecurely(options: ConnectionOptions & { readonly host: st
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
   const socket = connect({ ...options, ...unchecked });
   return socket.once('secureConnect', () => {
-    const shown = socket.getPeerCertificate(true);
+    const shown = socket.getPeerCertificate(socket.authorized);
     const checkHost = options.checkServerIdentity ?? checkServerIdentity;
     const error =
       (socket.authorized ? null : chainError(socket, ca)) ?? checkHost(servername || host, shown);

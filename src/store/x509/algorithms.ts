@@ -35,6 +35,7 @@ export function keyOf(info: Value | undefined): Key {
   const [algorithm, contents] = partsOf(info);
   const [identifier, parameters] = partsOf(algorithm);
   const bytes = bitsOf(contents);
+  demand(contents?.body[0] === 0);
   switch (identifierOf(identifier)) {
     case '1.2.840.113549.1.1.1':
       demand(hexOf(parameters) === none);

@@ -6,8 +6,8 @@
  * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or have
  *   the name of another one.
  *
- * So the first way is used until it has lost some memory. From then on, it is only used for a chain that the second
- * way cannot verify, and its result is kept.
+ * So the first way is used until it has lost some memory. Then it is only used for a chain that the second way cannot
+ * verify, and finally not at all. Valid chains that need it are kept.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -38,39 +38,42 @@ export class ShownChains {
 
   /** What `judge` says about the chain. Call it once for a socket, when its handshake ends. */
   faultOf(socket: TLSSocket, judge: Judge): string | null {
-    if (this.#lostBytes < this.#maxLostBytes / 4) return judged(this.#readAll(socket), judge);
+    if (this.#lostBytes < this.#maxLostBytes / 4) return this.#faultOfAll(socket, judge);
     const path = onePathOf(socket);
     const fault = judged(path, judge);
     if (fault === null || path[0] === undefined) return fault;
-    const key = path[0].fingerprint256;
-    if (judged(this.#unusual.get(key) ?? [], judge) === null) return null;
+    if (judged(this.#unusual.get(path[0].fingerprint256) ?? [], judge) === null) return null;
     if (this.#lostBytes >= this.#maxLostBytes) return `${fault}${caveat}`;
-    const all = this.#readAll(socket);
-    const verdict = judged(all, judge);
-    if (verdict === null) this.#unusual.set(key, all);
-    return verdict;
+    return this.#faultOfAll(socket, judge);
   }
 
-  #readAll(socket: TLSSocket): X509Certificate[] {
+  #faultOfAll(socket: TLSSocket, judge: Judge): string | null {
     const all: X509Certificate[] = [];
     for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
-    if (all.length > 1 && !socket.getPeerX509Certificate()?.issuerCertificate) {
-      // An estimate of OpenSSL's structures.
-      for (const { raw } of all.slice(1)) this.#lostBytes += 4096 + 4 * raw.length;
-    }
-    return all;
+    const fault = judged(all, judge);
+    const [own, ...rest] = all;
+    if (!own || rest.length === 0 || socket.getPeerX509Certificate()?.issuerCertificate)
+      return fault;
+    // An estimate of OpenSSL's structures.
+    for (const { raw } of rest) this.#lostBytes += 4096 + 4 * raw.length;
+    const isOnePath = rest.every((issuer, at) => all[at]?.checkIssued(issuer));
+    if (fault === null && !isOnePath) this.#unusual.set(own.fingerprint256, all);
+    return fault;
   }
 }
 
 /** The memory is lost for the whole process. */
-export const shownChains: ShownChains = new ShownChains(16 * 2 ** 20);
+export const shownChains: ShownChains = new ShownChains(32 * 2 ** 20);
+
+/** Reading a certificate takes time, and `verify` follows no longer path. */
+const maxPathLength = 21;
 
 function onePathOf(socket: TLSSocket): X509Certificate[] {
   const path = new Set<DetailedPeerCertificate>();
   let next = socket.getPeerCertificate(true);
   // A root is its own issuer.
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
-  return [...path].map(({ raw }) => new X509Certificate(raw));
+  return [...path].slice(0, maxPathLength).map(({ raw }) => new X509Certificate(raw));
 }
 
 function judged(shown: readonly X509Certificate[], judge: Judge): string | null {

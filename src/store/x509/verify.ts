@@ -38,9 +38,14 @@ export interface Verdict {
   readonly fault: Fault | null;
 }
 
-/** Go's limits. The first bounds the work for a chain in which many certificates have the same name. */
-const maxIssuersTried = 100;
+/** Go's limit. */
 const maxRsaBits = 8192;
+
+/**
+ * Bounds the work for a chain in which many certificates have the same name. Go tries 100 issuers. Here, one that the
+ * other side has chosen counts as five, because its key may be slow, and the search blocks the event loop.
+ */
+const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
 
 export const untrusted: Fault = {
   kind: 'untrusted',
@@ -58,7 +63,7 @@ export function verify(shown: Chain, demands: Demands): Verdict {
   if (huge) {
     return refused(huge === own ? [own] : [own, huge], `has more than ${maxRsaBits} bits of RSA`);
   }
-  let triesLeft = maxIssuersTried;
+  let triesLeft: number = tries.max;
   const search = (path: Chain, isTrusted: boolean): Verdict => {
     const last = lastOf(path);
     const refusal = refusalOfLast(path, isTrusted, demands);
@@ -69,7 +74,8 @@ export function verify(shown: Chain, demands: Demands): Verdict {
     const failures: Verdict[] = [];
     for (const pool of [authorities, intermediates]) {
       for (const issuer of possibleIssuers(last, pool)) {
-        if (triesLeft-- <= 0) break;
+        triesLeft -= pool === authorities ? tries.ofTrusted : tries.ofShown;
+        if (triesLeft < 0) return refused([own], 'has too many possible authorities');
         if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
         const verdict = search([...path, issuer], pool === authorities);
         if (verdict.fault === null) return verdict;

@@ -144,6 +144,7 @@ const accepted: { readonly [name: string]: Certificates } = {
   'a root of version 1': under(issue(null, { version: 1 })),
   'a root with SHA-1': line({ hash: 'sha1' }, {}),
   'a path length that is enough': line(of(has.authority(1)), of(has.authority(0)), {}),
+  'twelve intermediates': line({}, ...Array<Order>(13).fill({})),
   'an unknown extension': ofLeaf(has.unknown()),
   'known critical extensions': ofLeaf(
     ...[has.names(loopback), has.purposes('any'), has.policies('1.2.3')].map(critical),
@@ -197,6 +198,15 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'authorities that sign each other': [
     notTrusted,
     arranged(({ own, lower, upper }) => ({ shown: [own, lower, authority(lower, again(upper))] })),
+  ],
+  'very many issuers of one name': [
+    /too many possible authorities/,
+    arranged(({ own, lower, upper, root }) => {
+      const namesakes = Array.from({ length: 101 }, () =>
+        authority(root, { subject: lower.subject }),
+      );
+      return { shown: [own, ...namesakes, lower, upper] };
+    }),
   ],
   'an issuer in other letters': [notTrusted, respelt(commonName('Case'), commonName('case'))],
   'an issuer in another type of text': [notTrusted, respelt(commonName('t'), commonName('t', 19))],

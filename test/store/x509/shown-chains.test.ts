@@ -40,20 +40,20 @@ function world(isLosing: boolean) {
 
 test('callers cannot make Node.js lose more and more memory', () => {
   const { call, counts } = world(true);
-  const [usual, unusual] = [leaf(between), leaf(between)];
   const stranger = authority(null);
-  for (let round = 0; round < 30; round++) {
-    assert.equal(call([usual, between]), null);
-    assert.equal(call([unusual, between], 1), null);
-  }
+  const unusual = (): Issued[] => [leaf(between), stranger, between];
+  const [usual, early, late] = [leaf(between), unusual(), unusual()];
+  assert.equal(call(early, 1), null);
+  for (let round = 0; round < 30; round++) assert.equal(call([usual, between]), null);
+  for (let round = 0; round < 30; round++) assert.equal(call(late, 1), null);
   assert.ok(counts.lost < 10, 'callers that are accepted stop losing memory');
   for (let round = 0; round < 30; round++) {
     assert.match(String(call([leaf(stranger), stranger])), /^untrusted/);
   }
   assert.ok(counts.lost < 25, 'and so do others');
   assert.equal(call([leaf(between), between]), null);
-  assert.equal(call([unusual, between], 1), null);
-  assert.match(String(call([leaf(between), between], 1)), /untrusted.*restart/);
+  for (const known of [early, late]) assert.equal(call(known, 1), null);
+  assert.match(String(call(unusual(), 1)), /untrusted.*restart/);
   assert.equal(call([]), 'is missing');
 });
 

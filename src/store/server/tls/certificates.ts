@@ -91,7 +91,7 @@ export function readCertificates(files: CertificateFiles): Certificates {
     ...asCalled,
     // Without authorities, OpenSSL shows only what the file has, as etcd does.
     ...(asCaller && { asCaller: { ...asCaller, ca: [] } }),
-    ca: authorities.filter(canBeShown).map(({ x509 }) => String(x509)),
+    ca: withoutCircles(authorities.filter(canBeShown)).map(({ x509 }) => String(x509)),
     requestCert: isDemanded,
     rejectUnauthorized: own === null,
     verifier: verifierOf(authorities, revocations, files.rules),
@@ -148,6 +148,17 @@ function readPair(files: KeyPair, ciphers: string): Identity {
 const canBeShown = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&
   (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
+
+/** Node.js follows authorities that sign each other until its memory is full. */
+function withoutCircles(authorities: readonly Certificate[]): Certificate[] {
+  const issuersOf = ({ x509 }: Certificate): Certificate[] =>
+    x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));
+  return authorities.filter((authority) => {
+    const above = new Set(issuersOf(authority));
+    for (const issuer of above) for (const next of issuersOf(issuer)) above.add(next);
+    return !above.has(authority);
+  });
+}
 
 /**
  * Files may be read while they are written.

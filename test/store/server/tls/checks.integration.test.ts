@@ -27,6 +27,7 @@ import {
   until,
 } from '../../../transport/tcp-world.ts';
 import { Authority, type Certificate } from '../../client/certificates.ts';
+import { authority, pemOf } from '../../x509/issuing.ts';
 import { told } from '../log/told.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
@@ -138,6 +139,15 @@ test('a client without a certificate gets the alert that says so', async (t) => 
   const { port } = await clientPort(t, []);
   const [error] = await once(connect({ host: '127.0.0.1', port, ca: root.cert }).resume(), 'error');
   assert.match(String(error), /certificate required/);
+});
+
+test('OpenSSL does not get authorities that sign each other', () => {
+  const [one, other] = [authority(null), authority(null)];
+  const crossed = [authority(other, one), authority(one, other)];
+  const file = written('crossed.pem', pemOf([...crossed, one, other]));
+  const { ca, authorities } = readCertificates(filesOf('client', flagsOf('client', good, file)));
+  assert.deepEqual(ca, [one.cert, other.cert]);
+  assert.equal(authorities.length, 4);
 });
 
 test('a list that is cut off, or is no list, revokes everything and is reported', () => {

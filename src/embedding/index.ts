@@ -57,7 +57,7 @@ export type * from '../storage/index.ts';
 export type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
 export { LocalNetwork, type LocalNetworkOptions } from '../transport/local-network.ts';
 export type { Lane, Links, Network, NetworkPlace } from '../transport/network.ts';
-export type { TcpNetworkOptions, TcpObserver } from '../transport/tcp/options.ts';
+export type { TcpNetworkOptions, TcpObserver, Verifier } from '../transport/tcp/options.ts';
 export { TcpNetwork } from '../transport/tcp-network.ts';
 export type { DamageEvent } from './damage-reports.ts';
 export type { Divergence } from './divergence.ts';

@@ -52,8 +52,8 @@ export class ShownChains {
     for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
     const fault = judged(all, judge);
     const [own, ...rest] = all;
-    if (!own || rest.length === 0 || socket.getPeerX509Certificate()?.issuerCertificate)
-      return fault;
+    const isLost = rest.length > 0 && !socket.getPeerX509Certificate()?.issuerCertificate;
+    if (own === undefined || !isLost) return fault;
     // An estimate of OpenSSL's structures.
     for (const { raw } of rest) this.#lostBytes += 4096 + 4 * raw.length;
     const isOnePath = rest.every((issuer, at) => all[at]?.checkIssued(issuer));
@@ -73,7 +73,9 @@ function onePathOf(socket: TLSSocket): X509Certificate[] {
   let next = socket.getPeerCertificate(true);
   // A root is its own issuer.
   for (; next?.raw !== undefined && !path.has(next); next = next.issuerCertificate) path.add(next);
-  return [...path].slice(0, maxPathLength).map(({ raw }) => new X509Certificate(raw));
+  // Node.js adds the trusted root, whose serial number must not be looked up in a revocation list.
+  const shown = [...path].filter((it, at) => at === 0 || it.issuerCertificate !== it);
+  return shown.slice(0, maxPathLength).map(({ raw }) => new X509Certificate(raw));
 }
 
 function judged(shown: readonly X509Certificate[], judge: Judge): string | null {

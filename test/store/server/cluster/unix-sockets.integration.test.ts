@@ -29,5 +29,9 @@ test('members and ctl reach each other at Unix sockets, with and without TLS', a
   const flags = [`--endpoints=unix://${directory}/c1,`, `--command-timeout=${hangMs / 1000}s`];
   const { stdout, stderr } = await run(program, ['ctl', ...flags, 'member', 'list']);
   for (const peer of peers) assert.ok(stdout.includes(peer), stdout + stderr);
-  assert.equal(statSync(`${directory}/c0`).mode & 0o777, 0o770, 'the umask decides who can connect');
+  assert.equal(
+    statSync(`${directory}/c0`).mode & 0o777,
+    0o770,
+    'the umask decides who can connect',
+  );
 });

@@ -1,7 +1,7 @@
 /** After the compiler: bundles the scripts of pages, and the programs in bin, which so start fast. */
 
 import { readFile, rm } from 'node:fs/promises';
-import { dirname, posix, relative, resolve } from 'node:path';
+import { dirname, posix, relative, resolve, sep } from 'node:path';
 import { build } from 'esbuild';
 
 const programs = resolve('dist/programs');
@@ -10,8 +10,8 @@ const programs = resolve('dist/programs');
 const urls = {
   name: 'urls',
   setup({ onLoad }) {
-    onLoad({ filter: /dist\/src\/.*\.js$/ }, async ({ path }) => {
-      const place = relative(programs, dirname(path));
+    onLoad({ filter: /dist[\\/]src[\\/].*\.js$/ }, async ({ path }) => {
+      const place = relative(programs, dirname(path)).replaceAll(sep, '/');
       const text = await readFile(path, 'utf8');
       const contents = text.replace(/new URL\('(.*?)', import\.meta\.url\)/g, (call, file) =>
         file.endsWith('soak-worker.js')
@@ -27,7 +27,7 @@ const urls = {
 const version = {
   name: 'version',
   setup({ onLoad }) {
-    onLoad({ filter: /dist\/src\/common\/version\.js$/ }, async () => {
+    onLoad({ filter: /dist[\\/]src[\\/]common[\\/]version\.js$/ }, async () => {
       const manifest = JSON.parse(await readFile('package.json', 'utf8'));
       return { contents: `export const version = '${manifest.version}';` };
     });

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { lstatSync, rmSync } from 'node:fs';
 import { connect, type Server, type Socket } from 'node:net';
+import { isWindows } from './is-windows.ts';
 
 export interface SocketAddress {
   /** For a listener, it may be `everyHost`. For a Unix socket, it is the name that TLS expects. */
@@ -27,6 +28,7 @@ const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 export function unixAddress(url: string): (SocketAddress & { readonly path: string }) | null {
   const [, escaped] = /^unixs?:(?:\/\/)?(.*)$/is.exec(url) ?? [];
   if (escaped === undefined) return null;
+  if (isWindows()) throw new TypeError(`${url} is a Unix socket, which Node.js lacks on Windows`);
   const path = escaped.replace(/(?:%[\da-f]{2})+/gi, (bytes) =>
     Buffer.from(bytes.replaceAll('%', ''), 'hex').toString(),
   );

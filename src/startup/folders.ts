@@ -1,9 +1,10 @@
 /** What a healing needs from its machine: folders, and the time of day for their names. The simulator has its own. */
 
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../common/time-of-day.ts';
 import type { Disk } from '../storage/disk.ts';
 import { nodeDisk } from '../storage/node-disk.ts';
+import { rename } from '../storage/windows-files.ts';
 
 export interface Folders {
   /** A folder that does not exist has no names. */
@@ -26,7 +27,7 @@ export const realFolders: Folders = {
       throw error;
     }),
   create: (folder) => mkdir(folder, { recursive: true }),
-  rename: (from, to) => rename(from, to),
+  rename,
   remove: (path) => rm(path, { recursive: true, force: true }),
   disk: (folder) => nodeDisk(folder),
   timeOfDayMs,

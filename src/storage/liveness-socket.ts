@@ -3,12 +3,15 @@
  * same host can see that, in any namespace: the kernel finds the listener by the socket's inode,
  * and refuses connections as soon as the process has ended for any reason. A stopped (SIGSTOP)
  * process still counts as alive, because the kernel accepts connections for it.
+ *
+ * On Windows, Node.js has named pipes instead, which are not files. An empty file then stands for the socket.
  */
 
-import { closeSync, existsSync, openSync } from 'node:fs';
-import { unlink } from 'node:fs/promises';
+import { closeSync, existsSync, openSync, statSync } from 'node:fs';
+import { unlink, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { basename, dirname } from 'node:path';
+import { isWindows } from '../common/is-windows.ts';
 
 export class LivenessSocket {
   readonly #path: string;
@@ -32,6 +35,8 @@ export class LivenessSocket {
         }),
     );
     server.unref();
+    // Only the repair of a lock needs the file, so a full disk does not matter.
+    if (isOpen === true && isWindows()) await writeFile(path, '').catch(() => {});
     return isOpen === true ? new LivenessSocket(path, server) : null;
   }
 
@@ -52,7 +57,9 @@ export function isListening(path: string): Promise<boolean | null> {
           resolve(true);
         });
         connection.on('error', ({ code }: NodeJS.ErrnoException) => {
-          if (code === 'ECONNREFUSED') resolve(false);
+          // A pipe ends with its process. One that is busy, or of another user, gives another error.
+          if (isWindows()) resolve(code !== 'ENOENT');
+          else if (code === 'ECONNREFUSED') resolve(false);
           // EAGAIN: the queue of connections is full, because the process is stopped. It is still
           // alive.
           else resolve(code === 'EAGAIN' ? true : null);
@@ -73,6 +80,7 @@ async function withShortPath<Result>(
   path: string,
   action: (short: string) => Promise<Result>,
 ): Promise<Result | null> {
+  if (isWindows()) return await action(pipeFor(path));
   if (Buffer.byteLength(path) <= maxPathBytes) return await action(path);
   if (!existsSync('/proc/self/fd')) return null;
   const directory = openSync(dirname(path), 'r');
@@ -81,4 +89,10 @@ async function withShortPath<Result>(
   } finally {
     closeSync(directory);
   }
+}
+
+/** The same for each path to the directory, and another one for a copy of it. */
+function pipeFor(path: string): string {
+  const { ino } = statSync(dirname(path), { bigint: true });
+  return `\\\\.\\pipe\\raftwright-${ino}-${basename(path)}`;
 }

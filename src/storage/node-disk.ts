@@ -10,6 +10,7 @@ import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
 import { QuickReads } from './quick-reads.ts';
 import { StoreRefusal } from './refusal.ts';
+import { rename, syncFlags, unlessDeclined } from './windows-files.ts';
 import { WriteWitness } from './write-witness.ts';
 
 const lockFile = 'lock';
@@ -86,7 +87,7 @@ export function nodeDisk(
     },
     openToRead: async (name) =>
       new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads, pooledReads),
-    rename: (from, to) => fs.promises.rename(at(from), at(to)),
+    rename: (from, to) => rename(at(from), at(to)),
     link: (from, to) => fs.promises.link(at(from), at(to)),
     remove: (name) => fs.promises.unlink(at(name)),
     syncNames: () => syncDirectory(directory),
@@ -121,17 +122,19 @@ async function readPart(path: string, offset: number, length?: number): Promise<
 const cannotSync = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
 
 async function syncDirectory(path: string): Promise<void> {
-  const directory = await fs.promises.open(path, 'r');
   try {
-    await directory.sync();
+    await syncPath(path).catch(unlessDeclined);
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
     if (!cannotSync.includes(code)) throw error;
     const what = `its file system cannot sync a directory (${code}), so a crash may lose new files`;
     throw new StoreRefusal('unsuitable', path, what, path);
-  } finally {
-    await directory.close();
   }
+}
+
+async function syncPath(path: string): Promise<void> {
+  const handle = await fs.promises.open(path, syncFlags());
+  await handle.sync().finally(() => handle.close());
 }
 
 function openFile(path: string, flags: number): Promise<number> {

@@ -2,8 +2,9 @@
 
 import json
 import os
+import queue
 import random
-import select
+import threading
 import time
 
 
@@ -79,13 +80,26 @@ def run(create):
 
 def _lines():
     """Yields each line of stdin, and None after 10 ms without input."""
+    # Windows cannot read a pipe with a timeout, so a thread reads it.
+    chunks = queue.Queue()
+    threading.Thread(target=_read, args=(chunks,), daemon=True).start()
     rest = b""
     while True:
-        if not select.select([0], [], [], 0.01)[0]:
+        try:
+            chunk = chunks.get(timeout=0.01)
+        except queue.Empty:
             yield None
             continue
-        chunk = os.read(0, 65536)
         if not chunk:
             return
         *lines, rest = (rest + chunk).split(b"\n")
         yield from lines
+
+
+def _read(chunks):
+    """Puts the bytes of stdin into the queue, and b"" at their end."""
+    try:
+        for chunk in iter(lambda: os.read(0, 65536), b""):
+            chunks.put(chunk)
+    finally:
+        chunks.put(b"")

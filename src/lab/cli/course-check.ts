@@ -7,6 +7,7 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { print } from '../../cli/print.ts';
 import { ProgressLine } from '../../cli/progress.ts';
 import { escapeControls } from '../../common/escape-controls.ts';
+import { isWindows } from '../../common/is-windows.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { realClock } from '../../replica/clock.ts';
 import { ChildProgram } from '../course/child-program.ts';
@@ -14,11 +15,12 @@ import { rules as clusterRules } from '../course/cluster/rules.ts';
 import { failureDiagram } from '../course/failure-diagram.ts';
 import { failureText, wrap } from '../course/failure-text.ts';
 import { ownCommand, pagePath } from '../course/files.ts';
-import { type Launch, LaunchFault, launchOf } from '../course/launch.ts';
+import { type Launch, launchOf } from '../course/launch.ts';
 import { realTimeMistake } from '../course/real-time.ts';
 import type { Failure, Rule, Stage } from '../course/stage.ts';
 import { failureOfPreVotes, preVote } from '../course/stages/14-pre-vote.ts';
 import { stages } from '../course/stages.ts';
+import { LaunchFault } from '../course/tools.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
 
 /** The stages that introduce timers. */
@@ -35,7 +37,8 @@ export async function checkCourse(args: readonly string[]): Promise<number> {
   // The nodes are in process groups of their own, so Ctrl-C does not reach them.
   const cleanUp = (): void => {
     check?.stop();
-    rmSync(scratch, { recursive: true, force: true });
+    // Windows keeps a compiled program until its processes have ended.
+    rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
     process.off('exit', cleanUp);
     for (const signal of signals) process.off(signal, onSignal);
   };
@@ -156,6 +159,10 @@ class Check {
       return `${verdict} Next: ${pagePath(`course/${next.page}`)}`;
     }
     if (numbers.length === 1) return verdict;
+    const realThing = pagePath('course/the-real-thing.md');
+    if (isWindows()) {
+      return `${verdict} You have written Raft.\n\nThe bench and Maelstrom need Linux, such as WSL. Next: ${realThing}`;
+    }
     const { bin, beforeBench } = this.#launch;
     const test = `test -w lin-kv --bin ${bin} --node-count 3 --time-limit 60 --rate 30 --concurrency 2n --nemesis partition`;
     return [
@@ -166,7 +173,7 @@ class Check {
       ),
       `  ${ownCommand()} ${test}`,
       `  maelstrom ${test}\n`,
-      `Next: ${pagePath('course/the-real-thing.md')}`,
+      `Next: ${realThing}`,
     ].join('\n');
   }
 

@@ -1,6 +1,7 @@
 /** One process of the learner's program. Whatever it does, it costs bounded time and memory. */
 
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { isWindows } from '../../common/is-windows.ts';
 import { type Line, LineReader } from '../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Message, NodeProcess } from './program.ts';
@@ -13,6 +14,8 @@ import * as rules from './wire-rules.ts';
 export interface Command {
   readonly file: string;
   readonly args: readonly string[];
+  /** Whether `file` is a line for the system's shell. */
+  readonly shell?: boolean;
 }
 
 export interface ProcessOptions {
@@ -84,9 +87,9 @@ export class ChildProcess implements NodeProcess {
 
   constructor(options: ProcessOptions) {
     this.#options = options;
-    const { file, args } = options.command;
-    // In a process group of its own, its children can be killed with it.
-    this.#child = spawn(file, args, { stdio: 'pipe', detached: true, env });
+    const { file, args, shell = false } = options.command;
+    // In a process group of its own, its children can be killed with it. On Windows, it would get a window instead.
+    this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
     const { stdin, stdout, stderr } = this.#child;
     stdin.on('error', () => {}); // the exit of the process is reported
     stdout.on('data', (chunk: Buffer) => this.#takeStdout(chunk));
@@ -146,11 +149,19 @@ export class ChildProcess implements NodeProcess {
     const { pid } = this.#child;
     // After the exit, the number may be that of another process.
     if (pid === undefined || this.#exit !== null) return;
+    if (isWindows()) return this.#killOnWindows(pid);
     try {
       process.kill(-pid, 'SIGKILL');
     } catch {
       // The group is empty.
     }
+  }
+
+  /** Idle children end with their input. Only those of a busy node need `taskkill`, which is slow. */
+  #killOnWindows(pid: number): void {
+    if (this.#child.exitCode !== null || this.#child.killed) return;
+    if (this.#delivery !== null) spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f']);
+    this.#child.kill('SIGKILL');
   }
 
   #fail(mistake: Mistake): void {

@@ -1,18 +1,25 @@
 /** Turns what the learner names into a command, and compiles it if it needs that. */
 
-import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, delimiter, dirname, extname, join, resolve } from 'node:path';
+import { basename, dirname, extname, join, resolve } from 'node:path';
+import { isWindows } from '../../common/is-windows.ts';
 import { shellWord } from '../../common/shell-word.ts';
 import { startFaultOf } from '../testbed/start-fault.ts';
 import type { Command } from './child-process.ts';
 import { packageFile, pagePath } from './files.ts';
-
-/** The program cannot be started. The message says why, and what to do. */
-export class LaunchFault extends Error {
-  override readonly name: string = 'LaunchFault';
-}
+import {
+  commandOf,
+  executableAt,
+  executableEndings,
+  findInPath,
+  isBatchFile,
+  isFile,
+  LaunchFault,
+  pythonFor,
+  runTool,
+  toolFor,
+} from './tools.ts';
 
 export interface Launch extends Command {
   /** The executable for the bench and Maelstrom, as a word of a command. */
@@ -22,9 +29,12 @@ export interface Launch extends Command {
 }
 
 /** In a directory, the first of these is the program. `node.mjs` may be compiled from `node.ts`. */
-const mainFiles = ['node', 'main', 'raft'].flatMap((name) =>
-  ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ''].map((end) => name + end),
-);
+const mainFiles = (): string[] =>
+  ['node', 'main', 'raft'].flatMap((name) =>
+    ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ...executableEndings()].map(
+      (end) => name + end,
+    ),
+  );
 
 /** Sources that the learner must compile. */
 const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
@@ -42,38 +52,28 @@ const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
  * @throws LaunchFault
  */
 export function launchOf(words: readonly string[], scratch: string): Launch {
-  const [first = '.', ...args] = words;
+  const [word = '.', ...args] = words;
+  const first = existsSync(word) ? word : (executableAt(word) ?? word);
   const inPath = findInPath(first);
   // `node` may be a command, and a file or directory here, too.
   if (existsSync(first) && (inPath === null || args.length === 0)) {
     const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
-    if (args.length === 0) return launch;
-    return { file: launch.file, args: [...launch.args, ...args], ...byScript() };
+    if (args.length === 0) return { ...launch, ...commandOf(launch.file, launch.args) };
+    return { ...commandOf(launch.file, [...launch.args, ...args]), ...byScript() };
   }
-  if (inPath !== null) return { file: inPath, args, ...byScript() };
+  if (inPath !== null) return { ...commandOf(inPath, args), ...byScript() };
   const [head = ''] = first.split(/\s/);
   const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
-  if (isCommandLine) return { file: '/bin/sh', args: ['-c', first], ...byScript() };
-  const what = first.includes('/') ? 'does not exist' : 'is no file here, and no command in PATH';
+  if (isCommandLine) return { file: first, args: [], shell: true, ...byScript() };
+  const what =
+    basename(first) === first ? 'is no file here, and no command in PATH' : 'does not exist';
   throw new LaunchFault(`${shellWord(first)} ${what}`);
 }
 
-const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
-
-function findInPath(name: string): string | null {
-  if (name.includes('/')) return null;
-  const directories = (process.env['PATH'] ?? '').split(delimiter);
-  return directories.map((directory) => resolve(directory, name)).find(isFile) ?? null;
-}
-
-function toolFor(path: string, name: string): string {
-  const tool = findInPath(name);
-  if (tool !== null) return tool;
-  throw new LaunchFault(`${path} needs ${name}, which is not in PATH. Install it`);
-}
-
 function mainFileOf(directory: string): string {
-  const main = mainFiles.map((name) => join(directory, name)).find(isFile);
+  const main = mainFiles()
+    .map((name) => join(directory, name))
+    .find(isFile);
   if (main !== undefined) return main;
   throw new LaunchFault(
     `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Name your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
@@ -95,7 +95,7 @@ function launchFile(path: string, scratch: string): Launch {
   if (extension === '.py' && (fault !== null || hasPlainPython(path))) {
     return { file: pythonFor(path), args: [file], ...own };
   }
-  if (fault === null) return { file, args: [], ...own };
+  if (fault === null || isBatchFile(path)) return { file, args: [], ...own };
   if (!otherSources.test(extension)) throw new LaunchFault(fault);
   throw new LaunchFault(
     `${path} is not a program yet. Compile it, and name the executable or the command that runs it. ${seeOtherLanguages()}`,
@@ -105,21 +105,14 @@ function launchFile(path: string, scratch: string): Launch {
 const hasPlainPython = (path: string): boolean =>
   readFileSync(path, 'latin1').startsWith('#!/usr/bin/env python3\n');
 
-/** Looks behind the script of a version manager, which would delay each of many starts. */
-function pythonFor(path: string): string {
-  const python = toolFor(path, 'python3');
-  const real = runTool(python, ['-c', 'import sys; print(sys.executable)'], '.', 'python3 fails');
-  return isFile(real) ? real : python;
-}
-
 function compileGo(path: string, scratch: string): Launch {
   const directory = dirname(path);
   const sources = existsSync(join(directory, 'go.mod'))
     ? ['.']
     : readdirSync(directory).filter((name) => /(?<!_test)\.go$/.test(name));
-  const file = join(scratch, 'node');
+  const file = join(scratch, isWindows() ? 'node.exe' : 'node');
   const args = ['build', '-buildvcs=false', '-o', file, ...sources];
-  runTool(toolFor(path, 'go'), args, directory, `${path} does not compile`);
+  runTool(commandOf(toolFor(path, 'go'), args), directory, `${path} does not compile`);
   const build = `go build -C ${shellWord(directory)} -o node ${sources.map(shellWord).join(' ')}`;
   const bin = shellWord(`${directory}/node`);
   return { file, args: [], bin, beforeBench: `First compile it: ${build}` };
@@ -140,12 +133,12 @@ function compileTypeScript(path: string, scratch: string): Launch {
   }
   const output = join(scratch, 'node.mjs');
   const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
-  runTool(
-    esbuild,
-    [resolve(path), ...flags, `--outfile=${output}`],
-    '.',
-    `${path} does not compile`,
-  );
+  const args = [resolve(path), ...flags, `--outfile=${output}`];
+  // On Windows, this file is always a script. Elsewhere, npm may have replaced it with the binary.
+  const tool = isWindows()
+    ? { file: process.execPath, args: [esbuild, ...args] }
+    : { file: esbuild, args };
+  runTool(tool, '.', `${path} does not compile`);
   return { file: process.execPath, args: ['--enable-source-maps', output], ...own };
 }
 
@@ -172,12 +165,4 @@ function compilerAdvice(path: string): string {
 export function preparationOf(path: string): string | null {
   const isStuck = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
   return isStuck ? compilerAdvice(path) : null;
-}
-
-/** Returns what the tool has printed. */
-function runTool(tool: string, args: readonly string[], cwd: string, failure: string): string {
-  const { status, stdout, stderr, error } = spawnSync(tool, args, { cwd, encoding: 'utf8' });
-  if (status === 0) return stdout.trim();
-  const lines = (error?.message ?? stderr).trimEnd().split('\n');
-  throw new LaunchFault(`${failure}:\n${lines.slice(0, 40).join('\n')}`);
 }

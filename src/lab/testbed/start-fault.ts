@@ -14,6 +14,7 @@ import {
   statSync,
 } from 'node:fs';
 import { basename, isAbsolute, join } from 'node:path';
+import { isWindows } from '../../common/is-windows.ts';
 
 /** One sentence; null when the file has no such problem. */
 export function startFaultOf(path: string): string | null {
@@ -22,7 +23,9 @@ export function startFaultOf(path: string): string | null {
   const head = readPart(path, 0, 4096);
   if (head.length === 0) return `${path} is empty.`;
   const format = formats.find(({ magic }) => head.subarray(0, magic.length).equals(magic));
+  if (format?.platform === process.platform) return null;
   if (format !== undefined) return `${path} is ${format.name}, and this is ${process.platform}.`;
+  if (isWindows()) return `${path} is not a program for Windows. Use Linux, such as WSL.`;
   const why = head.subarray(0, 4).equals(elfMagic) ? elfFault(path, head) : scriptFault(head);
   return why === null ? null : `${path} ${why}.`;
 }
@@ -55,14 +58,12 @@ function readPart(path: string, offset: number, length: number): Buffer {
 
 const elfMagic = Buffer.from('\x7fELF', 'latin1');
 
-/** Executable formats of other systems. */
+/** Executable formats besides ELF. */
 const formats = [
   { magic: 'MZ', name: 'a program for Windows', platform: 'win32' },
   { magic: '\xcf\xfa\xed\xfe', name: 'a program for macOS', platform: 'darwin' },
   { magic: '\xca\xfe\xba\xbe', name: 'a program for macOS, or a Java class', platform: 'darwin' },
-]
-  .filter(({ platform }) => platform !== process.platform)
-  .map(({ magic, name }) => ({ magic: Buffer.from(magic, 'latin1'), name }));
+].map(({ magic, ...rest }) => ({ magic: Buffer.from(magic, 'latin1'), ...rest }));
 
 /** Values of `e_machine` in ELF, with the names that Node.js uses. */
 const machines: ReadonlyMap<number, string> = new Map([

@@ -50,5 +50,11 @@ export function removeTemporary(directory: string): void {
 }
 
 function removeAll(): void {
-  for (const directory of temporary) removeTemporary(directory);
+  for (const directory of temporary) {
+    try {
+      removeTemporary(directory);
+    } catch {
+      // Windows may keep a directory while its files are open. That must not change the program's exit status.
+    }
+  }
 }

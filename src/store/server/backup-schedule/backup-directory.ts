@@ -8,6 +8,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../replica/index.ts';
+import { syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
 import { systemCodeOf } from '../log/failed-tasks.ts';
 
 /** A call of the file system has not returned in time. */
@@ -90,10 +91,10 @@ export class BackupDirectory {
   }
 
   async #sync(directory: string): Promise<void> {
-    await this.withFile(directory, 'r', (file) => this.call(() => file.sync())).catch(
+    await this.withFile(directory, syncFlags(), (file) => this.call(() => file.sync())).catch(
       (error: unknown) => {
         // Some network file systems cannot sync a directory.
-        if (systemCodeOf(error) !== 'EINVAL') throw error;
+        if (systemCodeOf(error) !== 'EINVAL') unlessDeclined(error);
       },
     );
   }

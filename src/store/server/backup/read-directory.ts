@@ -14,6 +14,7 @@ import { load, withFiles } from '../../../replica/restoring.ts';
 import { crc32c } from '../../../storage/crc32c.ts';
 import { identityFile, readIdentity } from '../../../storage/identity.ts';
 import { type Disk, FileStore, nodeDisk } from '../../../storage/index.ts';
+import { syncFlags } from '../../../storage/windows-files.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
@@ -126,7 +127,7 @@ class CopiedState extends MemberState {
       const name = tableName(table.number);
       checkRoom(this.#to, table.bytes);
       await copyFile(join(this.#from, name), join(this.#to, name));
-      const copy = await open(join(this.#to, name));
+      const copy = await open(join(this.#to, name), syncFlags());
       await copy.sync().finally(() => copy.close());
     }
     return super.open(manifest);

@@ -6,7 +6,6 @@ import {
   fsyncSync,
   openSync,
   readdirSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -18,6 +17,7 @@ import { identityFile } from '../../../storage/identity.ts';
 import { nodeDisk } from '../../../storage/node-disk.ts';
 import { segmentName, segmentNumbers } from '../../../storage/segment-file.ts';
 import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
+import { renameSync, syncFlags, unlessDeclined } from '../../../storage/windows-files.ts';
 import { stateDirectory } from './state-directory.ts';
 
 /** See cluster/bootstrap.ts. */
@@ -63,9 +63,17 @@ export function removeAll(directory: string, names: readonly string[]): void {
   for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });
 }
 
-/** Makes a file durable, or the names in a directory. */
-export function sync(path: string): void {
-  const file = openSync(path, 'r');
+/** Makes the names in a directory durable. */
+export function sync(directory: string): void {
+  try {
+    syncFile(directory);
+  } catch (error) {
+    unlessDeclined(error);
+  }
+}
+
+function syncFile(path: string): void {
+  const file = openSync(path, syncFlags());
   try {
     fsyncSync(file);
   } finally {
@@ -77,7 +85,7 @@ export function sync(path: string): void {
 export function replaceFile(path: string, contents: string | Uint8Array): void {
   const draft = `${path}.tmp`;
   writeFileSync(draft, contents);
-  sync(draft);
+  syncFile(draft);
   renameSync(draft, path);
   // Without this sync, a power failure can undo the rename.
   sync(dirname(path));

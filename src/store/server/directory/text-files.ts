@@ -1,11 +1,12 @@
 /** Small files of text, which are read and written whole. */
 
 import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isUnreadable, readAttempts, unreadableText } from '../../../storage/file-damage.ts';
 import { StoreRefusal } from '../../../storage/index.ts';
 import { createDirectory } from '../../../storage/node-disk.ts';
+import { rename } from '../../../storage/windows-files.ts';
 import { replaceFile } from './files.ts';
 
 export interface TextFiles {

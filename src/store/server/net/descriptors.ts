@@ -1,5 +1,7 @@
 /** How many file descriptors are left for clients, so that a member can always open its own files. */
 
+import { isWindows } from '../../../common/is-windows.ts';
+
 /** For Node.js, the log, snapshots, and the two connections to each other member. */
 const reserved = 80;
 
@@ -12,6 +14,8 @@ interface Report {
 
 /** The most files that this process may open. Call it before any socket is open: the report looks their names up. */
 export function maxOpenFiles(): number {
+  // It has no such limit, and two threads that make a report at once crash the process.
+  if (isWindows()) return Number.POSITIVE_INFINITY;
   const limit = (process.report.getReport() as Report).userLimits?.open_files?.soft;
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }

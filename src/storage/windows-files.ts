@@ -1,0 +1,51 @@
+/** Where the files of Windows differ from those of POSIX: syncs and renames. */
+
+import fs from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import { isWindows } from '../common/is-windows.ts';
+
+const isOnWindows = (error: unknown, codes: readonly string[]): boolean =>
+  isWindows() && codes.includes((error as NodeJS.ErrnoException).code ?? '');
+
+/** How to open a file or a directory for a sync. Windows needs the right to write, and POSIX refuses that for a directory. */
+export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
+
+/**
+ * Throws the error of a directory's sync, unless Windows has only declined it. It does so for a directory in which the
+ * user may not create files, such as C:\, and on some file systems. The names then depend on the journal of NTFS.
+ */
+export function unlessDeclined(error: unknown): void {
+  if (!isOnWindows(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;
+}
+
+/** Windows does not replace a file while it is open, for example in a scrub or a virus scanner. */
+const busyCodes = ['EPERM', 'EACCES', 'EBUSY'];
+
+/** The pauses between the attempts of a rename, in milliseconds. */
+const pausesMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
+
+/** On Windows, it waits for some seconds until readers have closed the files. */
+export async function rename(from: string, to: string): Promise<void> {
+  for (const pauseMs of pausesMs) {
+    try {
+      return await fs.promises.rename(from, to);
+    } catch (error) {
+      if (!isOnWindows(error, busyCodes)) throw error;
+      await setTimeout(pauseMs);
+    }
+  }
+  await fs.promises.rename(from, to);
+}
+
+/** Like `rename`, but it can only wait for other threads and processes. */
+export function renameSync(from: string, to: string): void {
+  for (const pauseMs of pausesMs) {
+    try {
+      return fs.renameSync(from, to);
+    } catch (error) {
+      if (!isOnWindows(error, busyCodes)) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
+    }
+  }
+  fs.renameSync(from, to);
+}

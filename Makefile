@@ -10,6 +10,7 @@ SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -
 BIN := node_modules/.bin
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
+DEEP_TOOLS := .tools/kubernetes/.installed .tools/windows/.installed
 NEWEST_NODE := 26
 ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
 # The integration tests of what Node.js does itself: sockets, HTTP and TLS.
@@ -43,12 +44,12 @@ newest: build $(ETCD_TOOLS) .tools/node-$(NEWEST_NODE)/.installed ## the quick t
 	$(ON_NEWEST) dist/test/run.js test
 	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
 
-deep: build api $(ETCD_TOOLS) ## all tests, with more inputs, and every state of all small worlds, in forty minutes; ONLY=lsm
-	@sh test/tools.sh check
+deep: build api $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, all small worlds, Kubernetes and Wine, in an hour; ONLY=lsm
+	@sh test/tools.sh check deep
 	node dist/test/run.js deep $(ONLY)
 
-tools: ## install the Debian packages that `make integration` needs; run it as root
-	@sh test/tools.sh install
+tools: ## install the Debian packages that `make integration` needs; run it as root. FOR=deep adds those of `make deep`
+	@sh test/tools.sh install $(FOR)
 
 check: build ## run the linter, and check the format and the types of pages
 	$(BIN)/tsc -p tsconfig.browser.json
@@ -62,6 +63,14 @@ $(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
 	sh test/conda.sh $(@D) nodejs=$*
 	@# Its bin has other programs too, such as openssl.
 	@mkdir $(@D)/only && ln -s ../bin/node $(@D)/only
+	@touch $@
+
+.tools/kubernetes/.installed:
+	sh test/conda.sh $(@D) kubernetes-server=1.34
+	@touch $@
+
+.tools/windows/.installed:
+	sh test/conda.sh $(@D) --platform win-64 nodejs=22 python=3.12
 	@touch $@
 
 fuzz: build ## feed everything that parses with SEEDS=10000 random inputs each, one after the other

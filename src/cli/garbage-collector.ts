@@ -46,8 +46,12 @@ function letSmallHeapGrow(): void {
 const lookMs = 20;
 
 /**
- * Whatever the limit of the process, V8 lets its young generation grow to 32 MiB, and 64 MiB of dead buffers pile up.
- * Node.js has no setting for the second, and only one at its start for the first.
+ * Bounds two kinds of garbage, for which Node.js has no setting once it runs:
+ *
+ * - The young generation grows to 32 MiB or more, unless V8 sees a limit on the process's own control group. It does
+ *   not see `--memory-bytes` or a parent group. In a container of up to 512 MiB, it stays at 2 to 7 MiB by itself,
+ *   and more garbage reaches the old generation instead.
+ * - Whatever the limit, 64 MiB of dead buffers pile up.
  */
 function keepGarbageSmall(budgetBytes: number): void {
   setFlagsFromString('--expose-gc');

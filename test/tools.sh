@@ -18,7 +18,7 @@ for program in $programs; do
     etcdctl) missing="$missing etcd-client" ;;
     ip) missing="$missing iproute2" ;;
     gcc) missing="$missing gcc libc6-dev" ;;
-    wine) missing="$missing wine wine64" ;;
+    wine) missing="$missing wine wine64 wine64-preloader" ;;
     *) missing="$missing $program" ;;
   esac
 done

@@ -1,5 +1,12 @@
 /** Writes and reads bbolt files, the format of etcd's databases and snapshots. */
 
+export { ChangingReader } from './changing-reader.ts';
 export { entryBytes, type FilePlan, Planner } from './plan.ts';
-export { BoltFault, BoltReader, type BoltSource, type PlacedEntry } from './reader.ts';
+export {
+  type BoltContents,
+  BoltFault,
+  BoltReader,
+  type BoltSource,
+  type PlacedEntry,
+} from './reader.ts';
 export { BoltWriter, type Entry } from './writer.ts';

@@ -59,6 +59,15 @@ interface Element extends PlacedEntry {
 /** The smallest and the largest size of pages that bbolt uses. */
 const pageSizes = { least: 1024, most: 65_536 };
 
+/** What a file has, whether or not it changes while it is read. */
+export type BoltContents = Pick<
+  BoltReader,
+  'buckets' | 'transaction' | 'entries' | 'placedEntries'
+>;
+
+/** The number of the newest transaction of a file. @throws BoltFault */
+export const transactionOf = (source: BoltSource): bigint => newestMeta(source).transaction;
+
 export class BoltReader {
   readonly #source: BoltSource;
   readonly #meta: Meta;
@@ -86,6 +95,11 @@ export class BoltReader {
     this.#buckets = buckets;
   }
 
+  /** A new file has 1. Each commit adds one. */
+  get transaction(): bigint {
+    return this.#meta.transaction;
+  }
+
   get buckets(): readonly string[] {
     return [...this.#buckets.keys()];
   }
@@ -100,10 +114,14 @@ export class BoltReader {
     for (const { key, value } of this.placedEntries(bucket)) yield [key, value];
   }
 
-  /** Like `entries`, for a caller that will read values again from the file. */
-  placedEntries(bucket: string): Iterable<PlacedEntry> {
+  /**
+   * Like `entries`, for a caller that will read values again from the file.
+   *
+   * @param after only higher keys are wanted
+   */
+  placedEntries(bucket: string, after = ''): Iterable<PlacedEntry> {
     const root = this.#rootOf(bucket);
-    return root === null ? [] : this.#walk(root);
+    return root === null ? [] : this.#walk(root, after);
   }
 
   /** The highest key of a bucket, or null if it has none. This counts as a read of that bucket. */
@@ -126,19 +144,21 @@ export class BoltReader {
     return parsed(value.subarray(bucketBytes), offset + bucketBytes, name);
   }
 
-  *#walk(root: Page): Iterable<Element> {
+  *#walk(root: Page, after = ''): Iterable<Element> {
     const open: Iterator<Element>[] = [];
     let previous = '';
     for (let page: Page | null = root; page !== null; ) {
-      const elements: Iterator<Element> = elementsOf(page);
       let next: Page | null = null;
-      if (page.kind === pageKinds.branch) open.push(elements);
-      else {
-        for (let it = elements.next(); it.done !== true; it = elements.next()) {
-          const { key } = it.value;
+      if (page.kind === pageKinds.branch) {
+        const children = [...elementsOf(page)];
+        const first = children.findLastIndex(({ key }) => key <= after);
+        open.push(children.slice(Math.max(0, first)).values());
+      } else {
+        for (const element of elementsOf(page)) {
+          const { key } = element;
           if (key <= previous) throw new BoltFault(`${page.name}: its keys are out of order`);
           previous = key;
-          yield it.value;
+          if (key > after) yield element;
         }
       }
       while (open.length > 0 && next === null) {

@@ -1,0 +1,79 @@
+/**
+ * Reads a bbolt file that another process writes, without a lock.
+ *
+ * A transaction writes only to free pages, so the pages of the newest one stay as they are until a later one is
+ * committed. This reader takes a few entries at a time, and keeps them only if nothing was committed meanwhile. So each
+ * entry is one that the file has had, but the entries can be of different times.
+ */
+
+import {
+  type BoltContents,
+  BoltFault,
+  BoltReader,
+  type BoltSource,
+  type PlacedEntry,
+  transactionOf,
+} from './reader.ts';
+
+/** The most entries, and about the most bytes, that are read at a time. */
+const part = { entries: 2048, bytes: 2 ** 20 } as const;
+
+const mostAttempts = 1000;
+
+export class ChangingReader implements BoltContents {
+  readonly #source: BoltSource;
+
+  /** @param source its size may grow */
+  constructor(source: BoltSource) {
+    this.#source = source;
+  }
+
+  get buckets(): readonly string[] {
+    return this.#betweenCommits((reader) => reader.buckets);
+  }
+
+  get transaction(): bigint {
+    return transactionOf(this.#source);
+  }
+
+  *entries(bucket: string): Iterable<readonly [key: string, value: Buffer]> {
+    for (const { key, value } of this.placedEntries(bucket)) yield [key, value];
+  }
+
+  *placedEntries(bucket: string, after = ''): Iterable<PlacedEntry> {
+    for (let last: string | undefined = after; last !== undefined; ) {
+      const from: string = last;
+      const entries = this.#betweenCommits((reader, attempt) =>
+        firstOf(reader.placedEntries(bucket, from), 2 ** -attempt),
+      );
+      yield* entries;
+      last = entries.at(-1)?.key;
+    }
+  }
+
+  /** @throws what `read` throws while the file does not change */
+  #betweenCommits<Result>(read: (reader: BoltReader, attempt: number) => Result): Result {
+    for (let attempt = 0; attempt < mostAttempts; attempt++) {
+      const before = this.transaction;
+      try {
+        const result = read(new BoltReader(this.#source), attempt);
+        if (this.transaction === before) return result;
+      } catch (error) {
+        if (this.transaction === before) throw error;
+      }
+    }
+    throw new BoltFault('it changes faster than it can be read');
+  }
+}
+
+/** At least one entry, if there is any. @param share of a part */
+function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {
+  const taken: PlacedEntry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    taken.push(entry);
+    bytes += entry.value.length;
+    if (taken.length >= share * part.entries || bytes >= share * part.bytes) break;
+  }
+  return taken;
+}

@@ -13,11 +13,10 @@ import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags
 import { DataFault } from '../store/server/directory/data-fault.ts';
 import { type PastTime, whyClockIsBehind } from '../store/server/member/late-clock.ts';
 import { described } from '../store/server/restore/choose-backup.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restore,
-} from '../store/server/restore/restore.ts';
+import { type DryRunReport, dryRun } from '../store/server/restore/dry-run.ts';
+import { listOf, type RestoreOptions } from '../store/server/restore/plan.ts';
+import { type RestoreReport, restore } from '../store/server/restore/restore.ts';
+import { judgeCertificates } from '../store/server/start/key-material.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag } from './flags.ts';
 import { withProgress } from './progress.ts';
@@ -34,6 +33,8 @@ FILE may also be a directory of backups, such as --backup-dir. Then the newest g
 To take over from etcd, stop all its members. On each machine, give etcd's data directory as FILE,
 with etcd's flags. Members, revisions and history stay as they are, and so do the files of etcd.
 
+  --dry-run                           write nothing, and check the data, members, quota, users,
+                                      certificates and flags. etcd may still run
   --data-dir DIR                      the new directory (raftwright.data): empty, or that of etcd
   --wal-dir DIR                       where etcd has its log, if not in its directory
   --force-new-cluster                 this member is the only one
@@ -71,10 +72,18 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   process.umask(0o077);
   const onSkipped = (reason: string): void =>
     void process.stdout.write(`Skipped: ${escapeControls(reason)}.\n`);
+  const options = { source, skipHashCheck, bumpRevision, onSkipped };
   try {
-    const report = await withProgress((onProgress) =>
-      restore({ source, skipHashCheck, bumpRevision, onProgress, onSkipped }, flags),
-    );
+    if (own.get('dry-run') === 'true') {
+      const { findings, outcome } = await withProgress((onProgress) =>
+        dryRun({ ...options, onProgress }, flags, judgeCertificates),
+      );
+      const isGood = findings.every(({ verdict }) => verdict !== 'failure');
+      process.stdout.write(checklist(findings, isGood));
+      if (outcome !== undefined) process.stderr.write(clockWarning(source, outcome));
+      return isGood ? exitStatus.valid : exitStatus.invalid;
+    }
+    const report = await withProgress((onProgress) => restore({ ...options, onProgress }, flags));
     process.stdout.write(summary(flags, report));
     process.stderr.write(clockWarning(source, report));
     return exitStatus.valid;
@@ -92,6 +101,15 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
 }
 
+function checklist(findings: DryRunReport['findings'], isGood: boolean): string {
+  const lines = findings.map(
+    ({ topic, verdict, text }) =>
+      `${verdict.padEnd(9)}${topic.padEnd(14)}${text.split('\n').map(escapeControls).join('\n')}`,
+  );
+  const end = isGood ? 'No check has failed.' : 'Correct the failures, and check again.';
+  return `${lines.join('\n')}\nNothing was written. ${end}\n`;
+}
+
 const mayRepeat =
   'If the old cluster has reached a higher revision, revisions move back: restart its clients.';
 
@@ -99,15 +117,15 @@ const sameFile =
   'Every member must print this name, or it is refused. If one does not, copy this file to it, and restore that.';
 
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
-  const { keys, from, bumpRevision, cluster, lockedOut, choice, members } = report;
+  const { keys, from, bumpRevision, cluster, findings, choice, members } = report;
   const lines = [
     ...(choice ? [`Used: ${described(choice.used)}.`] : []),
     `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bumpRevision)}.`,
     ...(bumpRevision !== null && report.etcd === undefined ? [mayRepeat] : []),
+    ...findings
+      .filter(({ verdict }) => verdict !== 'ok')
+      .map(({ text }) => `Warning: ${escapeControls(text)}.`),
     ...takeoverLines(report),
-    ...lockedOut.map(
-      (user) => `The store cannot check the password of ${user}: give this user a new one.`,
-    ),
     `The new cluster is called "${cluster}".`,
     ...(choice && members.length > 1 ? [sameFile] : []),
     'Start it by raftwright serve with the same flags.',
@@ -115,24 +133,33 @@ function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   return `${lines.join('\n')}\n`;
 }
 
-function takeoverLines({ etcd, members }: RestoreReport): string[] {
+function takeoverLines(report: RestoreReport): string[] {
+  const { etcd, members } = report;
   if (etcd === undefined) return [];
-  const { last, lateEntries, isTorn, voters } = etcd;
+  const { last, lateEntries, isTorn, voters, refused } = etcd;
   const lines = [
     `etcd's log ends in term ${last.term} at entry ${last.index}.`,
     lateEntries < 0
       ? 'Its database is ahead of that. Unless etcd has crashed, the log is an old one: check --wal-dir.'
       : `Entries that were not yet in its database: ${lateEntries}.`,
+    refusalLine(refused),
   ];
   if (isTorn) lines.push('The log ends with an incomplete write, as a crash leaves it.');
   if (voters.length === 1) return lines;
   return [
     ...lines,
-    `etcd had ${voters.length} voters. The members are now: ${escapeControls(members.join(', '))}.`,
+    `etcd had ${voters.length} voters. The members are now: ${escapeControls(listOf(report))}.`,
     members.length < voters.length
       ? 'Writes that only the other voters had are missing.'
-      : 'The next line must be the same on all of them. If it is not, see docs/store/backup.md.',
+      : 'The next line must be the same on a majority of them. If it is not, see docs/store/backup.md.',
   ];
+}
+
+function refusalLine(refused: ReadonlyMap<string, number>): string {
+  const counts = [...refused].sort(([, a], [, b]) => b - a);
+  const total = counts.reduce((sum, [, count]) => sum + count, 0);
+  const reasons = counts.map(([reason, count]) => `\n  ${count}: ${reason}`);
+  return `Logged writes that were refused, as etcd refuses them: ${total}.${reasons.join('')}`;
 }
 
 function nextRevision(from: number, bump: number | null): string {
@@ -141,7 +168,10 @@ function nextRevision(from: number, bump: number | null): string {
 }
 
 /** Empty if the clock seems right, or does not matter. */
-function clockWarning(source: string, { from, bumpRevision, choice }: RestoreReport): string {
+function clockWarning(
+  source: string,
+  { from, bumpRevision, choice }: NonNullable<DryRunReport['outcome']>,
+): string {
   if (bumpRevision !== null) return '';
   const backups = choice?.among ?? [];
   const past = backups.map(({ timeMs }): PastTime => ({ timeMs, event: 'the date of a backup' }));
@@ -157,7 +187,7 @@ function clockWarning(source: string, { from, bumpRevision, choice }: RestoreRep
   );
 }
 
-const ownSwitches: readonly string[] = ['skip-hash-check', 'mark-compacted'];
+const ownSwitches: readonly string[] = ['dry-run', 'skip-hash-check', 'mark-compacted'];
 
 interface Separated {
   readonly source: string;

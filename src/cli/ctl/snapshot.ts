@@ -5,13 +5,12 @@ import { writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { sizeText } from '../../common/size-text.ts';
-import { realLoop } from '../../replica/event-loop.ts';
 import { nodeDisk } from '../../storage/index.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
 import { type Backup, readBackup } from '../../store/server/backup/read-backup.ts';
 import type { OnProgress } from '../../store/server/backup/restoring.ts';
 import { checkedBytes, checkRoom } from '../../store/server/backup/room.ts';
-import { pauses } from '../../store/server/pauses.ts';
+import { surveyOf } from '../../store/server/backup/survey.ts';
 import { withProgress } from '../progress.ts';
 import type { CtlCommand } from './commands.ts';
 import { print, printJson, printTable } from './output.ts';
@@ -56,20 +55,10 @@ export const snapshotCommands: readonly CtlCommand[] = [
   },
 ];
 
-/** Reads all that a restore would read. */
 async function statusOf(backup: Backup, onProgress: OnProgress) {
-  const { access, sha256 } = backup;
-  const { bytes } = backup.file;
-  const pause = pauses(realLoop);
-  let [versions, leases] = [0, 0];
-  for (const { readBytes } of backup.events()) {
-    versions++;
-    onProgress('reading the keys', readBytes, bytes);
-    const waiting = pause();
-    if (waiting !== null) await waiting;
-  }
-  for (const _ of backup.leases()) leases++;
-  return { revision: backup.revision, versions, leases, users: access.users.length, bytes, sha256 };
+  const { access, sha256, file } = backup;
+  const { revision, versions, leases } = await surveyOf(backup, onProgress);
+  return { revision, versions, leases, users: access.users.length, bytes: file.bytes, sha256 };
 }
 
 /** The file has its name only when it is complete and on disk. Returns its size. */

@@ -83,7 +83,7 @@ export async function serve(
     start,
     readPeerTls: async () => (await readKeyMaterial(flags)).peerTls,
     onPetition: () => ports.choose().then(() => onPetition(ports.urls)),
-    discard: () => discardStore(flags.dataDir),
+    discard: (next) => discardStore(flags.dataDir, next),
   });
   const ended = member.ended.catch((error: unknown) => {
     log('fatal', 'the member has stopped', {

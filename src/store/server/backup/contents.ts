@@ -47,7 +47,7 @@ export class BackupContents {
   constructor({ keyspace, ...options }: BackupOptions) {
     this.#options = options;
     this.#state = keyspace.historyView();
-    this.#users = userEntries(options.access);
+    this.#users = userEntries(options.access, keyspace.revision);
     this.#leases = [...keyspace.leases.all()];
     this.#sortedPairs = options.createSort();
     this.#sortedLeases = options.createSort();

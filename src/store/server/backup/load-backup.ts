@@ -58,12 +58,13 @@ export async function loadBackup(backup: Backup, loading: Loading): Promise<Rest
     await files.engine.compacted();
     const { keyspace, keyCount } = loader;
     const machine = new StoreMachine(() => keyspace);
-    const { access, sha256 } = backup;
+    const { access, wasEnabledInStore, sha256 } = backup;
     return {
       machine,
       files,
       leases: backup.leases(),
       access,
+      wasEnabledInStore,
       keyCount,
       source: sha256.slice(0, 12),
     };

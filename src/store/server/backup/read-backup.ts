@@ -7,9 +7,11 @@ import { realLoop } from '../../../replica/event-loop.ts';
 import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
+  type BoltContents,
   BoltFault,
   BoltReader,
   type BoltSource,
+  ChangingReader,
   entryBytes,
   type PlacedEntry,
 } from '../../bolt/index.ts';
@@ -22,7 +24,7 @@ import { BadBackup } from './bad-backup.ts';
 import type { OnProgress } from './restoring.ts';
 import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
 import { openUnpacked } from './unpack.ts';
-import { readUsers } from './users.ts';
+import { readUsers, type StoredUsers } from './users.ts';
 
 export interface BackupReading {
   /** Read a file without a SHA-256, such as a copy of etcd's database. */
@@ -57,6 +59,23 @@ export function readBackup<Result>(
   return withOpen(path, reading, async (file) => use(await checked(path, file, reading)));
 }
 
+/** Like `readBackup`, for the database of an etcd that may run. It has no SHA-256, and its pairs do not keep their places. */
+export function readChangingDatabase<Result>(
+  path: string,
+  use: (database: Backup) => Promise<Result>,
+): Promise<Result> {
+  return withOpen(path, {}, (file) => {
+    const reader = new ChangingReader({
+      get bytes() {
+        return file.presentBytes;
+      },
+      read: (offset, bytes) => file.read(offset, bytes),
+    });
+    checkHasKeys(path, reader);
+    return use(new Backup(file, reader, ''));
+  });
+}
+
 /**
  * The newest revision of a backup, and the ids of its members. It reads only a few pages, and checks no hash.
  *
@@ -70,7 +89,10 @@ export function peekAtBackup(
     const reader = new BoltReader(file);
     const last = parseRevisionKey(reader.lastKey('key') ?? '')?.main ?? 1;
     const members = Array.from(reader.entries('members'), ([id]) => id);
-    return { revision: Math.max(last, compactRevisionIn(reader)), members };
+    return {
+      revision: Math.max(last, compactRevisionIn(new Map(reader.entries('meta')))),
+      members,
+    };
   });
 }
 
@@ -97,7 +119,11 @@ class OpenFile implements BoltSource {
 
   constructor(file: number) {
     this.#file = file;
-    this.bytes = fstatSync(file).size;
+    this.bytes = this.presentBytes;
+  }
+
+  get presentBytes(): number {
+    return fstatSync(this.#file).size;
   }
 
   read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
@@ -142,11 +168,7 @@ async function checked(
     );
   }
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
-  if (!reader.buckets.includes('key')) {
-    throw new BadBackup(
-      `${path} is a bbolt file, but not a backup of etcd: it has no bucket named key`,
-    );
-  }
+  checkHasKeys(path, reader);
   if (!hasHash && !skipHashCheck) {
     throw new BadBackup(
       `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\``,
@@ -156,8 +178,14 @@ async function checked(
   return new Backup(file, reader, sha256.toString('hex'));
 }
 
-function compactRevisionIn(reader: BoltReader): number {
-  const meta = new Map(reader.entries('meta'));
+function checkHasKeys(path: string, { buckets }: BoltContents): void {
+  if (buckets.includes('key')) return;
+  throw new BadBackup(
+    `${path} is a bbolt file, but not a backup of etcd: it has no bucket named key`,
+  );
+}
+
+function compactRevisionIn(meta: ReadonlyMap<string, Buffer>): number {
   const compactions = [metaKeys.finishedCompaction, metaKeys.scheduledCompaction].map(
     (key) => parseRevisionKey(meta.get(key)?.toString('latin1') ?? '')?.main ?? 0,
   );
@@ -168,22 +196,43 @@ function compactRevisionIn(reader: BoltReader): number {
 export class Backup {
   readonly file: BoltSource;
   readonly sha256: string;
+  readonly meta: ReadonlyMap<string, Buffer>;
   readonly access: AccessState;
   readonly compactRevision: number;
-  readonly #reader: BoltReader;
+  readonly #users: StoredUsers;
+  readonly #reader: BoltContents;
   #lastRevision = 1;
+  /** The revision of the last event. */
+  #lastChange = 0;
 
-  constructor(file: BoltSource, reader: BoltReader, sha256: string) {
+  constructor(file: BoltSource, reader: BoltContents, sha256: string) {
     this.file = file;
     this.sha256 = sha256;
-    this.access = readUsers(reader);
-    this.compactRevision = compactRevisionIn(reader);
+    this.meta = new Map(reader.entries('meta'));
+    this.#users = readUsers(reader);
+    // The store writes a backup without a commit. etcd commits whenever it starts.
+    this.access = reader.transaction > 1n ? this.#users.inEtcd : this.#users.inStore;
+    this.compactRevision = compactRevisionIn(this.meta);
     this.#reader = reader;
   }
 
   /** The newest revision. It is known when all events have been read. */
   get revision(): number {
     return Math.max(this.#lastRevision, this.compactRevision);
+  }
+
+  /** Whether the file comes from a backup of the store, and authentication was on there. */
+  get wasEnabledInStore(): boolean {
+    return this.#users.inStore.isEnabled && !this.#users.inEtcd.isEnabled;
+  }
+
+  get accessInEtcd(): AccessState {
+    return this.#users.inEtcd;
+  }
+
+  /** The users of a file that etcdutl has restored, if etcd has not run since. They are known when all events have been read. */
+  get accessIfUnused(): AccessState {
+    return this.#users.isAsBackedUp(this.#lastChange) ? this.#users.inStore : this.#users.inEtcd;
   }
 
   /** The puts and deletions, in the order in which they happened. */
@@ -203,6 +252,7 @@ export class Backup {
           `a pair of revision ${kv.modRevision} is stored at revision ${revision}`,
         );
       }
+      this.#lastChange = revision;
       readBytes += entryBytes(entry.key, entry.value.length);
       yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };
     }

@@ -20,6 +20,8 @@ export interface RestoredState {
   /** They can be read once. */
   readonly leases: Iterable<Pick<Lease, 'id' | 'ttl'>>;
   readonly access: AccessState;
+  /** See `Backup`. */
+  readonly wasEnabledInStore?: boolean;
   readonly keyCount: number;
   /** Identifies the source of the state, the same on every machine. */
   readonly source: string;

@@ -25,6 +25,7 @@ export type BucketName = (typeof bucketNames)[number];
 
 /** Keys of the bucket `meta`. */
 export const metaKeys = {
+  configuration: 'confState',
   consistentIndex: 'consistent_index',
   finishedCompaction: 'finishedCompactRev',
   scheduledCompaction: 'scheduledCompactRev',

@@ -4,7 +4,7 @@ import { bool, bytes, message, repeated, text } from '../../../rpc/protobuf/fiel
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { type PermissionMessage, permissionMessage } from '../../api/auth.ts';
 import type { BoltReader, Entry } from '../../bolt/index.ts';
-import type { AccessState } from '../../mvcc/access.ts';
+import { type AccessState, root } from '../../mvcc/access.ts';
 import { toMessage, toPermission } from '../machine/access-changes.ts';
 import { isBcrypt } from '../passwords/bcrypt.ts';
 import { number64, parse64 } from './schema.ts';
@@ -44,7 +44,8 @@ const keys = {
   revision: 'authRevision',
   /**
    * etcd ignores this key. It cannot check passwords that were set in this store, and would refuse every login, so its
-   * own key then says that authentication is disabled.
+   * own key then says that authentication is disabled. etcd also keeps this key, whatever happens there. So from 0.4.0
+   * on, the revisions of the keys and of the users follow its first byte.
    */
   isEnabledHere: 'authEnabledInRaftwright',
 } as const;
@@ -52,14 +53,16 @@ const keys = {
 const byteText = (name: string): string => Buffer.from(name).toString('latin1');
 
 /** The entries of the buckets `auth`, `authRoles` and `authUsers`, not sorted. */
-export function userEntries({ isEnabled, revision, users, roles }: AccessState): {
-  readonly [bucket: string]: readonly Entry[];
-} {
+export function userEntries(
+  { isEnabled, revision, users, roles }: AccessState,
+  keysRevision: number,
+): { readonly [bucket: string]: readonly Entry[] } {
+  const mark = (isEnabled ? '\x01' : '\0') + number64(keysRevision) + number64(revision);
   const canLogIn = users.every(({ password }) => password === '' || isBcrypt(password));
   return {
     auth: [
       { key: keys.isEnabled, value: Buffer.of(isEnabled && canLogIn ? 1 : 0) },
-      { key: keys.isEnabledHere, value: Buffer.of(isEnabled ? 1 : 0) },
+      { key: keys.isEnabledHere, value: Buffer.from(mark, 'latin1') },
       { key: keys.revision, value: Buffer.from(number64(revision), 'latin1') },
     ],
     authRoles: roles.map(({ name, permissions }) => {
@@ -76,29 +79,50 @@ export function userEntries({ isEnabled, revision, users, roles }: AccessState):
 /** A bcrypt hash that no known password matches. */
 export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
+/** The users and roles of a file, which etcd and the store read differently if the store has written it. */
+export interface StoredUsers {
+  readonly inEtcd: AccessState;
+  /** The same if the file has never been a backup of the store. */
+  readonly inStore: AccessState;
+  /** Whether etcd seems to have changed nothing since that backup. @param keysRevision of the last change of a key */
+  isAsBackedUp(keysRevision: number): boolean;
+}
+
 /**
  * Takes users and roles as they are stored. Adding them one by one would lose rights, or fail: etcd can
  * hold two permissions for one range, and its earlier versions have accepted empty ranges.
  */
-export function readUsers(reader: Pick<BoltReader, 'entries'>): AccessState {
+export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   const auth = new Map(reader.entries('auth'));
+  const users = Array.from(reader.entries('authUsers'), ([, value]) => storedUser.decode(value));
+  const roles = Array.from(reader.entries('authRoles'), ([, value]) => storedRole.decode(value));
+  const numberAt = (key: string, at: number): number | undefined => {
+    const text = auth.get(key)?.toString('latin1') ?? '';
+    return text.length < at + 8 ? undefined : Number(parse64(text, at));
+  };
   const isOn = (key: string): boolean => auth.get(key)?.[0] === 1;
-  const isOfEtcd = !auth.has(keys.isEnabledHere);
-  const revision = auth.get(keys.revision)?.toString('latin1');
-  return {
-    isEnabled: isOn(keys.isEnabled) || isOn(keys.isEnabledHere),
-    revision: revision?.length === 8 ? Number(parse64(revision, 0)) : 1,
-    users: [...reader.entries('authUsers')].map(([, value]) => {
-      const { name, password, roles, options } = storedUser.decode(value);
+  const revision = numberAt(keys.revision, 0) ?? 1;
+  const accessOf = (isOfEtcd: boolean): AccessState => ({
+    isEnabled: isOn(keys.isEnabled) || (!isOfEtcd && isOn(keys.isEnabledHere)),
+    revision,
+    users: users.map(({ name, password, roles: granted, options }) => {
       // A user of etcd whose password was emptied can get another one.
       const isEmptied = isOfEtcd && password === '' && !options?.noPassword;
-      return { name, password: isEmptied ? unknownPassword : password, since: 1, roles };
+      return { name, password: isEmptied ? unknownPassword : password, since: 1, roles: granted };
     }),
-    roles: [...reader.entries('authRoles')].map(([, value]) => {
-      const { name, keyPermission } = storedRole.decode(value);
+    roles: roles.map(({ name, keyPermission }) => {
       // In etcd, a range from the empty key has no keys. Here it would begin before all keys.
       const granted = keyPermission.filter(({ key }) => key !== '' || !isOfEtcd);
       return { name, permissions: granted.map(toPermission) };
     }),
+  });
+  const hasRoot = users.some((user) => user.name === root && user.roles.includes(root));
+  return {
+    inEtcd: accessOf(true),
+    inStore: accessOf(!auth.has(keys.isEnabledHere)),
+    isAsBackedUp: (keysRevision) =>
+      (hasRoot || !isOn(keys.isEnabledHere)) &&
+      keysRevision <= (numberAt(keys.isEnabledHere, 1) ?? keysRevision) &&
+      revision === (numberAt(keys.isEnabledHere, 9) ?? revision),
   };
 }

@@ -295,6 +295,7 @@ export class AddressBook {
       cluster: bootstrap.cluster,
       identity: identity(),
       node: bootstrap.node,
+      etcdLog: bootstrap.etcdLog,
       isNewest,
       first: bootstrap.first,
       level: this.#level,

@@ -20,7 +20,14 @@ import { Problems } from '../log/problems.ts';
 import { logRepairedFile } from '../log/repaired-file.ts';
 import { wait } from '../pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { ask, type IntroducedMember, type Introduction, ownAmong, selfIn } from './introduction.ts';
+import {
+  ask,
+  type EtcdLogEnd,
+  type IntroducedMember,
+  type Introduction,
+  ownAmong,
+  selfIn,
+} from './introduction.ts';
 import {
   addAgain,
   adviceOf,
@@ -44,6 +51,10 @@ export interface Bootstrap {
   readonly isSecure?: { readonly [node: string]: boolean };
   /** The first members and their URLs, if they are from the data of etcd. They replace `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
+  /** The log of etcd that this member has taken over. */
+  readonly etcdLog?: EtcdLogEnd | undefined;
+  /** This member has dropped what it had taken over, and gets its state from the others: see outvoted-takeover.ts. */
+  readonly isOutvoted?: true;
   readonly isRemoved?: boolean;
   /** The cluster's level: see levels.ts. */
   readonly level?: number;

@@ -6,12 +6,14 @@ import { stateFile } from '../../../identity/index.ts';
 import { identityDraft, identityFile } from '../../../storage/identity.ts';
 import { membersFile, removeAll, storeFilesIn } from '../directory/files.ts';
 import { removeLogDirectory } from '../directory/log-directory.ts';
+import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
 
-/** Other files, such as certificates, stay. */
-export function discardStore(directory: string): void {
-  removeAll(directory, [stateFile, membersFile]);
+/** Other files, such as certificates, stay. @param next replaces the bootstrap, when all else is gone */
+export function discardStore(directory: string, next?: Bootstrap): void {
+  removeAll(directory, next === undefined ? [stateFile, membersFile] : [stateFile]);
   // After this rename, a start treats the directory as a log store whose creation was interrupted.
   renameSync(join(directory, identityFile), join(directory, identityDraft));
   removeLogDirectory(directory);
   removeAll(directory, storeFilesIn(directory));
+  if (next !== undefined) saveBootstrap(directory, next);
 }

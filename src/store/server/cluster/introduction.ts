@@ -19,6 +19,17 @@ export interface Introduction {
   readonly first: readonly string[];
   readonly level?: number;
   readonly members: readonly IntroducedMember[];
+  /** See `Bootstrap`. */
+  readonly etcdLog?: EtcdLogEnd | undefined;
+}
+
+export interface EtcdLogEnd {
+  /** etcd's ID of its cluster. */
+  readonly cluster: string;
+  /** The index of the last entry with data. */
+  readonly lastChange: number;
+  /** The index of the last such entry that etcd knew to be committed. */
+  readonly committedChange: number;
 }
 
 export interface IntroducedMember {

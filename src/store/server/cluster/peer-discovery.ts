@@ -12,6 +12,7 @@ import type { Log } from '../log/logger.ts';
 import type { AddressBook } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import { type Answer, ownAmong, selfIn } from './introduction.ts';
+import { bootstrapIfOutvoted } from './outvoted-takeover.ts';
 
 export interface PeerDiscoveryOptions {
   readonly bootstrap: Bootstrap;
@@ -25,7 +26,7 @@ export interface PeerDiscoveryOptions {
   /** Whether this member's directory can be deleted without a loss of data. */
   readonly isDispensable: () => boolean;
   /** Called when this member has bootstrapped into the wrong cluster. The member at `url` knows the right cluster. */
-  readonly startOver: (url: string) => void;
+  readonly startOver: (url: string | null, next?: Bootstrap) => void;
 }
 
 /** The minimum time between two rounds of queries, in milliseconds. */
@@ -133,6 +134,8 @@ export class PeerDiscovery {
       cluster === bootstrap.cluster && members.some(({ node }) => node === bootstrap.node);
     const known = guard.cluster === null ? answers.find(isOwn) : undefined;
     if (known !== undefined) return addressBook.learn(known);
+    const next = guard.cluster === null ? bootstrapIfOutvoted(bootstrap, answers) : null;
+    if (next !== null) return startOver(null, next);
     const found = ownAmong(answers, flags);
     const self = found && selfIn(found, flags);
     if (!found?.identity || !self || !isDispensable()) return;

@@ -47,8 +47,8 @@ export interface PeersOptions extends Pick<DamageWatchOptions, 'damage' | 'heal'
   readonly leave: () => void;
   /** Stops this member because it must not take part. */
   readonly fail: (reason: string) => void;
-  /** Stops this member, deletes its data, and bootstraps again, also asking at this address. */
-  readonly startOver: (url: string | null) => void;
+  /** Stops this member, deletes its data, and bootstraps again, also asking at this address, or as `next` says. */
+  readonly startOver: (url: string | null, next?: Bootstrap) => void;
 }
 
 /** How often to look for members that are missing or not needed any more, in milliseconds. */

@@ -19,9 +19,9 @@ const lookMs = 1000;
 const listedMs = 5000;
 
 /** The parts of the quota at which its warning begins and ends. They differ, so that it does not come and go. */
-const quotaShares = { begin: 0.8, end: 0.75 } as const;
+export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 
-const makeRoom =
+export const makeRoom: string =
   'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';
 
 export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions): void {

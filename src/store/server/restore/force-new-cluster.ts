@@ -52,8 +52,9 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
         path === dataDir ? { ...nodeDisk(path), acquire: async () => {} } : nodeDisk(path),
       );
       const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
-      const alone = { ...flags, initialCluster: clusterOfOne(flags) };
-      const { cluster, from } = await found(parts, state, state.isRaisePending ? null : 0, alone);
+      const bumpRevision = state.isRaisePending ? null : 0;
+      const alone = { initialCluster: clusterOfOne(flags), bumpRevision };
+      const { cluster, from } = await found(parts, state, alone, flags);
       replaceFile(join(parts, forcedMark), '');
       advance(dataDir, 'writing', 'complete');
       const remedy = 'restart all clients: if the other members had more writes, revisions repeat';

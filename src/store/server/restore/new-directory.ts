@@ -54,22 +54,26 @@ export async function writeNewDirectory<Result>(
   return writeFiles(path, fill);
 }
 
+const isInterrupted = (path: string): boolean => existsSync(join(path, barrier)) && !hasStore(path);
+
+/** @throws DataFault when the directory of etcd has a member of the store, too */
+export function checkHasOnlyEtcd(path: string): void {
+  const present = isInterrupted(path) ? '' : memberFiles(path);
+  if (present === '') return;
+  throw new DataFault(
+    `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
+      `To take etcd's data over again, move them away: ${present}`,
+  );
+}
+
 /** Like `writeNewDirectory`, for the directory of etcd. It clears what an interrupted attempt has left. */
 export function writeBesideEtcd<Result>(
   path: string,
   fill: (parts: string) => Promise<Result>,
 ): Promise<Result> {
   return whileLocked(path, () => {
-    if (existsSync(join(path, barrier)) && !hasStore(path)) {
-      removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
-    }
-    const present = memberFiles(path);
-    if (present !== '') {
-      throw new DataFault(
-        `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
-          `To take etcd's data over again, move them away: ${present}`,
-      );
-    }
+    checkHasOnlyEtcd(path);
+    if (isInterrupted(path)) removeAll(path, [...storeFilesIn(path), 'restoring', barrier]);
     return writeFiles(path, async (parts) => {
       const result = await fill(parts);
       // The member will run as etcd's user.

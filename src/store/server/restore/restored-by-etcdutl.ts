@@ -18,8 +18,10 @@ export async function takeOverRestored(flags: MemberFlags, log: Log): Promise<vo
   const onProgress = (): void => {};
   // Every other directory gets a refusal that says what to do.
   const found = await EtcdLog.read(segments, onProgress).catch(() => null);
-  // etcdutl writes the members in term 1, and a snapshot of them. etcd's first leader has term 2.
-  if (found?.last.term !== 1 || found.snapshot.index !== found.last.index) return;
+  if (found?.isUnused !== true) return;
   log('info', 'taking over a directory that etcdutl has restored', { directory: source });
-  await restore({ source, skipHashCheck: true, bumpRevision: undefined, onProgress }, flags);
+  const options = { source, skipHashCheck: true, bumpRevision: undefined, onProgress };
+  for (const { verdict, text } of (await restore(options, flags)).findings) {
+    if (verdict !== 'ok') log('warn', 'the restored data needs attention', { cause: text });
+  }
 }

@@ -5,6 +5,7 @@
 
 import type { Consent } from '../../../identity/index.ts';
 import { damageOf, damageText, type FileDamage } from '../../../storage/file-damage.ts';
+import type { Bootstrap } from '../cluster/bootstrap.ts';
 import { intactBootstrap, Petitioning, type PetitioningOptions } from '../cluster/petitioning.ts';
 import { membersFile } from '../directory/files.ts';
 import type { Running } from './running.ts';
@@ -12,8 +13,8 @@ import type { Running } from './running.ts';
 export interface IncarnationsOptions extends PetitioningOptions {
   /** @param callers more addresses at which to ask for the cluster, besides those in the flags */
   readonly start: (callers: readonly string[]) => Promise<Running>;
-  /** Deletes the files of a member that holds nothing of value. */
-  readonly discard: () => void;
+  /** Deletes the files of a member that holds nothing of value. @param next replaces its bootstrap */
+  readonly discard: (next?: Bootstrap) => void;
 }
 
 export interface Incarnations {
@@ -82,7 +83,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
       else if (failure !== null && damage !== null) await petition(damage);
       else if (failure !== null || wrongCluster === null) return failure;
       else {
-        options.discard();
+        options.discard(wrongCluster.next);
         callers = wrongCluster.callers;
       }
       const next = await start();

@@ -5,6 +5,7 @@ import type { Consent } from '../../../identity/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { FileDamage } from '../../../storage/file-damage.ts';
+import type { Bootstrap } from '../cluster/bootstrap.ts';
 import { withAdvice } from '../log/advice.ts';
 import { surviving } from '../log/failed-tasks.ts';
 import { Problems } from '../log/problems.ts';
@@ -38,7 +39,10 @@ export class Lifetime {
   /** Stops the member gracefully. The phase that starts the services sets it. */
   stop: () => Promise<void> = async () => {};
   /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
-  wrongCluster: { readonly callers: readonly string[] } | null = null;
+  wrongCluster: {
+    readonly callers: readonly string[];
+    readonly next: Bootstrap | undefined;
+  } | null = null;
   /** The first damage that the member has met. */
   damage: FileDamage | null = null;
   /** Not null if the member ends in order to heal. */

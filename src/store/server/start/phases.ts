@@ -171,11 +171,17 @@ export function createNetwork(
       life.noteFailure(reason);
       life.stopReplica();
     },
-    startOver: (url) => {
-      log('warn', 'this member resets its unused data directory to join the existing cluster', {
-        url,
-      });
-      life.wrongCluster = { callers: url === null ? [] : [url] };
+    startOver: (url, next) => {
+      if (next === undefined) {
+        log('warn', 'this member resets its unused data directory to join the existing cluster', {
+          url,
+        });
+      } else
+        log(
+          'warn',
+          "the majority has taken over another end of etcd's log, so this member gets their state",
+        );
+      life.wrongCluster = { callers: url === null ? [] : [url], next };
       life.stopReplica();
     },
     damage: () => life.damage,

@@ -20,17 +20,27 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
   if (hasMember(dataDir) && !(isOfEtcd(etcdDataDir) && isOfAnother(flags)))
     return noteNewerData(flags, log);
   const directory = [etcdDataDir, dataDir].find(isOfEtcd);
+  if (directory === undefined && (walDir === null || etcdSegmentsIn(walDir).length === 0)) return;
+  if (!hasMember(dataDir) && isOutvoted(flags)) return;
   if (directory !== undefined) {
     throw new Error(
       `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} ` +
         `away. To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
     );
   }
-  if (walDir === null || etcdSegmentsIn(walDir).length === 0) return;
   throw new Error(
     `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database. Correct ` +
       '--data-dir. To start without that data, move the log away',
   );
+}
+
+/** Such a member gets its state from the others. An interrupted takeover may have left a damaged file. */
+function isOutvoted(flags: MemberFlags): boolean {
+  try {
+    return readBootstrap(flags)?.isOutvoted === true;
+  } catch {
+    return false;
+  }
 }
 
 /** Without `--data-dir`, all members have the same directory, while etcd has one for each name. */

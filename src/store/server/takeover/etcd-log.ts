@@ -69,25 +69,42 @@ export class EtcdLog {
   owner: { readonly member: bigint; readonly cluster: bigint } = { member: 0n, cluster: 0n };
   /** The newest snapshot that is committed. */
   snapshot: Position = { term: 0, index: 0 };
+  /** All snapshots that are committed, the oldest first. */
+  snapshots: readonly Position[] = [];
   /** The last entry, or the snapshot if that is newer. */
   last: Position = this.snapshot;
+  /** etcd may have committed more. */
+  commit = 0;
   /** Whether something that is not a record follows the last one. */
   isTorn = false;
   readonly #segments: readonly string[];
   readonly #onProgress: OnProgress;
+  readonly #isGrowing: () => boolean;
   /** At each of these places, the entries from an index on were dropped. */
   readonly #cuts: { readonly place: number; readonly index: number }[] = [];
   /** The entries that have data, as runs of one term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
 
-  private constructor(segments: readonly string[], onProgress: OnProgress) {
+  private constructor(
+    segments: readonly string[],
+    onProgress: OnProgress,
+    isGrowing: () => boolean,
+  ) {
     this.#segments = segments;
     this.#onProgress = onProgress;
+    this.#isGrowing = isGrowing;
   }
 
-  /** @throws DataFault or ProtobufFault when the log is damaged */
-  static async read(segments: readonly string[], onProgress: OnProgress): Promise<EtcdLog> {
-    const log = new EtcdLog(segments, onProgress);
+  /**
+   * @param isGrowing whether etcd runs. Then an unreadable record in the last segment is one that etcd is writing
+   * @throws DataFault or ProtobufFault when the log is damaged
+   */
+  static async read(
+    segments: readonly string[],
+    onProgress: OnProgress,
+    isGrowing = (): boolean => false,
+  ): Promise<EtcdLog> {
+    const log = new EtcdLog(segments, onProgress, isGrowing);
     await log.#scan();
     return log;
   }
@@ -98,16 +115,27 @@ export class EtcdLog {
     return { term, index };
   }
 
+  /** The index of the last entry with data, up to a given one. */
+  lastChangeUntil(index: number): number {
+    return Math.min(index, this.#runs.findLast(({ first }) => first <= index)?.index ?? 0);
+  }
+
+  /** etcdutl writes the members in term 1, and a snapshot of them. etcd's first leader has term 2. */
+  get isUnused(): boolean {
+    return this.last.term === 1 && this.snapshot.index === this.last.index;
+  }
+
   async #scan(): Promise<void> {
     const pause = pauses(realLoop);
-    let [commit, newest] = [0, this.snapshot];
+    const snapshots: Position[] = [];
     for (const { type, data, place } of this.#records(0, "checking etcd's log")) {
       if (type === recordTypes.metadata) this.owner = metadata.decode(data);
-      else if (type === recordTypes.state) commit = hardState.decode(data).commit;
-      else if (type === recordTypes.snapshot) newest = snapshot.decode(data);
+      else if (type === recordTypes.state) this.commit = hardState.decode(data).commit;
+      else if (type === recordTypes.snapshot) snapshots.push(snapshot.decode(data));
       else if (type === recordTypes.entry) this.#append(entry.decode(data), place);
       else throw new DataFault(`etcd's log has a record of the unknown type ${type}`);
-      if (newest.index > this.snapshot.index && newest.index <= commit) {
+      const newest = snapshots.at(-1) ?? this.snapshot;
+      if (newest.index > this.snapshot.index && newest.index <= this.commit) {
         this.snapshot = newest;
         // A snapshot from the leader replaces a log that does not have its last entry.
         if (this.last.index < newest.index || this.last.term < newest.term) {
@@ -119,6 +147,7 @@ export class EtcdLog {
       const waiting = pause();
       if (waiting !== null) await waiting;
     }
+    this.snapshots = snapshots.filter(({ index }) => index <= this.commit);
   }
 
   #append({ term, index, data }: EtcdEntry, place: number): void {
@@ -141,10 +170,11 @@ export class EtcdLog {
    * The entries after an index, up to the last. The commit index does not limit them, because etcd acknowledges a write
    * before it has stored that the write is committed.
    *
-   * @throws DataFault when one is missing
+   * @throws MissingEntry
    */
   *entriesAfter(index: number, step: string): Iterable<EtcdEntry> {
     let next = index + 1;
+    if (next > this.last.index) return;
     // The name of a segment ends with the index at which it was begun.
     const first = this.#segments.findLastIndex(
       (path) => Number.parseInt(path.slice(-20, -4), 16) <= next,
@@ -153,11 +183,10 @@ export class EtcdLog {
       const found = type === recordTypes.entry ? entry.decode(data) : null;
       if (found?.index !== next) continue;
       if (this.#cuts.some((cut) => cut.place > place && cut.index <= next)) continue;
-      next++;
       yield found;
+      if (++next > this.last.index) return;
     }
-    if (next > this.last.index) return;
-    throw new DataFault(
+    throw new MissingEntry(
       `etcd's log lacks entry ${next}, which its database needs next. ${otherSource}`,
     );
   }
@@ -177,7 +206,7 @@ export class EtcdLog {
           const isWhole = length > 0 && end <= file.bytes;
           const found: Checked | null = isWhole ? checked(file.read(at + 8, length), crc) : null;
           if (found === null) {
-            if (file.isZero(at, file.bytes)) break;
+            if (file.isZero(at, file.bytes) || (isLast && this.#isGrowing())) break;
             if (!isLast || !file.endsWithin(at, end)) throw damaged(path, at);
             this.isTorn = true;
             break;
@@ -191,6 +220,8 @@ export class EtcdLog {
     }
   }
 }
+
+export class MissingEntry extends DataFault {}
 
 /** The remedy for a directory that cannot be taken over. */
 export const otherSource: string =

@@ -1,109 +1,113 @@
-/** The members of an etcd cluster, from its database and its log. */
-
-import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
-import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import type { Backup } from '../backup/read-backup.ts';
-import { clusterOfOne } from '../config/address-flags.ts';
-import type { MemberFlags } from '../config/flags.ts';
-import { DataFault } from '../directory/data-fault.ts';
-import type { EtcdEntry } from './etcd-log.ts';
-
-export interface EtcdMember {
-  /** Empty until the member has started. */
-  readonly name: string;
-  readonly peerURLs: readonly string[];
-  readonly isLearner: boolean;
-}
-
-const change = new MessageType<{ type: number; member: bigint; context: string }>({
-  type: int(2),
-  member: unsigned(3),
-  context: bytes(4),
-});
-
-const changeTypes = { addVoter: 0, remove: 1, update: 2, addLearner: 3 } as const;
-
-/** A member in the database, or in a change. */
-type Stated = EtcdMember & { readonly isPromote: boolean };
-
-function parse(json: Buffer): Stated {
-  try {
-    const { name, peerURLs, isLearner, isPromote } = JSON.parse(json.toString()) as Partial<Stated>;
-    return {
-      name: name ?? '',
-      peerURLs: [...(peerURLs ?? [])],
-      isLearner: isLearner === true,
-      isPromote: isPromote === true,
-    };
-  } catch {
-    throw new DataFault("etcd's list of members is damaged");
-  }
-}
-
 /**
- * By their IDs in hexadecimal digits. The log also has the changes that etcd has refused. (etcd,
- * `ValidateConfigurationChange`)
- */
-export function membersOf(backup: Backup, entries: Iterable<EtcdEntry>): Map<string, EtcdMember> {
-  const members = new Map([...backup.entries('members')].map(([id, json]) => [id, parse(json)]));
-  const removed = new Set([...backup.entries('members_removed')].map(([id]) => id));
-  // etcd may have refused these for its --max-learners, so their addresses count as free.
-  const extraLearners = new Set<string>();
-  for (const entry of entries) {
-    if (entry.type !== 1) continue;
-    const { type, member, context } = change.decode(Buffer.from(entry.data, 'latin1'));
-    const id = member.toString(16);
-    if (type === changeTypes.remove && members.delete(id)) removed.add(id);
-    if (type === changeTypes.remove || removed.has(id) || context === '') continue;
-    const [given, known] = [parse(Buffer.from(context, 'latin1')), members.get(id)];
-    const others = [...members].filter(([other]) => other !== id && !extraLearners.has(other));
-    const isTaken = others.some(([, it]) =>
-      it.peerURLs.some((url) => given.peerURLs.includes(url)),
-    );
-    if (given.isPromote) {
-      if (known !== undefined) members.set(id, { ...known, isLearner: false });
-      extraLearners.delete(id);
-    } else if (type === changeTypes.update) {
-      if (known !== undefined && !isTaken) members.set(id, { ...known, peerURLs: given.peerURLs });
-    } else if (known === undefined && !isTaken) {
-      const isLearner = type === changeTypes.addLearner;
-      if (isLearner && others.some(([, it]) => it.isLearner)) extraLearners.add(id);
-      members.set(id, { ...given, isLearner });
-    }
-  }
-  return members;
-}
-
-/**
- * The cluster that continues etcd's. After its first start, etcd ignores `--initial-cluster`, so the flag is often out
- * of date: with kubeadm, the first member names only itself.
+ * Finds the members of an etcd cluster, in the records that this version of etcd uses at its start.
  *
- * @throws DataFault when the directory or the flags are not those of one of the voters
+ * | version | who votes | addresses |
+ * |---|---|---|
+ * | 3.4, 3.5 | the newest snapshot, and the log after it | the same |
+ * | 3.6 | the same | the bucket `members` |
+ * | 3.7 | the bucket `members`, and the log after the database | the same |
+ *
+ * The other records can be wrong. In the bucket, 3.5.1 to 3.5.19 miss promotions, addresses and names, and a restore of
+ * 3.4 leaves the former members. After any restore, the key `confState` has the former voters.
  */
-export function continuedCluster(
-  {
-    voters,
-    isOfLearner,
-  }: { readonly voters: readonly EtcdMember[]; readonly isOfLearner: boolean },
-  flags: MemberFlags,
-): MemberFlags['initialCluster'] {
-  const { name, initialCluster } = flags;
-  if (isOfLearner) {
+
+import { realLoop } from '../../../replica/event-loop.ts';
+import type { Backup } from '../backup/read-backup.ts';
+import { metaKeys } from '../backup/schema.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { pauses } from '../pauses.ts';
+import { type EtcdLog, MissingEntry, otherSource } from './etcd-log.ts';
+import { type Configuration, type EtcdSnapshot, newestSnapshot } from './etcd-snapshot.ts';
+import { MemberList, parseMember } from './member-list.ts';
+
+/** The files of etcd, and what its database says about itself. */
+export interface EtcdRecords {
+  readonly snapDirectory: string;
+  readonly log: EtcdLog;
+  readonly database: Backup;
+  /** The last entry of the log that the database has. */
+  readonly applied: number;
+  /** The 6 of 3.6.0. */
+  readonly minorVersion: number;
+}
+
+/** @throws DataFault when the records contradict each other, and the one that etcd uses is lost */
+export async function membersOf(records: EtcdRecords): Promise<MemberList> {
+  const { snapDirectory, log, database, applied, minorVersion } = records;
+  const configuration = configurationIn(database);
+  const newList = (): MemberList =>
+    new MemberList((id, index) => index <= applied && roleIn(configuration, id) === 'learner');
+  const stored = withDatabase(newList(), database);
+  if (minorVersion >= 7) return replayed(stored, log, applied);
+  const snapshot = newestSnapshot(snapDirectory, log.snapshots);
+  const list = snapshot === null ? newList() : withSnapshot(newList(), snapshot);
+  try {
+    await replayed(list, log, snapshot?.index ?? 0);
+  } catch (error) {
+    if (!(error instanceof MissingEntry)) throw error;
+    if (agrees(stored, configuration)) return replayed(stored, log, applied);
     throw new DataFault(
-      "this is the directory of a learner. Take over etcd's voters, and then add this member again " +
-        'with a new data directory. If all voters are lost, use --force-new-cluster',
+      `${snapDirectory} lacks the snapshot that etcd's log needs, or it is damaged, so the members are ` +
+        `not certain. ${otherSource}`,
     );
   }
-  if (voters.length === 1) return clusterOfOne(flags);
-  const nameAt = (urls: readonly string[]): string | undefined =>
-    [...initialCluster].find(([, stated]) => stated.some((url) => urls.includes(url)))?.[0];
-  const cluster = new Map(
-    voters.map((it) => [it.name || (nameAt(it.peerURLs) ?? ''), it.peerURLs]),
-  );
-  if (cluster.has(name) && !cluster.has('') && cluster.size === voters.length) return cluster;
-  const list = voters.map((it) => `${it.name}=${it.peerURLs.join()}`).join(', ');
-  throw new DataFault(
-    `etcd's voters are ${list}, and this member is ${name}. Each needs a name of its own, and ` +
-      '--name must be one of them. Add other members afterwards. To continue as a single member, use --force-new-cluster',
+  for (const [id, { peerURLs }] of minorVersion === 6 ? stored.members : []) {
+    if (!list.updated.has(id)) list.set(id, { peerURLs });
+  }
+  return list;
+}
+
+async function replayed(list: MemberList, log: EtcdLog, after: number): Promise<MemberList> {
+  const pause = pauses(realLoop);
+  for (const entry of log.entriesAfter(after, "reading etcd's members")) {
+    list.apply(entry);
+    const waiting = pause();
+    if (waiting !== null) await waiting;
+  }
+  return list;
+}
+
+function withDatabase(list: MemberList, database: Backup): MemberList {
+  for (const [id, json] of database.entries('members')) {
+    const { name, peerURLs, isLearner } = parseMember(json.toString());
+    list.members.set(id, { name, peerURLs, role: isLearner ? 'learner' : 'voter' });
+  }
+  for (const [id] of database.entries('members_removed')) list.removed.add(id);
+  return list;
+}
+
+function withSnapshot(list: MemberList, snapshot: EtcdSnapshot): MemberList {
+  // A voter counts even if the tree has lost it.
+  for (const id of snapshot.voters) {
+    list.members.set(id.toString(16), { name: '', peerURLs: [], role: 'voter' });
+  }
+  for (const [id, { raft, published }] of snapshot.members) {
+    const [{ peerURLs, isLearner }, role] = [parseMember(raft), roleIn(snapshot, id)];
+    list.members.set(id, { name: parseMember(published).name, peerURLs, role });
+    if (role === 'learner' && !isLearner) list.misnamed.add(id);
+  }
+  for (const id of snapshot.removed) list.removed.add(id);
+  list.hasV2Keys = snapshot.hasV2Keys;
+  return list;
+}
+
+function roleIn({ voters, learners }: Configuration, id: string): 'voter' | 'learner' | 'none' {
+  const isIt = (other: bigint): boolean => other.toString(16) === id;
+  if (voters.some(isIt)) return 'voter';
+  return learners.some(isIt) ? 'learner' : 'none';
+}
+
+/** etcd 3.4 stores none. `JSON.parse` would round the IDs. */
+function configurationIn(database: Backup): Configuration {
+  const json = database.meta.get(metaKeys.configuration)?.toString() ?? '';
+  const idsOf = (list: RegExp): bigint[] => list.exec(json)?.[1]?.match(/\d+/g)?.map(BigInt) ?? [];
+  return { voters: idsOf(/"voters":\[(.*?)]/), learners: idsOf(/"learners":\[(.*?)]/) };
+}
+
+function agrees({ members }: MemberList, configuration: Configuration): boolean {
+  const voters = [...members].filter(([, { role }]) => role === 'voter');
+  return (
+    voters.length === configuration.voters.length &&
+    voters.every(([id]) => roleIn(configuration, id) === 'voter')
   );
 }

@@ -1,39 +1,32 @@
 /**
- * Applies the requests in etcd's log as etcd does. The log also has those that etcd refuses only when it applies them:
- * for lack of rights, or during an alarm. (etcd, server/etcdserver/apply)
+ * Judges the requests in etcd's log as etcd does at its start. The log also has those that etcd refuses only when it
+ * applies them: for lack of rights, or during an alarm. (etcd, server/etcdserver/apply)
  */
 
 import { int, text } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import { Reader, wireTypes } from '../../../rpc/protobuf/reader.ts';
 import { grantPermissionRequest, passwordRequest, userAddRequest } from '../../api/auth.ts';
-import { deleteRangeRequest, putRequest, txnRequest } from '../../api/kv.ts';
+import { type ApiErrorName, apiError } from '../../api/errors.ts';
+import {
+  deleteRangeRequest,
+  putRequest,
+  type TxnRequest as TxnMessage,
+  txnRequest,
+} from '../../api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../api/lease.ts';
 import { type AlarmMember, alarmMember, alarmRequest } from '../../api/maintenance.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
+import type { Leases } from '../../mvcc/leases.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
 import { Rights } from '../../mvcc/rights.ts';
-import type { Backup } from '../backup/read-backup.ts';
 import { unknownPassword } from '../backup/users.ts';
 import { DataFault } from '../directory/data-fault.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
-import { type CommandKind, commandKinds, commandOf } from '../machine/commands.ts';
-import type { StoreMachine } from '../machine/store-machine.ts';
+import { commandKinds, commandOf } from '../machine/commands.ts';
 import { hashPassword } from '../passwords/passwords.ts';
+import { fields, minorVersionSetBy, partsOf } from './etcd-entries.ts';
 import type { EtcdEntry } from './etcd-log.ts';
-
-/** The fields of etcd's `InternalRaftRequest`. */
-const fields = {
-  v2: 2,
-  put: 4,
-  delete: 5,
-  txn: 6,
-  compact: 7,
-  leaseGrant: 8,
-  leaseRevoke: 9,
-  alarm: 10,
-  header: 100,
-} as const;
+import type { EtcdRecords } from './etcd-members.ts';
 
 const accessMethods: { readonly [field: number]: string } = {
   1000: 'AuthEnable',
@@ -49,8 +42,8 @@ const accessMethods: { readonly [field: number]: string } = {
   1204: 'RoleRevokePermission',
 };
 
-/** Reads, logins, the ages of leases, and the versions and addresses of members. */
-const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1300, 1301, 1302, 9900];
+/** Reads, logins, the ages of leases, the addresses of members, and downgrades. */
+const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
 
 interface Sender {
   readonly user: string;
@@ -66,21 +59,40 @@ const [noSpace, corrupt] = [1, 2];
 /** The limits of a lease's time in etcd, with its default election timeout. In seconds. */
 const [leastTtl, mostTtl] = [2, 9_000_000_000];
 
+/** Why etcd refuses a request. The store has no error for a login that is older than a change of users. */
+type Reason = ApiErrorName | 'oldRevision';
+
+/** It is not certain what etcd does with an entry. */
+export class UncertainEntry extends DataFault {
+  constructor(index: number, what: string) {
+    super(
+      `entry ${index} of etcd's log is ${what}. Let etcd apply it: start etcd, put any key, stop it ` +
+        'with SIGTERM, and try again',
+    );
+  }
+}
+
 export class EtcdRequests {
-  /** It has the keys and leases, and checks no rights. */
-  readonly #machine: StoreMachine;
+  /** The numbers of refused writes, by the texts of etcd's errors. */
+  readonly refused: Map<string, number> = new Map();
+  readonly #leases: Leases;
   #access: AccessControl;
   #alarms: readonly AlarmMember[];
+  #minorVersion: number;
   /** etcd has certainly reached this revision of users and roles: its database or a sender says so. */
   #confirmed: number;
   /** A request that was dropped for an old revision, and the revision that all such drops need. */
   #dropped = { index: 0, revision: 0 };
 
-  constructor(machine: StoreMachine, backup: Backup) {
-    this.#machine = machine;
-    this.#access = new AccessControl(backup.access);
+  /** Call it when the events of the database have been read. @param leases of the keyspace that gets the commands */
+  constructor({ database, log, minorVersion }: EtcdRecords, leases: Leases) {
+    this.#leases = leases;
+    this.#access = new AccessControl(
+      log.isUnused ? database.accessIfUnused : database.accessInEtcd,
+    );
     this.#confirmed = this.#access.revision;
-    const keys = [...backup.entries('alarm')].map(([key]) => Buffer.from(key, 'latin1'));
+    this.#minorVersion = minorVersion;
+    const keys = [...database.entries('alarm')].map(([key]) => Buffer.from(key, 'latin1'));
     this.#alarms = keys.map((key) => alarmMember.decode(key));
   }
 
@@ -98,92 +110,115 @@ export class EtcdRequests {
   /**
    * Called after the last entry. A change that only this replay has counted would drop all later writes.
    *
-   * @throws DataFault when no sender has seen the revision for which a request was dropped
+   * @throws UncertainEntry when no sender has seen the revision for which a request was dropped
    */
   checkDropped(): void {
     const { index, revision } = this.#dropped;
     if (revision > this.#confirmed)
-      throw uncertain(index, 'a request that may be older than a change of users or roles');
+      throw new UncertainEntry(
+        index,
+        'a request that may be older than a change of users or roles',
+      );
   }
 
-  /** @throws DataFault when it is not certain what etcd does with this entry */
-  async apply({ type, index, data }: EtcdEntry): Promise<void> {
-    if (type !== 0) return;
-    const parts = messagesIn(Buffer.from(data, 'latin1'));
-    if (parts.has(fields.v2)) return;
+  /** Counts a refused write. It ignores null. */
+  noteRefusal(reason: Reason | null): void {
+    if (reason === null) return;
+    const text =
+      reason === 'oldRevision'
+        ? 'revision of auth store is old'
+        : apiError(reason).message.replace(/^.*: /, '');
+    this.refused.set(text, (this.refused.get(text) ?? 0) + 1);
+  }
+
+  /**
+   * Applies a change of users or alarms itself.
+   *
+   * @returns the command for the keyspace, if the entry is one for it and is not refused
+   * @throws UncertainEntry
+   */
+  async commandOf(entry: EtcdEntry): Promise<Uint8Array | null> {
+    const { type, index } = entry;
+    if (type !== 0) return null;
+    const parts = partsOf(entry);
+    if (parts.has(fields.v2)) return null;
     const sender = header.decode(parts.get(fields.header) ?? Buffer.alloc(0));
     parts.delete(fields.header);
     if (sender.revision > this.#access.revision)
-      throw uncertain(index, 'a request that follows an unknown change of users or roles');
+      throw new UncertainEntry(index, 'a request that follows an unknown change of users or roles');
     this.#confirmed = Math.max(this.#confirmed, sender.revision);
     for (const [field, request] of parts) {
       const method = accessMethods[field];
-      if (method !== undefined) await this.#changeAccess(method, request, sender);
+      if (method !== undefined) this.noteRefusal(await this.#changeAccess(method, request, sender));
       else if (field === fields.alarm) this.#changeAlarms(request);
+      else if (field === fields.clusterVersion) this.#minorVersion = minorVersionSetBy(request);
       else if (!withoutEffect.includes(field)) {
-        const command = this.#commandOf(field, request, sender, index);
-        if (command === null || this.isCorrupt) continue;
-        await this.#machine.prepare?.([command]);
-        await this.#machine.applyInSteps?.(command);
+        const outcome = this.isCorrupt ? 'corrupt' : this.#judge(field, request, sender, index);
+        if (typeof outcome !== 'string') return outcome;
+        this.noteRefusal(outcome);
       }
     }
+    return null;
   }
 
-  /** Null if etcd refuses the request before it looks at the keys. */
-  #commandOf(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | null {
-    const isFull = this.#hasAlarm(noSpace);
-    const may = (check: (rights: Rights) => void): boolean => this.#may(sender, index, check);
-    const commandIf = (isTaken: boolean, kind: CommandKind, bytes: Uint8Array = request) =>
-      isTaken ? commandOf(kind, bytes) : null;
+  /** The command, or why etcd refuses the request before it looks at the keys. */
+  #judge(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | Reason {
+    const full = this.#hasAlarm(noSpace) ? 'noSpace' : null;
+    const denial = (check: (rights: Rights) => void) => this.#denial(sender, index, check);
     switch (field) {
       case fields.put:
-        return commandIf(
-          !isFull && may((it) => it.put(putRequest.decode(request))),
-          commandKinds.put,
+        return (
+          full ??
+          denial((it) => it.put(putRequest.decode(request))) ??
+          commandOf(commandKinds.put, request)
         );
       case fields.delete:
-        return commandIf(
-          may((it) => it.delete(deleteRangeRequest.decode(request))),
-          commandKinds.delete,
+        return (
+          denial((it) => it.delete(deleteRangeRequest.decode(request))) ??
+          commandOf(commandKinds.delete, request)
         );
       case fields.txn: {
-        const takes = (txn: TxnRequest): boolean =>
-          !(isFull && hasPut(txn)) && may((it) => it.transact(txn));
-        const txn = txnRequest.decode(request);
-        if (takes(txn)) return commandOf(commandKinds.txn, request);
-        if (!takes(asEarlierChecked(txn))) return null;
-        throw uncertain(index, 'a transaction that only some releases of etcd refuse');
+        const reasonOf = (txn: TxnRequest): Reason | null =>
+          (hasPut(txn) ? full : null) ?? denial((it) => it.transact(txn));
+        const whole = txnRequest.decode(request);
+        const txn = this.#minorVersion < 7 ? withoutReads(whole) : whole;
+        if (reasonOf(txn) === null) return commandOf(commandKinds.txn, txnRequest.encode(txn));
+        const reason = reasonOf(asEarlierChecked(txn));
+        if (reason !== null) return reason;
+        throw new UncertainEntry(index, 'a transaction that only some releases of etcd refuse');
       }
       case fields.compact:
         return commandOf(commandKinds.compact, request);
       case fields.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(request);
+        if (ID === 0n) return 'leaseNotFound';
+        if (TTL > mostTtl) return 'ttlTooLarge';
         const granted = leaseGrantRequest.encode({ ID, TTL: Math.max(TTL, leastTtl) });
-        return commandIf(!isFull && ID !== 0n && TTL <= mostTtl, commandKinds.leaseGrant, granted);
+        return full ?? commandOf(commandKinds.leaseGrant, granted);
       }
       case fields.leaseRevoke: {
         const { ID } = leaseRequest.decode(request);
-        const isFree =
-          this.#isAdmin(sender) || this.#machine.keyspace.leases.get(ID)?.keys.size === 0;
-        return commandIf(isFree || may((it) => it.writeLease(ID)), commandKinds.leaseRevoke);
+        const isFree = this.#isAdmin(sender) || (this.#leases.get(ID)?.keys.size ?? 0) === 0;
+        const reason = isFree ? null : denial((it) => it.writeLease(ID));
+        return reason ?? commandOf(commandKinds.leaseRevoke, request);
       }
       default:
-        throw uncertain(index, `a request of the unknown kind ${field}`);
+        throw new UncertainEntry(index, `a request of the unknown kind ${field}`);
     }
   }
 
-  #may({ user, revision }: Sender, index: number, check: (rights: Rights) => void): boolean {
+  #denial(
+    { user, revision }: Sender,
+    index: number,
+    check: (rights: Rights) => void,
+  ): Reason | null {
     const access = this.#access;
-    if (!access.isEnabled) return true;
-    const rights = new Rights(access, this.#machine.keyspace.leases, {
-      user,
-      since: null,
-      revision,
-    });
-    if (!succeeds(() => check(rights))) return false;
-    if (revision >= access.revision) return true;
+    if (!access.isEnabled) return null;
+    const rights = new Rights(access, this.#leases, { user, since: null, revision });
+    if (refusalOf(() => check(rights)) !== null) return deniedTo(user);
+    if (revision >= access.revision) return null;
     if (revision >= this.#dropped.revision) this.#dropped = { index, revision: revision + 1 };
-    return false;
+    return 'oldRevision';
   }
 
   #isAdmin({ user }: Sender): boolean {
@@ -201,24 +236,26 @@ export class EtcdRequests {
     if (action === deactivate) this.#alarms = others;
   }
 
-  async #changeAccess(method: string, request: Buffer, sender: Sender): Promise<void> {
-    if (!this.#isAdmin(sender)) return;
+  async #changeAccess(method: string, request: Buffer, sender: Sender): Promise<Reason | null> {
+    if (!this.#isAdmin(sender)) return deniedTo(sender.user);
     const access = this.#access;
+    let change = (): void => accessChanges[method]?.apply(access, request);
     if (method === 'UserAdd') {
       const user = userAddRequest.decode(request);
       const hash = user.options?.noPassword ? '' : await hashOf(user);
-      succeeds(() => access.addUser(user.name, hash));
+      change = () => access.addUser(user.name, hash);
     } else if (method === 'UserChangePassword') {
       const user = passwordRequest.decode(request);
       const hasPassword = access.find(user.name)?.password !== '';
       // A client can send a hash of its own.
-      if (hasPassword && !isBase64(user.hashedPassword)) return;
+      if (hasPassword && !isBase64(user.hashedPassword)) return 'invalidAuthManagement';
       const hash = hasPassword ? await hashOf(user) : '';
-      succeeds(() => access.changePassword(user.name, hash));
-    } else if (method === 'RoleGrantPermission') succeeds(() => this.#grant(request));
-    else succeeds(() => accessChanges[method]?.apply(access, request));
+      change = () => access.changePassword(user.name, hash);
+    } else if (method === 'RoleGrantPermission') change = () => this.#grant(request);
+    const reason = refusalOf(change);
     // No login of etcd's is checked here.
     this.#access = new AccessControl({ ...this.#access.save(), loginsFrom: 0 });
+    return reason;
   }
 
   /** etcd replaces only the first permission with the same key. Otherwise it adds one, also for the same range. */
@@ -226,7 +263,7 @@ export class EtcdRequests {
     const { name, perm } = grantPermissionRequest.decode(request);
     const granted = perm && toPermission(perm);
     // Unlike the store, etcd refuses a range from the empty key.
-    if (granted?.key === '') return;
+    if (granted?.key === '') throw new RefusedRequest('invalidAuthManagement');
     const permissions = [...this.#access.role(name).permissions];
     this.#access.grantPermission(name, granted);
     if (granted === undefined) return;
@@ -244,34 +281,23 @@ export class EtcdRequests {
   }
 }
 
-const uncertain = (index: number, what: string): DataFault =>
-  new DataFault(
-    `entry ${index} of etcd's log is ${what}. Let etcd apply it: start etcd, put any key, stop it ` +
-      'with SIGTERM, and try again',
-  );
+const deniedTo = (user: string): Reason => (user === '' ? 'userEmpty' : 'permissionDenied');
 
-/** The fields of a message that are messages or texts, by their numbers. */
-function messagesIn(encoded: Buffer): Map<number, Buffer> {
-  const [reader, end, parts] = [new Reader(encoded), encoded.length, new Map<number, Buffer>()];
-  while (reader.at < end) {
-    const tag = reader.uint32(end);
-    if ((tag & 7) === wireTypes.bytes) {
-      const length = reader.length(end);
-      parts.set(tag >>> 3, encoded.subarray(reader.at, reader.at + length));
-      reader.at += length;
-    } else reader.skip(tag, end);
-  }
-  return parts;
-}
-
-function succeeds(action: () => void): boolean {
+function refusalOf(action: () => void): Reason | null {
   try {
     action();
-    return true;
+    return null;
   } catch (error) {
-    if (error instanceof RefusedRequest) return false;
+    if (error instanceof RefusedRequest) return error.refusal;
     throw error;
   }
+}
+
+/** Up to 3.6, etcd drops the reads of a transaction for which no client waits. So they cannot make it fail. */
+function withoutReads(txn: TxnMessage): TxnMessage {
+  const others = (operations: TxnMessage['success']) =>
+    operations.filter(({ requestRange }) => requestRange === undefined);
+  return { ...txn, success: others(txn.success), failure: others(txn.failure) };
 }
 
 const hasPut = ({ success, failure }: TxnRequest): boolean =>

@@ -7,19 +7,25 @@ import {
   type AccessState,
   permissionTypes,
 } from '../../../../src/store/mvcc/access.ts';
-import { readUsers, userEntries } from '../../../../src/store/server/backup/users.ts';
+import {
+  readUsers,
+  type StoredUsers,
+  userEntries,
+} from '../../../../src/store/server/backup/users.ts';
 import { isPassword } from '../../../../src/store/server/passwords/passwords.ts';
 
 const { read, write, readWrite } = permissionTypes;
 
 type Buckets = ReturnType<typeof userEntries>;
 
-function restored(buckets: Buckets): AccessControl {
+function stored(buckets: Buckets): StoredUsers {
   const entries = function* (bucket: string): Generator<readonly [string, Buffer]> {
     for (const { key, value } of buckets[bucket] ?? []) yield [key, Buffer.from(value)];
   };
-  return new AccessControl(readUsers({ entries }));
+  return readUsers({ entries });
 }
+
+const restored = (buckets: Buckets): AccessControl => new AccessControl(stored(buckets).inStore);
 
 /** Without the key that only the store writes. */
 const ofEtcd = (buckets: Buckets): Buckets => ({
@@ -43,7 +49,7 @@ const key = (name: string) => ({ key: name, rangeEnd: '' });
 
 test('both permissions count that a role has for one range, until the range is revoked', () => {
   const state = annWith([read, 'a', ''], [read, 'a', 'c'], [write, 'a', 'c']);
-  const access = restored(ofEtcd(userEntries(state)));
+  const access = restored(ofEtcd(userEntries(state, 1)));
   const rights = () => [access.mayRead('ann', key('b')), access.mayWrite('ann', key('b'))];
   assert.deepEqual(rights(), [true, true]);
   access.revokePermission('role', { key: 'a', rangeEnd: 'c' });
@@ -52,20 +58,40 @@ test('both permissions count that a role has for one range, until the range is r
 
 test('ranges that have no keys in etcd give no rights, and do not stop the restore', () => {
   const state = annWith([readWrite, '', '\0'], [readWrite, 'c', 'a'], [read, 'd', '']);
-  const access = restored(ofEtcd(userEntries(state)));
+  const access = restored(ofEtcd(userEntries(state, 1)));
   assert.deepEqual(
     ['a', 'b', 'c', 'd'].filter((name) => access.mayRead('ann', key(name))),
     ['d'],
   );
-  assert.ok(restored(userEntries(state)).mayRead('ann', key('a')), 'in the store, it has all keys');
+  assert.ok(
+    restored(userEntries(state, 1)).mayRead('ann', key('a')),
+    'in the store, it has all keys',
+  );
 });
 
 test('only a user that was added without a password can never get one', async () => {
-  const buckets = ofEtcd(userEntries(annWith()));
+  const buckets = ofEtcd(userEntries(annWith(), 1));
   assert.equal(restored(buckets).user('ann').password, '');
   // etcd stores only the name when a password is changed to an empty one.
   const authUsers = [{ key: 'bob', value: Buffer.from('\x0a\x03bob') }];
   const { password } = restored({ ...buckets, authUsers }).user('bob');
   assert.notEqual(password, '');
   assert.equal(await isPassword('', password), false);
+});
+
+test("the store's mark for authentication counts only until etcd has changed keys or users", () => {
+  const users = [{ name: 'root', password: 'scrypt:', since: 1, roles: ['root'] }];
+  const buckets = userEntries({ ...annWith(), users }, 20);
+  const withAuth = (key: string, value: Buffer): Buckets => ({
+    ...buckets,
+    auth: [...(buckets['auth'] ?? []), { key, value }],
+  });
+  const { inEtcd, inStore, isAsBackedUp } = stored(buckets);
+  assert.deepEqual([inEtcd.isEnabled, inStore.isEnabled], [false, true]);
+  assert.deepEqual([isAsBackedUp(20), isAsBackedUp(21)], [true, false]);
+  assert.ok(!stored(withAuth('authRevision', Buffer.alloc(8, 1))).isAsBackedUp(20));
+  // Up to 0.3.0, the mark has no revisions.
+  const earlier = withAuth('authEnabledInRaftwright', Buffer.of(1));
+  assert.ok(stored(earlier).inStore.isEnabled && stored(earlier).isAsBackedUp(21));
+  assert.ok(!stored({ ...earlier, authUsers: [] }).isAsBackedUp(20));
 });

@@ -1,10 +1,10 @@
 /** Restores in this process, and reads the results. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after } from 'node:test';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { type Entries, everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import type { KeyValue } from '../../../../src/store/mvcc/requests.ts';
 import { findPair } from '../../../../src/store/mvcc/values.ts';
@@ -71,3 +71,61 @@ export const etcdDirectory = (version?: string): string =>
     'member/snap/db': fixture('first.db', version),
     [firstSegment]: fixture('wal', version),
   });
+
+/** What clients of etcd or of the store see, in the form of the JSON gateway. */
+export interface Served {
+  /** As in `--initial-cluster`. */
+  readonly voters: readonly string[];
+  readonly revision: number;
+  readonly kvs: readonly {
+    readonly key: string;
+    readonly value?: string;
+    readonly mod_revision: string;
+  }[];
+  readonly leases: readonly string[];
+  readonly isEnabled: boolean;
+  readonly access: readonly unknown[];
+}
+
+/** The directory of an etcd, its name, and what it has served after its restart. */
+interface Lived {
+  /** In base64, by their paths. */
+  readonly files: { readonly [path: string]: string };
+  readonly name: string;
+  readonly served: Served;
+}
+
+/** Reads the files of a stopped etcd. The result keeps them as a fixture, if `FIXTURE` names a directory. */
+export function keepDirectory(
+  name: string,
+  directory: string,
+): (rest: Omit<Lived, 'files'>) => void {
+  const target = process.env['FIXTURE'];
+  if (name === '' || target === undefined) return () => {};
+  const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  const files = paths
+    .filter((path) => /(\/db|\.snap|\.wal)$/.test(path))
+    .map((path) => {
+      const bytes = readFileSync(join(directory, path));
+      // Most of a segment and of a database is zeros. A page has 4096 bytes.
+      const end = 4096 * Math.ceil((bytes.findLastIndex((byte) => byte > 0) + 16) / 4096);
+      return [path, bytes.subarray(0, end).toString('base64')];
+    });
+  return (rest) => {
+    const json = JSON.stringify({ files: Object.fromEntries(files), ...rest });
+    writeFileSync(join(target, `${name}.json.gz`), gzipSync(json, { level: 9 }));
+  };
+}
+
+const livedDirectory = repositoryFile('test/store/server/takeover/lived');
+
+export const livedNames = (): string[] =>
+  readdirSync(livedDirectory).map((file) => file.replace('.json.gz', ''));
+
+/** Unpacks what lives.deep.test.ts has kept. */
+export function lived(name: string): Omit<Lived, 'files'> & { readonly data: string } {
+  const json = gunzipSync(readFileSync(join(livedDirectory, `${name}.json.gz`)));
+  const { files, ...rest } = JSON.parse(json.toString()) as Lived;
+  const decoded = Object.entries(files).map(([path, text]) => [path, Buffer.from(text, 'base64')]);
+  return { ...rest, data: directoryWith(Object.fromEntries(decoded)) };
+}

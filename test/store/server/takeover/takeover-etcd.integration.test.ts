@@ -11,7 +11,9 @@ import { post, program } from '../members.ts';
 import { killed, sendEveryKind, siteAt, skip, started } from './etcd.ts';
 import { newDirectory, restored, stateOf, stateOfDatabase } from './states.ts';
 
-test('the entries of the log have the effect that they had in etcd', { skip }, async () => {
+test('the entries of the log have the effect that they have when etcd restarts', {
+  skip,
+}, async () => {
   const [data, kept] = [newDirectory(), newDirectory()];
   const { port, peer, flags } = await siteAt('e', data);
   const own = [...flags, '--initial-cluster', `e=${peer}`, '--bcrypt-cost', '4'];
@@ -20,12 +22,19 @@ test('the entries of the log have the effect that they had in etcd', { skip }, a
   await client.put('first', 'in the database');
   const first = (await client.backup()).subarray(0, -32);
   await sendEveryKind(port);
-  writeFileSync(join(kept, 'last.db'), await client.backup());
   await assert.rejects(restored(data, '--data-dir', newDirectory()), /etcd still runs/);
+  const checked = await run(program, ['restore', data, '--dry-run', ...own]);
+  assert.equal(checked.status, 0, checked.stdout + checked.stderr);
   await killed(etcd);
   writeFileSync(join(data, 'member/snap/db'), first);
 
   await restored(data, '--data-dir', data);
+  const again = await started('etcd', own);
+  // etcd has applied its log when it answers a read.
+  const reader = await StoreClient.of({ ports: [port] });
+  await reader.all();
+  writeFileSync(join(kept, 'last.db'), await reader.backup());
+  await killed(again);
   assert.deepEqual(await stateOf(data), await stateOfDatabase(join(kept, 'last.db')));
 
   const fixture = process.env['FIXTURE'];
@@ -52,8 +61,14 @@ test('a member starts from what etcdutl has restored, unless etcd has run there'
   const member = await started(program, ['serve', ...own]);
   const client = await StoreClient.of({ ports: [port] });
   await client.put('key', 'in the backup');
+  const root = { name: 'root', password: 'secret' };
+  const login = async () => `${(await post(port, 'auth/authenticate', root)).body['token']}`;
+  await post(port, 'auth/user/add', root);
+  await post(port, 'auth/role/add', { name: 'root' });
+  await post(port, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(port, 'auth/enable', {});
   const backup = join(directory, 'backup.db');
-  writeFileSync(backup, await client.backup());
+  writeFileSync(backup, await client.backup(await login()));
   await killed(member);
   const restoring = (target: string) =>
     run('etcdutl', [
@@ -64,7 +79,10 @@ test('a member starts from what etcdutl has restored, unless etcd has run there'
 
   assert.equal((await restoring(second)).status, 0);
   const again = await started(program, ['serve', ...own, '--data-dir', second]);
-  const { kvs, revision } = await (await StoreClient.of({ ports: [port] })).all();
+  const reader = await StoreClient.of({ ports: [port] });
+  await assert.rejects(reader.all(), /user name is empty/);
+  await post(port, 'auth/disable', {}, await login());
+  const { kvs, revision } = await reader.all();
   assert.deepEqual([kvs.map(({ value }) => value), revision], [['in the backup'], 1002]);
   await killed(again);
 

@@ -262,6 +262,11 @@ test("the voters are etcd's, and only those with the same changes form a cluster
   // A member that has lost its data must recognize the cluster.
   assert.ok(hasToken(e.cluster, 'prod'));
   await assert.rejects(taken('h', []), /etcd's voters are e=/);
+  const added = (name: string) => [change(next + 2, addVoter, 4, memberAt(4, name))];
+  await assert.rejects(taken('e', added('f')), /Each needs a name of its own/);
+  await assert.rejects(taken('e', added('')), /One has never started/);
+  const naming = '--initial-cluster=e=http://e:1,h=http://127.0.0.1:4';
+  assert.deepEqual((await taken('e', added(''), naming)).members, ['e', 'f', 'g', 'h']);
   // The others may have had more revisions.
   const alone = await taken('e', [], '--force-new-cluster');
   assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
@@ -290,6 +295,12 @@ test('changes of members that etcd has refused do not count, nor does an old --i
   const old = parseMemberFlags([...flags, '--initial-cluster=e=http://e:1,h=http://h:1'], {});
   const { addresses } = await findBootstrap(old, null, realHost);
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
+});
+
+test('keys of the v2 API are not dropped without a word', async () => {
+  const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
+  const { findings } = await restored(data, '--data-dir', data);
+  assert.match(findings[0]?.text ?? '', /v2 API are not taken over/);
 });
 
 test("a learner's directory founds a cluster only by force, and with a raised revision", async () => {

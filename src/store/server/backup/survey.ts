@@ -1,0 +1,31 @@
+/** Reads all of a backup that a restore would read, and writes nothing. */
+
+import { realLoop } from '../../../replica/event-loop.ts';
+import { databaseBytesOf, leaseDatabaseBytes } from '../../mvcc/sizes.ts';
+import { pauses } from '../pauses.ts';
+import type { Backup } from './read-backup.ts';
+import type { OnProgress } from './restoring.ts';
+
+export interface Survey {
+  readonly revision: number;
+  readonly versions: number;
+  readonly leases: number;
+  /** What the quota counts, if the history is kept. */
+  readonly databaseBytes: number;
+}
+
+/** @throws BoltFault or ProtobufFault when the backup is damaged */
+export async function surveyOf(backup: Backup, onProgress: OnProgress): Promise<Survey> {
+  const pause = pauses(realLoop);
+  let [versions, leases, databaseBytes] = [0, 0, 0];
+  for (const { kv, readBytes } of backup.events()) {
+    versions++;
+    databaseBytes += databaseBytesOf(kv);
+    onProgress('reading the keys', readBytes, backup.file.bytes);
+    const waiting = pause();
+    if (waiting !== null) await waiting;
+  }
+  for (const _ of backup.leases()) leases++;
+  databaseBytes += leases * leaseDatabaseBytes;
+  return { revision: backup.revision, versions, leases, databaseBytes };
+}

@@ -1,0 +1,193 @@
+/** Checks a restore, and the start after it, without writing. etcd may still run. */
+
+import { sizeText } from '../../../common/size-text.ts';
+import { readBackup } from '../backup/read-backup.ts';
+import type { RestoredState } from '../backup/restoring.ts';
+import { spareOnDisk } from '../backup/room.ts';
+import { type Survey, surveyOf } from '../backup/survey.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { isOfEtcd } from '../directory/etcd-files.ts';
+import type { Problem } from '../log/problems.ts';
+import { type EtcdFacts, readEtcdDirectory } from '../takeover/etcd-directory.ts';
+import { surveyState } from '../takeover/etcd-state.ts';
+import { type Finding, finding, lossFindings, quotaFinding, userFindings } from './findings.ts';
+import { addressFindings, flagFindings } from './flag-findings.ts';
+import { checkHasOnlyEtcd, checkIsNew } from './new-directory.ts';
+import {
+  type Choice,
+  kindOf,
+  listOf,
+  nearestExisting,
+  type Plan,
+  type RestoreOptions,
+  statedPlan,
+  takeoverPlan,
+  withNewestBackup,
+} from './plan.ts';
+
+export type JudgeCertificates = (
+  flags: MemberFlags,
+) => readonly (Problem & { readonly isFatal: boolean })[];
+
+export interface DryRunReport {
+  readonly findings: readonly Finding[];
+  /** Undefined if the source cannot be restored. */
+  readonly outcome?: {
+    readonly from: number;
+    readonly bumpRevision: number | null;
+    readonly choice?: Choice;
+  };
+}
+
+interface Source extends Survey, Pick<RestoredState, 'access' | 'wasEnabledInStore'> {
+  readonly etcd?: EtcdFacts & { readonly isRunning: boolean };
+  readonly choice?: Choice;
+}
+
+/**
+ * It goes on after a failure, so that one run names all of them.
+ *
+ * @throws the file system's error, or that of `onProgress`
+ */
+export async function dryRun(
+  options: RestoreOptions,
+  flags: MemberFlags,
+  judgeCertificates: JudgeCertificates,
+): Promise<DryRunReport> {
+  const findings: Finding[] = [];
+  const attempt = async <Result>(topic: Finding['topic'], work: () => Result | Promise<Result>) => {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof DataFault)) throw error;
+      findings.push(finding(topic, 'failure', error.message));
+      return null;
+    }
+  };
+  const source = await attempt('data', () => surveySource(options, flags));
+  const etcd = source?.etcd;
+  if (source !== null) findings.push(dataFinding(source));
+  const plan =
+    source &&
+    (await attempt('members', () =>
+      etcd ? takeoverPlan(options, flags, etcd) : statedPlan(options, flags),
+    ));
+  if (plan !== null) findings.push(...memberFindings(plan, etcd), ...addressFindings(plan, flags));
+  if (source !== null) {
+    const { databaseBytes } = source;
+    await attempt('directory', async () => {
+      (etcd && isOfEtcd(flags.dataDir) ? checkHasOnlyEtcd : checkIsNew)(flags.dataDir);
+      findings.push(await roomFinding(flags.dataDir, databaseBytes));
+    });
+    findings.push(
+      quotaFinding(databaseBytes, plan ?? { bumpRevision: 0 }, flags),
+      ...userFindings(source, flags),
+    );
+  }
+  findings.push(
+    ...certificateFindings(judgeCertificates, plan, flags),
+    ...(await flagFindings(flags)),
+  );
+  if (source === null || plan === null) return { findings };
+  return {
+    findings,
+    outcome: { ...source, from: source.revision, bumpRevision: plan.bumpRevision },
+  };
+}
+
+function surveySource(options: RestoreOptions, { dataDir, walDir }: MemberFlags): Promise<Source> {
+  const { source, onProgress } = options;
+  const surveyFile = (path: string): Promise<Source> =>
+    readBackup(path, options, async (backup) => {
+      const { access, wasEnabledInStore } = backup;
+      return { ...(await surveyOf(backup, onProgress)), access, wasEnabledInStore };
+    });
+  const surveyEtcd = (): Promise<Source> =>
+    readEtcdDirectory(source, { walDir, mayRun: true, onProgress }, async (etcd) => ({
+      ...(await surveyState(etcd.records, etcd.isRunning, onProgress)),
+      wasEnabledInStore: etcd.records.database.wasEnabledInStore,
+      etcd: { ...etcd.facts, isRunning: etcd.isRunning() },
+    }));
+  switch (kindOf(source, dataDir)) {
+    case 'file':
+      return surveyFile(source);
+    case 'backups':
+      return withNewestBackup(options, surveyFile);
+    case 'member':
+      throw new DataFault(
+        `${source} is the directory of a member of the store, which --dry-run cannot read: ` +
+          'check a backup of it instead',
+      );
+    case 'etcd':
+      // A running etcd deletes old segments every 30 s.
+      return surveyEtcd().catch((error: unknown) => {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+        return surveyEtcd();
+      });
+  }
+}
+
+function dataFinding({ revision, etcd, choice }: Source): Finding {
+  if (etcd === undefined) {
+    return finding(
+      'data',
+      'ok',
+      `${choice?.used.path ?? 'the backup'} is intact, and has revision ${revision}`,
+    );
+  }
+  const { last, isRunning } = etcd;
+  const end = `etcd's log ends in term ${last.term} at entry ${last.index}`;
+  return finding(
+    'data',
+    'ok',
+    isRunning ? `${end}. etcd still runs: stop it before the restore` : end,
+  );
+}
+
+function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Finding> {
+  yield finding('members', 'ok', listOf(plan));
+  if (etcd === undefined) return;
+  yield* lossFindings(etcd, plan);
+  if (plan.isContinued || plan.bumpRevision === 0) return;
+  const text =
+    'this founds another cluster, which raises the revision, and may lack the last writes of other voters. ' +
+    "To continue etcd's cluster, use its --data-dir, and no --force-new-cluster";
+  yield finding('members', 'warning', text);
+}
+
+/** The tables are compressed, so only the most that a restore needs is known: its result, and its temporary files. */
+async function roomFinding(dataDir: string, bytes: number): Promise<Finding> {
+  const spareBytes = Math.max(0, await spareOnDisk(nearestExisting(dataDir)));
+  if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has room`);
+  const text =
+    `the disk of ${dataDir} has ${sizeText(spareBytes)} to spare, and the restore needs up to ` +
+    `${sizeText(3 * bytes)}: make room, or compact etcd's history`;
+  return finding('directory', spareBytes <= bytes / 10 ? 'failure' : 'warning', text);
+}
+
+function certificateFindings(
+  judge: JudgeCertificates,
+  plan: Plan | null,
+  flags: MemberFlags,
+): Finding[] {
+  // The others check this member's certificate against the address that they call.
+  const advertisePeerUrls = plan?.initialCluster.get(flags.name) ?? flags.advertisePeerUrls;
+  const problems = [
+    ...judge({ ...flags, advertisePeerUrls }),
+    ...[...flags.undoneChecks.values()].map((problem) => ({ ...problem, isFatal: false })),
+  ];
+  if (problems.length === 0) {
+    const hasAny = flags.clientTls !== null || flags.peerTls !== null;
+    return [
+      finding('certificates', 'ok', hasAny ? 'the store can use them' : 'no address has TLS'),
+    ];
+  }
+  return problems.map(({ what, cause, remedy, isFatal }) =>
+    finding(
+      'certificates',
+      isFatal ? 'failure' : 'warning',
+      `${what}: ${cause}. Remedy: ${remedy}`,
+    ),
+  );
+}

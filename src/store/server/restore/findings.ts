@@ -1,0 +1,85 @@
+/** What the data of a restore means for the new cluster. A restore and its dry run say the same. */
+
+import { sizeText } from '../../../common/size-text.ts';
+import { root } from '../../mvcc/access.ts';
+import type { RestoredState } from '../backup/restoring.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { makeRoom, quotaShares } from '../maintenance/space-watch.ts';
+import { canCheck } from '../passwords/passwords.ts';
+import type { EtcdFacts } from '../takeover/etcd-directory.ts';
+import type { Plan } from './plan.ts';
+
+export interface Finding {
+  readonly topic: 'data' | 'members' | 'directory' | 'quota' | 'users' | 'certificates' | 'flags';
+  /** `failure`: the restore, the start or clients would fail. */
+  readonly verdict: 'ok' | 'warning' | 'failure';
+  /** Sentences without the last period. Unless all is well, they end with the remedy. */
+  readonly text: string;
+}
+
+export const finding = (
+  topic: Finding['topic'],
+  verdict: Finding['verdict'],
+  text: string,
+): Finding => ({
+  topic,
+  verdict,
+  text,
+});
+
+/** What etcd has, and a takeover leaves behind. */
+export function* lossFindings(
+  { learners, hasV2Keys }: EtcdFacts,
+  { isContinued }: Plan,
+): Iterable<Finding> {
+  for (const { name, peerURLs } of isContinued ? learners : []) {
+    const text = `the learner ${name || peerURLs.join()} is not taken over: add it again afterwards`;
+    yield finding('members', 'warning', text);
+  }
+  if (hasV2Keys) {
+    const text = "keys of etcd's v2 API are not taken over: move their clients to the v3 API first";
+    yield finding('data', 'warning', text);
+  }
+}
+
+/** @param bytes they may include a history that the plan drops */
+export function quotaFinding(
+  bytes: number,
+  plan: Pick<Plan, 'bumpRevision'>,
+  { quotaBytes }: MemberFlags,
+): Finding {
+  const size = `the keys and their history take ${sizeText(bytes)}`;
+  if (bytes < quotaShares.begin * quotaBytes) return finding('quota', 'ok', size);
+  const cause = `${size}, and the quota is ${sizeText(quotaBytes)}`;
+  return bytes > quotaBytes && plan.bumpRevision === 0
+    ? finding('quota', 'failure', `${cause}, so puts will be refused: ${makeRoom}`)
+    : finding('quota', 'warning', `${cause}, so puts may be refused: ${makeRoom}`);
+}
+
+export function* userFindings(
+  { access, wasEnabledInStore }: Pick<RestoredState, 'access' | 'wasEnabledInStore'>,
+  { hasCertificateUsers }: MemberFlags,
+): Iterable<Finding> {
+  const { isEnabled, users } = access;
+  const summary = `authentication is ${isEnabled ? 'on' : 'off'}, and the number of users is ${users.length}`;
+  yield finding('users', 'ok', summary);
+  if (wasEnabledInStore && !isEnabled) {
+    const text =
+      'authentication is off, as in etcd. It was on in the store from whose backup etcd has started. ' +
+      'To turn it on, run etcdctl auth enable';
+    yield finding('users', 'warning', text);
+  }
+  for (const { name, password } of users) {
+    if (password === '' || canCheck(password)) continue;
+    const text = `the store cannot check the password of ${name}: give this user a new one`;
+    yield finding('users', isEnabled ? 'failure' : 'warning', text);
+  }
+  const isAdmin = ({ roles, password }: (typeof users)[number]): boolean =>
+    roles.includes(root) && (hasCertificateUsers || canCheck(password));
+  if (isEnabled && !users.some(isAdmin)) {
+    const text =
+      'no user with the role root can log in by password. Set --client-cert-auth, and log in by ' +
+      'certificate, or give root a new password in etcd';
+    yield finding('users', 'failure', text);
+  }
+}

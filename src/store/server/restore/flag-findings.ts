@@ -1,0 +1,104 @@
+/** What would keep a restored member from working with its flags on this machine. */
+
+import { once } from 'node:events';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { createServer, isIP } from 'node:net';
+import { dirname } from 'node:path';
+import { messageOf } from '../../../common/message-of.ts';
+import { everyHost } from '../../../common/socket-address.ts';
+import { SignedTokens } from '../auth/signed-tokens.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { bindingsOf, hostOf, isSecure, socketAddressOf } from '../config/urls.ts';
+import { type Finding, finding } from './findings.ts';
+import { nearestExisting, type Plan } from './plan.ts';
+
+/** Whether this member and the others can reach each other at the addresses of the plan. */
+export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): Iterable<Finding> {
+  const { name, listenPeerUrls, advertisePeerUrls, peerTls } = flags;
+  const verdict = initialCluster.size > 1 ? 'failure' : 'warning';
+  const secure = [...initialCluster.values()].flat().find(isSecure);
+  if (secure !== undefined && peerTls === null) {
+    const text = `${secure} needs TLS: give the flags that etcd has, such as --peer-cert-file`;
+    yield finding('members', verdict, text);
+  }
+  // The others call the first address.
+  const [url = ''] = initialCluster.get(name) ?? [];
+  const { host, port } = socketAddressOf(url);
+  const isAdvertised = advertisePeerUrls.map(hostOf).includes(hostOf(url));
+  const isHeard = bindingsOf(listenPeerUrls).some(
+    ({ address, hasPlain, hasTls }) =>
+      address.port === port &&
+      (isSecure(url) ? hasTls : hasPlain) &&
+      ([host, everyHost, '::'].includes(address.host) ||
+        isIP(host) === 0 ||
+        isIP(address.host) === 0),
+  );
+  if (isHeard) return;
+  const text =
+    `the address of ${name} is ${url}, but it listens at ${listenPeerUrls.join()}. Unless something ` +
+    'forwards the calls, correct --listen-peer-urls, or run etcdctl member update, before or after the move';
+  yield finding('members', isAdvertised ? 'warning' : verdict, text);
+}
+
+export async function flagFindings(flags: MemberFlags): Promise<Finding[]> {
+  const remarks = flags.remarks.map(({ level, msg, fields }) =>
+    finding(
+      'flags',
+      level === 'warn' ? 'warning' : 'ok',
+      `${msg}: ${Object.values(fields).join(': ')}`,
+    ),
+  );
+  const faults = [...pathFaults(flags), ...signingFaults(flags), ...(await listeningFaults(flags))];
+  if (faults.length === 0) return [finding('flags', 'ok', 'the store accepts them'), ...remarks];
+  return [...faults.map((text) => finding('flags', 'failure', text)), ...remarks];
+}
+
+function* pathFaults(flags: MemberFlags): Iterable<string> {
+  const { dataDir, walDir, backups, auditLog, logOutputs } = flags;
+  const logFiles = logOutputs.filter((it) => !['stderr', 'stdout', 'systemd/journal'].includes(it));
+  // A member creates directories, but not the directory of a file.
+  const ofDirectory = (path?: string | null) => (path ? `${nearestExisting(path)}/` : null);
+  const ofFile = (path: string | null) => path && (existsSync(path) ? path : `${dirname(path)}/`);
+  const places = [
+    ['data-dir', ofDirectory(dataDir)],
+    ['wal-dir', ofDirectory(walDir)],
+    ['backup-dir', ofDirectory(backups?.directory)],
+    ['audit-log', ofFile(auditLog)],
+    ...logFiles.map((path) => ['log-outputs', ofFile(path)] as const),
+  ] as const;
+  for (const [flag, path] of places) {
+    try {
+      if (path !== null) accessSync(path, constants.W_OK);
+    } catch (error) {
+      yield `--${flag} cannot be written (${messageOf(error)}): correct the flag, or the permissions`;
+    }
+  }
+}
+
+function* signingFaults({ signing }: MemberFlags): Iterable<string> {
+  try {
+    if (signing !== null) new SignedTokens(signing);
+  } catch (error) {
+    yield messageOf(error);
+  }
+}
+
+/** etcd may still have the ports, so this tries only the hosts. A member waits for names that do not resolve. */
+async function listeningFaults(flags: MemberFlags): Promise<string[]> {
+  const { listenClientUrls, listenPeerUrls, listenMetricsUrls } = flags;
+  const faults: string[] = [];
+  for (const { url, address } of bindingsOf([
+    ...listenClientUrls,
+    ...listenPeerUrls,
+    ...listenMetricsUrls,
+  ])) {
+    const { host } = address;
+    if (isIP(host) === 0 || host === '::') continue;
+    const server = createServer((socket) => socket.destroy());
+    await once(server.listen({ host, port: 0 }), 'listening').then(
+      () => server.close(),
+      () => faults.push(`a member cannot listen at ${url}: name an address of this machine`),
+    );
+  }
+  return faults;
+}

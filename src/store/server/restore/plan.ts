@@ -1,0 +1,123 @@
+/** What a restore decides before it writes: how it reads its source, and who the members are. */
+
+import { existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { isSnapshotFile } from '../../../storage/snapshot-file.ts';
+import type { OnProgress } from '../backup/restoring.ts';
+import { clusterOfOne } from '../config/address-flags.ts';
+import type { MemberFlags } from '../config/flags.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { isOfEtcd } from '../directory/etcd-files.ts';
+import { hasStore, isSameDirectory, storeFilesIn } from '../directory/files.ts';
+import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { continuedCluster } from '../takeover/continued-cluster.ts';
+import type { EtcdFacts } from '../takeover/etcd-directory.ts';
+import { backupsIn, type Candidate, type OnSkipped, skipIfBad } from './choose-backup.ts';
+
+export interface RestoreOptions {
+  /** A backup, `-` for one on the standard input, a directory of backups, or the data directory of a stopped member or etcd. */
+  readonly source: string;
+  readonly skipHashCheck: boolean;
+  /**
+   * How much the revision is raised. All states before it then count as compacted. 0: neither. Null: the
+   * first start takes the revision from the time of day. Undefined: 0 if all voters of an etcd go on, else null.
+   */
+  readonly bumpRevision: number | null | undefined;
+  readonly onProgress: OnProgress;
+  /** For a directory of backups. */
+  readonly onSkipped?: OnSkipped;
+}
+
+export interface Plan {
+  readonly initialCluster: MemberFlags['initialCluster'];
+  /** See `RestoreOptions`. */
+  readonly bumpRevision: number | null;
+  /** The members are those of etcd, which ignores the token and `--initial-cluster` after its first start. */
+  readonly isContinued?: boolean;
+  /** Their addresses are from etcd's data, and not from the flags. */
+  readonly hasAddressesOfEtcd?: boolean;
+}
+
+/** The members, as `--initial-cluster` has them. */
+export const listOf = ({ initialCluster }: Plan): string =>
+  [...initialCluster]
+    .flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`))
+    .sort()
+    .join();
+
+/** The backup of a directory that was used, and all of its cluster. */
+export interface Choice {
+  readonly used: Candidate;
+  readonly among: readonly Candidate[];
+}
+
+/** @throws DataFault, or the file system's error */
+export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'member' | 'backups' {
+  if (source === '-' || !statSync(source).isDirectory()) return 'file';
+  // After a takeover, the files of the store are the newer ones.
+  if (isOfEtcd(source) && (isSameDirectory(source, dataDir) || !hasStore(source))) return 'etcd';
+  checkNotInterrupted(source);
+  // People also give backups names that end like those of a member's snapshots.
+  return storeFilesIn(source).every(isSnapshotFile) ? 'backups' : 'member';
+}
+
+/** The path itself, or the nearest directory above it that exists. */
+export function nearestExisting(path: string): string {
+  let found = resolve(path);
+  while (!existsSync(found)) found = dirname(found);
+  return found;
+}
+
+/** The plan with the members of the flags. @throws DataFault */
+export function statedPlan({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
+  if (flags.forcesNewCluster) return { initialCluster: clusterOfOne(flags), bumpRevision };
+  if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
+  // Each member would become a cluster of its own.
+  throw new DataFault(
+    'a restore cannot use discovery for its members: name them in --initial-cluster',
+  );
+}
+
+/** @throws DataFault */
+export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: EtcdFacts): Plan {
+  const { dataDir, etcdDataDir, forcesNewCluster } = flags;
+  if (!forcesNewCluster && (isOfEtcd(dataDir) || isSameDirectory(options.source, etcdDataDir))) {
+    const cluster = continuedCluster(etcd, flags);
+    const { bumpRevision = 0 } = options;
+    const initialCluster = cluster ?? clusterOfOne(flags);
+    return {
+      initialCluster,
+      bumpRevision,
+      isContinued: true,
+      hasAddressesOfEtcd: cluster !== null,
+    };
+  }
+  const { initialCluster } = statedPlan(options, flags);
+  const { voters, isOfLearner } = etcd;
+  const isComplete =
+    !isOfLearner && (voters.length === 1 || voters.every((it) => initialCluster.has(it.name)));
+  const { bumpRevision = isComplete ? 0 : null } = options;
+  return { initialCluster, bumpRevision };
+}
+
+/** Tries the backups of a directory, from the newest on. */
+export async function withNewestBackup<Report>(
+  options: RestoreOptions,
+  use: (path: string) => Promise<Report>,
+): Promise<Report & { readonly choice: Choice }> {
+  const { source, onSkipped = () => {} } = options;
+  const among = await backupsIn(source, options, onSkipped);
+  if (among === null) {
+    throw new DataFault(
+      `${source} has no backups, and is not the data directory of a member or of etcd`,
+    );
+  }
+  if (options.skipHashCheck) {
+    throw new DataFault('--skip-hash-check would hide which backups are damaged: name one file');
+  }
+  for (const used of among) {
+    const report = await use(used.path).catch(skipIfBad(onSkipped));
+    if (report !== null) return { ...report, choice: { used, among } };
+  }
+  throw new DataFault(`${source} has no good backup of its cluster`);
+}

@@ -1,0 +1,57 @@
+/** The members of the cluster that continues that of etcd. */
+
+import type { MemberFlags } from '../config/flags.ts';
+import { isPeerUrl, tidy } from '../config/urls.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import type { EtcdFacts } from './etcd-directory.ts';
+
+type Cluster = MemberFlags['initialCluster'];
+
+/** The address that etcd records if it is not given one. */
+const placeholder = 'http://localhost:2380';
+
+/**
+ * After its first start, etcd ignores `--initial-cluster`, so the flag is often out of date: with kubeadm, the first
+ * member names only itself.
+ *
+ * @returns null for a single member whose address is that of its flags
+ * @throws DataFault when the directory or the flags are not those of one of the voters
+ */
+export function continuedCluster(
+  { voters, isOfLearner }: EtcdFacts,
+  { name, initialCluster }: MemberFlags,
+): Cluster | null {
+  if (isOfLearner) {
+    throw new DataFault(
+      "this is the directory of a learner. Take over etcd's voters, and then add this member again " +
+        'with a new data directory. If they name it as a member, restore a copy of their directory ' +
+        'here. If all voters are lost, use --force-new-cluster',
+    );
+  }
+  const addresses = voters.map(({ peerURLs }) => peerURLs.map(tidy));
+  const isUsable = (urls: readonly string[]): boolean => urls.length > 0 && urls.every(isPeerUrl);
+  const [first = []] = addresses;
+  if (voters.length === 1) {
+    return isUsable(first) && first.join() !== placeholder ? new Map([[name, first]]) : null;
+  }
+  const nameAt = (urls: readonly string[]): string =>
+    [...initialCluster].find(([, stated]) => stated.some((url) => urls.includes(url)))?.[0] ?? '';
+  const named = addresses.map((urls, at) => [voters[at]?.name || nameAt(urls), urls] as const);
+  const cluster = new Map(named);
+  const refusal = (remedy: string): DataFault =>
+    new DataFault(
+      `etcd's voters are ${named.map(([it, urls]) => `${it}=${urls.join()}`).join(', ')}. ${remedy}. ` +
+        'To continue as a single member, use --force-new-cluster',
+    );
+  if (!addresses.every(isUsable)) {
+    throw refusal('The store cannot use one of these addresses: run etcdctl member update in etcd');
+  }
+  if (cluster.has('')) {
+    throw refusal('One has never started: remove it in etcd, or name it in --initial-cluster');
+  }
+  if (cluster.size < voters.length) {
+    throw refusal('Each needs a name of its own: restart etcd with different --name flags');
+  }
+  if (!cluster.has(name)) throw refusal(`This member is ${name}, and --name must be one of them`);
+  return cluster;
+}

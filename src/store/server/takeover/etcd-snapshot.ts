@@ -1,0 +1,90 @@
+/**
+ * Reads the files member/snap/*.snap. Each has Raft's configuration at an entry of the log, and the tree of the v2 API
+ * as JSON. The tree has the members under /0, and the keys of v2 clients under /1. (etcd, server/etcdserver/api/snap)
+ */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { bytes, int, message, repeated, unsigned } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { crc32c } from '../../../storage/crc32c.ts';
+import type { Position } from './etcd-log.ts';
+
+/** The IDs of the members that Raft counts. */
+export interface Configuration {
+  readonly voters: readonly bigint[];
+  readonly learners: readonly bigint[];
+}
+
+export interface EtcdSnapshot extends Configuration {
+  readonly index: number;
+  /** The JSON of each member, by its ID in hexadecimal digits. */
+  readonly members: ReadonlyMap<string, { readonly raft: string; readonly published: string }>;
+  readonly removed: readonly string[];
+  readonly hasV2Keys: boolean;
+}
+
+interface Metadata {
+  readonly configuration: Configuration | undefined;
+}
+
+const configuration = new MessageType<Configuration>({
+  voters: repeated(unsigned(1)),
+  learners: repeated(unsigned(2)),
+});
+const metadata = new MessageType<Metadata>({ configuration: message(1, () => configuration) });
+const snapshot = new MessageType<{ tree: string; metadata: Metadata | undefined }>({
+  tree: bytes(1),
+  metadata: message(2, () => metadata),
+});
+const file = new MessageType<{ crc: number; data: string }>({ crc: int(1), data: bytes(2) });
+
+interface TreeNode {
+  readonly Value?: string;
+  readonly Children?: { readonly [name: string]: TreeNode } | null;
+}
+
+/** A number as it stands in the names of etcd's files. */
+export const inName = (number: number): string => number.toString(16).padStart(16, '0');
+
+/**
+ * Like etcd, it skips files that are missing or damaged.
+ *
+ * @param known the snapshots that the log has, the oldest first
+ */
+export function newestSnapshot(directory: string, known: readonly Position[]): EtcdSnapshot | null {
+  for (const { term, index } of known.toReversed()) {
+    try {
+      const found = parsed(readFileSync(join(directory, `${inName(term)}-${inName(index)}.snap`)));
+      if (found !== null) return { ...found, index };
+    } catch (error) {
+      const isDamaged = error instanceof ProtobufFault || error instanceof SyntaxError;
+      if (!isDamaged && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return null;
+}
+
+function parsed(contents: Buffer): Omit<EtcdSnapshot, 'index'> | null {
+  const { crc, data } = file.decode(contents);
+  const encoded = Buffer.from(data, 'latin1');
+  if (crc !== crc32c(encoded)) return null;
+  const found = snapshot.decode(encoded);
+  if (found.metadata?.configuration === undefined) return null;
+  const { Root } = JSON.parse(Buffer.from(found.tree, 'latin1').toString()) as { Root?: TreeNode };
+  const childrenOf = (...path: readonly string[]) =>
+    Object.entries(path.reduce((node, name) => node?.Children?.[name], Root)?.Children ?? {});
+  const members = childrenOf('0', 'members').map(([id, { Children }]) => {
+    const [raft = '{}', published = '{}'] = ['raftAttributes', 'attributes'].map(
+      (name) => Children?.[name]?.Value,
+    );
+    return [id, { raft, published }] as const;
+  });
+  return {
+    ...found.metadata.configuration,
+    members: new Map(members),
+    removed: childrenOf('0', 'removed_members').map(([id]) => id),
+    hasV2Keys: childrenOf('1').length > 0,
+  };
+}

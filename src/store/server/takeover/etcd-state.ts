@@ -1,0 +1,125 @@
+/** The state of etcd: its database, and the entries of its log that the database lacks. */
+
+import { realLoop } from '../../../replica/event-loop.ts';
+import { nodeDisk } from '../../../storage/index.ts';
+import { AccessControl, type AccessState } from '../../mvcc/access.ts';
+import { Keyspace } from '../../mvcc/keyspace.ts';
+import { type Loading, loadBackup } from '../backup/load-backup.ts';
+import { restoredFrom, stateOptions } from '../backup/read-directory.ts';
+import type { OnProgress, RestoredState } from '../backup/restoring.ts';
+import { type Survey, surveyOf } from '../backup/survey.ts';
+import type { EtcdLogEnd } from '../cluster/introduction.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { decodeResult } from '../machine/results.ts';
+import { leaseParts } from '../machine/snapshot-format.ts';
+import type { StoreMachine } from '../machine/store-machine.ts';
+import { pauses } from '../pauses.ts';
+import { MemberState } from '../state/member-state.ts';
+import type { EtcdRecords } from './etcd-members.ts';
+import { EtcdRequests, UncertainEntry } from './etcd-requests.ts';
+
+export interface EtcdState extends RestoredState {
+  /** How many writes of the log were refused, by the texts of etcd's errors. */
+  readonly refused: ReadonlyMap<string, number>;
+  /** Undefined if etcdutl has made the log, which then says nothing about the state. */
+  readonly etcdLog: EtcdLogEnd | undefined;
+}
+
+/** Writes the state to a new engine. @throws DataFault */
+export async function loadState(
+  records: EtcdRecords,
+  loading: Omit<Loading, 'newestOnly'>,
+): Promise<EtcdState> {
+  const { database, log, applied } = records;
+  // A transaction in the log may read the history.
+  const loaded = await loadBackup(database, { ...loading, newestOnly: false });
+  const state = new MemberState(nodeDisk(loading.directory), stateOptions);
+  try {
+    const machine = await reopened(loaded, state);
+    const requests = new EtcdRequests(records, machine.keyspace.leases);
+    await replay(records, requests, async (command) => {
+      await machine.prepare?.([command]);
+      const result = await machine.applyInSteps?.(command);
+      if (result !== undefined) requests.noteRefusal(decodeResult(result).refusal);
+    });
+    checkNotCorrupt(requests);
+    // A follower may apply an entry before it has written it to its log.
+    const { term, index } =
+      applied > log.last.index ? { ...log.last, index: applied } : log.lastChange;
+    // etcdutl gives different backups the same log.
+    const source = ['etcd', log.owner.cluster, term, index, machine.keyspace.revision].join('-');
+    const restored = await restoredFrom(state, machine.keyspace, requests.access, source);
+    const committedChange = log.lastChangeUntil(Math.max(applied, log.commit));
+    const end = { cluster: log.owner.cluster.toString(16), lastChange: index, committedChange };
+    return {
+      ...restored,
+      etcdLog: log.isUnused ? undefined : end,
+      wasEnabledInStore: database.wasEnabledInStore,
+      refused: requests.refused,
+    };
+  } catch (error) {
+    await state.close();
+    throw error;
+  }
+}
+
+/**
+ * Checks what `loadState` would, without a keyspace. So each write of the log counts with its whole size.
+ *
+ * @param isRunning a running etcd applies an uncertain entry before it is taken over
+ * @throws DataFault
+ */
+export async function surveyState(
+  records: EtcdRecords,
+  isRunning: () => boolean,
+  onProgress: OnProgress,
+): Promise<Survey & { readonly access: AccessState }> {
+  const survey = await surveyOf(records.database, onProgress);
+  const requests = new EtcdRequests(records, new Keyspace().leases);
+  let { databaseBytes } = survey;
+  await replay(records, requests, (command) => {
+    databaseBytes += command.length;
+  }).catch((error: unknown) => {
+    if (!(error instanceof UncertainEntry && isRunning())) throw error;
+  });
+  checkNotCorrupt(requests);
+  return { ...survey, databaseBytes, access: requests.access };
+}
+
+async function replay(
+  { log, applied }: EtcdRecords,
+  requests: EtcdRequests,
+  apply: (command: Uint8Array) => void | Promise<void>,
+): Promise<void> {
+  const pause = pauses(realLoop);
+  for (const entry of log.entriesAfter(applied, "applying etcd's log")) {
+    const command = await requests.commandOf(entry);
+    if (command !== null) await apply(command);
+    await pause();
+  }
+  requests.checkDropped();
+}
+
+function checkNotCorrupt({ isCorrupt }: EtcdRequests): void {
+  if (!isCorrupt) return;
+  throw new DataFault(
+    'etcd has the alarm CORRUPT: the keys of its members differ. Choose a member that you ' +
+      'trust, and restore its member/snap/db with --skip-hash-check on each machine',
+  );
+}
+
+/** Opens the tables of a loaded backup as a member does, so that commands can be applied. */
+async function reopened(
+  { machine: loaded, files, leases }: RestoredState,
+  state: MemberState,
+): Promise<StoreMachine> {
+  const saved = await files.save().finally(() => files.close());
+  loaded.beginRestore(new AccessControl().save(), { raisesRevision: false });
+  const machine = state.createMachine();
+  (await state.open(saved?.manifest ?? null)).release();
+  const restoring = machine.restoreParts();
+  for (const part of loaded.snapshotParts()) restoring.add(part);
+  for (const part of leaseParts(leases)) restoring.add(part);
+  restoring.finish();
+  return machine;
+}

@@ -1,0 +1,122 @@
+/** The members of an etcd cluster, as the entries of its log change them. (etcd, server/etcdserver/api/membership) */
+
+import { bytes, int, message, text, unsigned } from '../../../rpc/protobuf/fields.ts';
+import { MessageType } from '../../../rpc/protobuf/message-type.ts';
+import { DataFault } from '../directory/data-fault.ts';
+import { fields, partsOf, v2WriteOf } from './etcd-entries.ts';
+import type { EtcdEntry } from './etcd-log.ts';
+
+export interface EtcdMember {
+  /** Empty until the member has started. */
+  readonly name: string;
+  readonly peerURLs: readonly string[];
+  /** `none`: etcd lists it, but Raft does not count it. */
+  readonly role: 'voter' | 'learner' | 'none';
+}
+
+const change = new MessageType<{ type: number; member: bigint; context: string }>({
+  type: int(2),
+  member: unsigned(3),
+  context: bytes(4),
+});
+
+const changeTypes = { addVoter: 0, remove: 1, update: 2, addLearner: 3 } as const;
+
+const attributes = new MessageType<{ name: string }>({ name: text(1) });
+const publication = new MessageType<{ member: bigint; attributes: { name: string } | undefined }>({
+  member: unsigned(1),
+  attributes: message(2, () => attributes),
+});
+
+/** A member in the database, in a snapshot, or in a change. */
+interface Stated extends Omit<EtcdMember, 'role'> {
+  readonly isLearner: boolean;
+  readonly isPromote: boolean;
+}
+
+/** @throws DataFault */
+export function parseMember(json: string): Stated {
+  try {
+    const { name, peerURLs, isLearner, isPromote } = JSON.parse(json) as Partial<Stated>;
+    return {
+      name: name ?? '',
+      peerURLs: [...(peerURLs ?? [])],
+      isLearner: isLearner === true,
+      isPromote: isPromote === true,
+    };
+  } catch {
+    throw new DataFault("etcd's list of members is damaged");
+  }
+}
+
+export class MemberList {
+  /** By their IDs in hexadecimal digits. */
+  readonly members: Map<string, EtcdMember> = new Map();
+  readonly removed: Set<string> = new Set();
+  /** The members whose addresses an applied entry has changed. */
+  readonly updated: Set<string> = new Set();
+  /** The learners that etcd may list as voters: in most releases, `member update` has that effect. */
+  readonly misnamed: Set<string> = new Set();
+  /** Whether a client has written keys through the v2 API. */
+  hasV2Keys = false;
+  /** etcd may have refused these for its --max-learners, so their addresses count as free. */
+  readonly #extraLearners = new Set<string>();
+  readonly #isLearnerAfter: (id: string, index: number) => boolean;
+
+  /** @param isLearnerAfter whether another record says that a member was still a learner after an entry */
+  constructor(isLearnerAfter: (id: string, index: number) => boolean) {
+    this.#isLearnerAfter = isLearnerAfter;
+  }
+
+  apply(entry: EtcdEntry): void {
+    if (entry.type === 1) return this.#change(entry);
+    if (entry.type !== 0) {
+      throw new DataFault(`entry ${entry.index} of etcd's log has the unknown type ${entry.type}`);
+    }
+    const parts = partsOf(entry);
+    const [write, published] = [v2WriteOf(parts), parts.get(fields.memberAttributes)];
+    if (write !== null) {
+      const id = /^\/0\/members\/(\w+)\/attributes$/.exec(write.path)?.[1];
+      if (id !== undefined) this.set(id, { name: parseMember(write.value).name });
+      this.hasV2Keys ||= write.path.startsWith('/1/');
+    } else if (published !== undefined) {
+      const { member, attributes: given } = publication.decode(published);
+      this.set(member.toString(16), { name: given?.name ?? '' });
+    }
+  }
+
+  /** It ignores a member that is not in the list. */
+  set(id: string, changed: Partial<EtcdMember>): void {
+    const known = this.members.get(id);
+    if (known !== undefined) this.members.set(id, { ...known, ...changed });
+  }
+
+  /** The log also has the changes that etcd has refused. (etcd, `ValidateConfigurationChange`) */
+  #change({ index, data }: EtcdEntry): void {
+    const { type, member, context } = change.decode(Buffer.from(data, 'latin1'));
+    const id = member.toString(16);
+    if (type === changeTypes.remove && this.members.delete(id)) this.removed.add(id);
+    if (type === changeTypes.remove || this.removed.has(id) || context === '') return;
+    const { name, peerURLs, isPromote } = parseMember(Buffer.from(context, 'latin1').toString());
+    const known = this.members.get(id);
+    if (isPromote) {
+      if (this.misnamed.has(id) && this.#isLearnerAfter(id, index)) return;
+      if (known?.role === 'learner') this.set(id, { role: 'voter' });
+      this.#extraLearners.delete(id);
+      return;
+    }
+    const others = [...this.members].flatMap(([other, it]) =>
+      other === id || this.#extraLearners.has(other) || it.role === 'none' ? [] : [it],
+    );
+    if (others.some((it) => it.peerURLs.some((url) => peerURLs.includes(url)))) return;
+    if (type === changeTypes.update) {
+      this.set(id, { peerURLs });
+      this.updated.add(id);
+      if (known?.role === 'learner') this.misnamed.add(id);
+    } else if (known === undefined) {
+      const role = type === changeTypes.addLearner ? 'learner' : 'voter';
+      if (role === 'learner' && others.some((it) => it.role === role)) this.#extraLearners.add(id);
+      this.members.set(id, { name, peerURLs, role });
+    }
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Finds out whether etcd runs in a directory. etcd locks its database, the newest segment of its log, and the file that
+ * will become the next segment. Node.js cannot take such locks, but Linux lists them. Elsewhere, and if etcd runs on
+ * another host, only a change of the files reveals it.
+ */
+
+import { type BigIntStats, existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+type FileId = Pick<BigIntStats, 'dev' | 'ino'>;
+
+export interface LockedFiles {
+  readonly database: FileId | undefined;
+  readonly segment: FileId | undefined;
+  /** One of them is in use. Another may be left from a crash. */
+  readonly spares: readonly FileId[];
+}
+
+const look = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
+const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
+
+/** The result says whether etcd runs, or has written since this call. */
+export function watchEtcd(database: string, segment: string): () => boolean {
+  const times = (): string => [database, segment].map((path) => look(path)?.mtimeNs).join();
+  const before = times();
+  return () => {
+    const spares = ['0.tmp', '1.tmp'].flatMap((name) => look(join(dirname(segment), name)) ?? []);
+    const files = { database: look(database), segment: look(segment), spares };
+    const [locks, mounts] = [textOf('/proc/locks'), textOf('/proc/self/mountinfo')];
+    return times() !== before || isLocked(files, locks, mounts);
+  };
+}
+
+/**
+ * On overlayfs and Btrfs, the device of a lock is not that of its file. There, the numbers of two inodes must match. The
+ * database cannot be one of them: Linux hides its kind of lock if the owner is in another PID namespace.
+ *
+ * @param locks the text of /proc/locks
+ * @param mounts the text of /proc/self/mountinfo
+ */
+export function isLocked(files: LockedFiles, locks: string, mounts: string): boolean {
+  const held = [...locks.matchAll(/ (\w+):(\w+):(\d+) /g)].map(([, major, minor, inode = '']) => ({
+    dev: deviceOf(BigInt(`0x${major}`), BigInt(`0x${minor}`)),
+    ino: BigInt(inode),
+    isVirtual: Number(`0x${major}`) === 0,
+  }));
+  const has = (file: FileId | undefined, dev = file?.dev): boolean =>
+    held.some((lock) => lock.ino === file?.ino && lock.dev === dev);
+  const { database, segment, spares } = files;
+  if (has(database) || has(segment)) return true;
+  const plain = [...mounts.matchAll(/^\d+ \d+ 0:(\d+) .* - (?!overlay |btrfs )/gm)].map(
+    ([, minor = '']) => deviceOf(0n, BigInt(minor)),
+  );
+  return held.some(
+    ({ dev, ino, isVirtual }) =>
+      ino === segment?.ino &&
+      isVirtual &&
+      !plain.includes(dev) &&
+      (spares.length === 0 || spares.some((spare) => has(spare, dev))),
+  );
+}
+
+/** As the C library combines the two numbers. */
+const deviceOf = (major: bigint, minor: bigint): bigint =>
+  ((major & 0xfffn) << 8n) | ((major >> 12n) << 44n) | (minor & 0xffn) | ((minor >> 8n) << 20n);

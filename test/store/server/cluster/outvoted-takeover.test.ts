@@ -1,0 +1,68 @@
+/** A voter of etcd whose log has another end joins the majority, unless that could lose a write. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import type { Answer } from '../../../../src/store/server/cluster/introduction.ts';
+import { bootstrapIfOutvoted } from '../../../../src/store/server/cluster/outvoted-takeover.ts';
+import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
+
+/** members.json as a takeover of 0.4.0 writes it, without its checksum. */
+const stored = `{
+  "cluster": "etcd continued as 1",
+  "node": "a",
+  "first": ["a", "b", "c"],
+  "addresses": { "a": "a:1", "b": "b:1", "c": "c:1" },
+  "etcdLog": { "cluster": "e7", "lastChange": 20, "committedChange": 18 }
+}`;
+
+const own =
+  readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => stored }) ?? assert.fail();
+
+const membersWith = (started: string) =>
+  own.first.map((node) => ({
+    node,
+    peerURLs: [`http://${node}:1`],
+    hasStarted: started.includes(node),
+  }));
+
+const majority: Answer = {
+  url: 'http://b:1',
+  cluster: 'etcd continued as 2',
+  isNewest: true,
+  first: own.first,
+  level: 5,
+  members: membersWith('bc'),
+  etcdLog: { cluster: 'e7', lastChange: 18, committedChange: 17 },
+};
+
+test('it joins a majority that has all its committed entries', () => {
+  assert.deepEqual(bootstrapIfOutvoted(own, [majority]), {
+    cluster: majority.cluster,
+    node: 'a',
+    first: own.first,
+    level: 5,
+    addresses: own.addresses,
+    etcdPeerURLs: own.first.map((node) => [node, [`http://${node}:1`]]),
+    isOutvoted: true,
+  });
+});
+
+test('it keeps its state in every other case', () => {
+  for (const other of [
+    { isNewest: false },
+    { cluster: own.cluster },
+    { etcdLog: undefined },
+    { etcdLog: { cluster: 'other', lastChange: 30, committedChange: 30 } },
+    { etcdLog: { cluster: 'e7', lastChange: 17, committedChange: 17 } },
+    { members: membersWith('abc') },
+    { members: majority.members.slice(1) },
+  ]) {
+    assert.equal(
+      bootstrapIfOutvoted(own, [{ ...majority, ...other }]),
+      null,
+      JSON.stringify(other),
+    );
+  }
+  assert.equal(bootstrapIfOutvoted({ ...own, etcdLog: undefined }, [majority]), null);
+});

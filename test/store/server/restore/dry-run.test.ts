@@ -1,0 +1,136 @@
+/** A dry run names what would fail in the restore or after it, and writes nothing. */
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { userEntries } from '../../../../src/store/server/backup/users.ts';
+import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
+import { dryRun } from '../../../../src/store/server/restore/dry-run.ts';
+import { judgeCertificates } from '../../../../src/store/server/start/key-material.ts';
+import { run } from '../../../process.ts';
+import { integrationTest } from '../../../tiers.ts';
+import { written } from '../../bolt/files.ts';
+import { program } from '../members.ts';
+import { directoryWith, firstSegment, lived, newDirectory, restored } from '../takeover/states.ts';
+
+/** The findings that are not `ok`, one on each line. */
+async function complaints(source: string, ...flags: readonly string[]): Promise<string> {
+  const options = { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} };
+  const { findings } = await dryRun(options, parseMemberFlags(flags, {}), judgeCertificates);
+  return findings
+    .filter(({ verdict }) => verdict !== 'ok')
+    .map(({ verdict, topic, text }) => `${verdict} ${topic}: ${text}`)
+    .join('\n');
+}
+
+/** A directory of etcd, and the flags that it had. */
+function etcdWithFlags(story: string): readonly [data: string, ...flags: string[]] {
+  const { data, name, served } = lived(story);
+  const peer = served.voters.find((it) => it.startsWith(`${name}=`))?.split('=')[1];
+  return [data, `--data-dir=${data}`, `--name=${name}`, `--listen-peer-urls=${peer}`];
+}
+
+const timesIn = (directory: string): string[] =>
+  ['.', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })].map(
+    (path) => `${path} ${statSync(join(directory, path), { bigint: true }).ctimeNs}`,
+  );
+
+test("with etcd's flags, nothing fails and nothing is written", async () => {
+  const [data, ...flags] = etcdWithFlags('upgraded-3.5.16');
+  const [before, other] = [timesIn(data), newDirectory()];
+  assert.equal(await complaints(data, ...flags), '');
+  await complaints(data, ...flags, `--data-dir=${other}/new`, `--backup-dir=${other}/backups`);
+  assert.deepEqual([timesIn(data), readdirSync(other)], [before, []]);
+});
+
+test('each fault of the flags is named', async () => {
+  const etcd = etcdWithFlags('upgraded-3.5.16');
+  const missing = join(newDirectory(), 'missing', 'file');
+  const tls = [
+    '--listen-client-urls=https://127.0.0.1:1',
+    `--cert-file=${missing}`,
+    `--key-file=${missing}`,
+  ];
+  for (const [flags, expected] of [
+    [['--name=other'], /^failure members: etcd's voters are .* --name must be one of them/],
+    [['--listen-peer-urls=http://127.0.0.1:1'], /^failure members: the address of f is/],
+    [['--force-new-cluster'], /^warning members: this founds another cluster/],
+    [['--quota-backend-bytes=100'], /^failure quota: .* puts will be refused/],
+    [[`--data-dir=${directoryWith({ file: '' })}`], /^failure directory: .* is not empty/m],
+    [tls, /^failure certificates: .*missing/],
+    [[`--audit-log=${missing}`], /^failure flags: --audit-log cannot be written/],
+    [[`--log-outputs=${missing}`], /^failure flags: --log-outputs cannot be written/],
+    [[`--auth-token=jwt,sign-method=HS256,priv-key=${missing}`], /^failure flags: .*missing/],
+    [
+      ['--auto-compaction-mode=revision', '--auto-compaction-retention=1h'],
+      /^warning flags: .*no effect/,
+    ],
+  ] as const) {
+    assert.match(await complaints(...etcd, ...flags), expected);
+  }
+  const all = await complaints(...etcd, '--name=other', '--quota-backend-bytes=100', ...tls);
+  assert.deepEqual(
+    all.match(/^failure \w+/gm),
+    ['members', 'quota', 'certificates'].map((it) => `failure ${it}`),
+  );
+});
+
+test('it names learners, damage, and an earlier takeover', async () => {
+  assert.match(
+    await complaints(...etcdWithFlags('grown-3.6')),
+    /^warning members: the learner .*$/,
+  );
+  const [data, ...flags] = etcdWithFlags('restored-3.6');
+  await restored(data, ...flags);
+  assert.match(await complaints(data, ...flags), /^failure directory: .* move them away/);
+  assert.match(await complaints(data, '--data-dir', newDirectory()), /--dry-run cannot read/);
+  const segment = join(data, firstSegment);
+  writeFileSync(segment, readFileSync(segment).fill(1, 300, 301));
+  assert.match(await complaints(data, ...flags), /^failure data: .* is damaged at byte/);
+});
+
+test('it names the users of a backup who could not log in', async () => {
+  const backupWith = (password: string): string => {
+    const users = [{ name: 'root', password, since: 1, roles: ['root'] }];
+    const buckets = Object.entries(
+      userEntries({ isEnabled: true, revision: 3, users, roles: [] }, 1),
+    ).map(
+      ([name, entries]) =>
+        [
+          name,
+          entries
+            .map(({ key, value }) => [key, Buffer.from(value).toString('latin1')] as const)
+            .sort(),
+        ] as const,
+    );
+    return join(directoryWith({ db: written([...buckets, ['key', []]]) }), 'db');
+  };
+  const target = `--data-dir=${newDirectory()}`;
+  assert.equal(await complaints(backupWith('scrypt:'), target), '');
+  assert.match(await complaints(backupWith('$9$'), target), /^failure users: .* password of root/);
+  assert.match(
+    await complaints(backupWith(''), target),
+    /^failure users: no user with the role root/,
+  );
+  assert.doesNotMatch(await complaints(backupWith(''), target, '--client-cert-auth'), /^failure/m);
+});
+
+integrationTest('the command prints a line for each check, and fails if one does', async () => {
+  const etcd = etcdWithFlags('users-3.6');
+  const good = await run(program, ['restore', ...etcd, '--dry-run']);
+  const topics = ['data', 'members', 'directory', 'quota', 'users', 'certificates', 'flags'];
+  assert.deepEqual([good.status, good.stdout.match(/(?<=^ok +)\w+/gm)], [0, topics]);
+  const bad = await run(program, [
+    'restore',
+    '--dry-run',
+    '--quota-backend-bytes=9',
+    ...etcd.toReversed(),
+  ]);
+  assert.deepEqual([bad.status, bad.stdout.match(/^failure +\w+/gm)], [1, ['failure  quota']]);
+  const { stdout } = await run(program, ['restore', ...etcd, '--dry-run=false']);
+  assert.match(
+    stdout,
+    /refused, as etcd refuses them: 2\.\n {2}1: user name is empty\n {2}1: permission denied\n/,
+  );
+});

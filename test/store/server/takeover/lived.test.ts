@@ -1,0 +1,75 @@
+/** Directories of etcds that have lived are taken over. lives.deep.test.ts has made them, and tells their stories. */
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { AccessState } from '../../../../src/store/mvcc/access.ts';
+import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import { listOf } from '../../../../src/store/server/restore/plan.ts';
+import { lived, livedNames, newDirectory, restored, stateOf } from './states.ts';
+
+const takenOver = ({ data, name }: ReturnType<typeof lived>) =>
+  restored(data, '--data-dir', data, '--name', name);
+
+for (const story of livedNames()) {
+  test(`${story}: the store has what etcd has served after its restart`, async () => {
+    const etcd = lived(story);
+    const { data, served } = etcd;
+    const { from, bumpRevision } = await takenOver(etcd);
+    const { keys, access } = await stateOf(data);
+    const members = readBootstrap({ dataDir: data })?.etcdPeerURLs ?? [];
+    assert.deepEqual(members.map(([name, urls]) => `${name}=${urls}`).sort(), served.voters);
+    assert.deepEqual([from, bumpRevision], [served.revision, 0]);
+    assert.equal((access as AccessState).isEnabled, served.isEnabled);
+    assert.deepEqual(
+      keys.map(([key, { value, modRevision }]) => [key, value, `${modRevision}`]),
+      served.kvs.map(({ key, value = '', mod_revision }) => [atob(key), atob(value), mod_revision]),
+    );
+  });
+}
+
+test('the report counts the refused writes by their reasons', async () => {
+  const refusedIn = async (story: string) =>
+    Object.fromEntries((await takenOver(lived(story))).etcd?.refused ?? []);
+  // Up to 3.6, a read cannot make a transaction fail when etcd applies it at its start.
+  assert.deepEqual(await refusedIn('users-3.6'), {
+    'user name is empty': 1,
+    'permission denied': 1,
+  });
+  assert.deepEqual(await refusedIn('users-3.7.5'), {
+    'user name is empty': 1,
+    'permission denied': 2,
+  });
+  assert.deepEqual(await refusedIn('back-from-3.6'), {});
+});
+
+test("the store's users stay off in a database on which etcd has run without them", async () => {
+  const database = join(lived('back-from-3.6').data, 'member/snap/db');
+  const { findings } = await restored(database, '--data-dir', newDirectory());
+  assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);
+});
+
+test('a damaged snapshot is skipped. Without any, only records that agree are used', async () => {
+  const snapshotsOf = ({ data }: ReturnType<typeof lived>): string[] =>
+    readdirSync(join(data, 'member/snap'))
+      .filter((name) => name.endsWith('.snap'))
+      .map((name) => join(data, 'member/snap', name));
+  const withoutSnapshots = (story: string) => {
+    const etcd = lived(story);
+    for (const path of snapshotsOf(etcd)) rmSync(path);
+    return etcd;
+  };
+  const damaged = lived('restored-3.4.13');
+  for (const path of snapshotsOf(damaged)) {
+    writeFileSync(
+      path,
+      readFileSync(path, 'latin1').replaceAll('127.0.0.1', '127.0.0.2'),
+      'latin1',
+    );
+  }
+  assert.equal(listOf(await takenOver(damaged)), damaged.served.voters.join());
+  const agreeing = withoutSnapshots('grown-3.5.37');
+  assert.equal(listOf(await takenOver(agreeing)), agreeing.served.voters.join());
+  await assert.rejects(takenOver(withoutSnapshots('grown-3.5.16')), /members are not certain/);
+});

@@ -1,0 +1,37 @@
+/** The locks of a running etcd are found in Linux's list, on every file system. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isLocked } from '../../../../src/store/server/takeover/running-etcd.ts';
+
+const filesOn = (dev: bigint) => ({
+  database: { dev, ino: 10n },
+  segment: { dev, ino: 11n },
+  spares: [12n, 13n].map((ino) => ({ dev, ino })),
+});
+
+const locks = (device: string, ...inodes: readonly number[]): string =>
+  inodes.map((inode, at) => `${at}: OFDLCK ADVISORY  WRITE -1 ${device}:${inode} 0 EOF\n`).join('');
+
+const mounts = [
+  '30 1 0:41 / /merged rw,relatime - overlay overlay rw,lowerdir=/lower',
+  '31 1 0:42 / /other rw shared:7 - tmpfs tmpfs rw',
+].join('\n');
+
+test('a lock on the device of the file is enough', () => {
+  for (const inode of [10, 11])
+    assert.ok(isLocked(filesOn(0xfe01n), locks('fe:01', inode), mounts));
+  assert.ok(!isLocked(filesOn(0xfe01n), locks('fe:01', 14), mounts));
+});
+
+test('on overlayfs, the locks of the log are enough, because that of the database may be hidden', () => {
+  assert.ok(isLocked(filesOn(40n), locks('00:29', 11, 13), mounts));
+  assert.ok(isLocked({ ...filesOn(40n), spares: [] }, locks('00:29', 11), mounts), 'a full disk');
+  assert.ok(isLocked(filesOn(0xfe01n), locks('00:50', 11, 12), mounts), "a container's mount");
+});
+
+test('the same numbers on another file system, and a single one by chance, do not count', () => {
+  assert.ok(!isLocked(filesOn(0xfe01n), locks('fe:02', 10, 11, 12), mounts));
+  assert.ok(!isLocked(filesOn(43n), locks('00:2a', 10, 11, 12), mounts));
+  assert.ok(!isLocked(filesOn(40n), locks('00:29', 11), mounts));
+});

@@ -10,7 +10,7 @@ SOURCES := $(shell find src/ test/ bench/ course/ examples/ -name node_modules -
 BIN := node_modules/.bin
 API_TOOLS := test/api-reference/node_modules/.package-lock.json
 ETCD_TOOLS := test/etcd/bin/.built
-DEEP_TOOLS := .tools/kubernetes/.installed .tools/windows/.installed
+DEEP_TOOLS := test/etcd/bin/.others-built .tools/kubernetes/.installed .tools/windows/.installed
 NEWEST_NODE := 26
 ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
 # The integration tests of what Node.js does itself: sockets, HTTP and TLS.
@@ -57,6 +57,10 @@ check: build ## run the linter, and check the format and the types of pages
 
 $(ETCD_TOOLS): test/etcd/build.sh test/etcd/go.mod test/etcd/go.sum
 	sh test/etcd/build.sh
+	@touch $@
+
+test/etcd/bin/.others-built: test/etcd/build-others.sh
+	sh test/etcd/build-others.sh
 	@touch $@
 
 .tools/node-%/.installed:

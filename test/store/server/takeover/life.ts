@@ -1,0 +1,324 @@
+/** A cluster of real etcds with a past. At any point of it, the takeover can be compared with etcd's own restart. */
+
+import assert from 'node:assert/strict';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Child, type Ended, run } from '../../../process.ts';
+import { StoreClient } from '../backups.ts';
+import { post, program } from '../members.ts';
+import { b64, killed, type Site, siteAt, started } from './etcd.ts';
+import { keepDirectory, newDirectory, type Served } from './states.ts';
+
+type Body = { readonly [name: string]: unknown };
+
+interface Listed {
+  readonly ID: string;
+  readonly name?: string;
+  readonly peerURLs: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+interface Member {
+  site: Site;
+  /** As at its first start: etcd ignores it later. */
+  readonly cluster: string;
+  isLearner?: boolean;
+  child?: Child;
+}
+
+export class Life {
+  /** The program that is started from now on. */
+  etcd: string;
+  /** More flags for it. */
+  flags: readonly string[];
+  /** Whether requests come from root, whose password is `first`. */
+  isRoot = false;
+  #directory = newDirectory();
+  readonly #members = new Map<string, Member>();
+  #writes = 0;
+
+  constructor(etcd: string, ...flags: readonly string[]) {
+    this.etcd = etcd;
+    this.flags = flags;
+  }
+
+  get port(): number {
+    return [...this.#members.values()][0]?.site.port ?? 0;
+  }
+
+  directoryOf(name: string): string {
+    return join(this.#directory, name);
+  }
+
+  flagsOf(name: string): string[] {
+    const { site, cluster } = this.#member(name);
+    return [...site.flags, '--initial-cluster', cluster];
+  }
+
+  #member(name: string): Member {
+    return this.#members.get(name) ?? assert.fail(`no member ${name}`);
+  }
+
+  /** Repeats a request until it succeeds, because elections and changes of members take time. */
+  async call(path: string, body: object = {}): Promise<Body> {
+    for (let attempt = 0; ; attempt++) {
+      const login = { name: 'root', password: 'first' };
+      const { token } = this.isRoot ? (await post(this.port, 'auth/authenticate', login)).body : {};
+      const answer = await post(this.port, path, body, token as string | undefined);
+      if (answer.status === 200) return answer.body;
+      assert.ok(attempt < 300, `${path}: ${JSON.stringify(answer.body)}`);
+      await sleep(200);
+    }
+  }
+
+  async write(count = 3): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      const number = this.#writes++;
+      await this.call('kv/put', { key: b64(`key ${number % 7}`), value: b64(`${number}`) });
+    }
+  }
+
+  /** Founds a new cluster at new addresses. @param restore the program and arguments that make each directory */
+  async found(names: readonly string[], restore: readonly string[] = []): Promise<void> {
+    await this.kill();
+    this.#members.clear();
+    this.#directory = newDirectory();
+    const sites = await Promise.all(names.map((name) => siteAt(name, this.directoryOf(name))));
+    const cluster = sites.map(({ peer }, at) => `${names[at]}=${peer}`).join();
+    for (const [at, site] of sites.entries()) {
+      const [name = '', tool, ...args] = [names[at], ...restore];
+      this.#members.set(name, { site, cluster });
+      if (tool === undefined) continue;
+      const { status, stderr } = await run(tool, [
+        ...[...args, '--name', name, '--data-dir', this.directoryOf(name)],
+        ...['--initial-cluster', cluster, '--initial-advertise-peer-urls', site.peer],
+      ]);
+      assert.equal(status, 0, stderr);
+    }
+    await this.start();
+  }
+
+  async backup(): Promise<string> {
+    const [file, client] = [
+      join(newDirectory(), 'db'),
+      await StoreClient.of({ ports: [this.port] }),
+    ];
+    writeFileSync(file, await client.backup());
+    client.close();
+    return file;
+  }
+
+  /** Starts the members that do not run. */
+  async start(...more: readonly string[]): Promise<void> {
+    const own = ['--strict-reconfig-check=false', '--bcrypt-cost=4', ...this.flags, ...more];
+    const starts = [...this.#members].map(async ([name, member]) => {
+      member.child ??= await started(this.etcd, [...this.flagsOf(name), ...own]);
+    });
+    await Promise.all(starts);
+  }
+
+  async kill(names: readonly string[] = [...this.#members.keys()]): Promise<void> {
+    const ends = names.map(async (name) => {
+      const member = this.#member(name);
+      if (member.child !== undefined) await killed(member.child);
+      delete member.child;
+    });
+    await Promise.all(ends);
+  }
+
+  async #listed(): Promise<Listed[]> {
+    return (await this.call('cluster/member/list'))['members'] as Listed[];
+  }
+
+  async idOf(name: string): Promise<string> {
+    const { peer } = this.#member(name).site;
+    return (await this.#listed()).find(({ peerURLs }) => peerURLs.includes(peer))?.ID ?? '';
+  }
+
+  async addLearner(name: string): Promise<void> {
+    const site = await siteAt(name, this.directoryOf(name));
+    await this.call('cluster/member/add', { peerURLs: [site.peer], isLearner: true });
+    const others = [...this.#members].map(([other, it]) => `${other}=${it.site.peer}`);
+    const cluster = [...others, `${name}=${site.peer}`].join();
+    this.#members.set(name, { site, cluster, isLearner: true });
+    // The new member asks any of the others.
+    await this.#settle();
+    await this.start('--initial-cluster-state=existing');
+  }
+
+  /** As kubeadm does it. */
+  async grow(name: string): Promise<void> {
+    await this.addLearner(name);
+    await this.call('cluster/member/promote', { ID: await this.idOf(name) });
+    this.#member(name).isLearner = false;
+    await this.write();
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.call('cluster/member/remove', { ID: await this.idOf(name) });
+    await this.lose(name);
+    await this.write();
+  }
+
+  async lose(name: string): Promise<void> {
+    await this.kill([name]);
+    this.#members.delete(name);
+  }
+
+  async move(name: string): Promise<void> {
+    const site = await siteAt(name, this.directoryOf(name));
+    await this.call('cluster/member/update', { ID: await this.idOf(name), peerURLs: [site.peer] });
+    await this.#settle();
+    await this.kill([name]);
+    this.#member(name).site = site;
+    await this.start();
+    await this.write();
+  }
+
+  /** One member after the other. @param minor the 6 of 3.6, which the cluster must then report */
+  async upgrade(etcd: string, minor?: number): Promise<void> {
+    this.etcd = etcd;
+    for (const name of this.#members.keys()) {
+      await this.kill([name]);
+      await this.start();
+    }
+    const url = `http://127.0.0.1:${this.port}/version`;
+    for (let attempt = 0; minor !== undefined; attempt++) {
+      if ((await (await fetch(url)).text()).includes(`"etcdcluster":"3.${minor}`)) break;
+      assert.ok(attempt < 300, 'the version of the cluster does not rise');
+      await sleep(200);
+    }
+    await this.write();
+  }
+
+  dryRun(name: string): Promise<Ended> {
+    return run(program, ['restore', this.directoryOf(name), '--dry-run', ...this.flagsOf(name)]);
+  }
+
+  /** Waits until all running voters have applied what is committed. */
+  async #settle(): Promise<void> {
+    for (const { site, child, isLearner } of this.#members.values()) {
+      if (child !== undefined && !isLearner) await post(site.port, 'kv/range', { key: b64('-') });
+    }
+  }
+
+  /** What clients see. @param revision of the keys; 0 for the newest */
+  async #served(revision = 0): Promise<Served> {
+    const all = { key: b64('\0'), range_end: b64('\0') };
+    const { kvs = [], header } = await this.call('kv/range', { ...all, revision });
+    const namesIn = async (path: string, field: string) =>
+      ((await this.call(path))[field] ?? []) as string[];
+    const access: unknown[] = [];
+    for (const name of await namesIn('auth/user/list', 'users'))
+      access.push([name, (await this.call('auth/user/get', { name }))['roles']]);
+    for (const role of await namesIn('auth/role/list', 'roles'))
+      access.push([role, role === 'root' || (await this.call('auth/role/get', { role }))['perm']]);
+    const leases = ((await this.call('lease/leases'))['leases'] ?? []) as { ID: string }[];
+    return {
+      voters: (await this.#listed())
+        .filter(({ name = '', isLearner }) => !isLearner && this.#isVoter(name))
+        .map(({ name, peerURLs }) => `${name}=${peerURLs}`)
+        .sort(),
+      revision: Number((header as Body)['revision']),
+      kvs: kvs as Served['kvs'],
+      leases: leases.map(({ ID }) => ID).sort(),
+      isEnabled: (await post(this.port, 'kv/range', all)).status !== 200,
+      access,
+    };
+  }
+
+  /** etcd also lists some members that Raft does not count. */
+  #isVoter(name: string): boolean {
+    return this.#members.has(name) && !this.#member(name).isLearner;
+  }
+
+  /**
+   * Takes over each voter, as docs/store/backup.md says. Returns what `restore` has printed.
+   *
+   * @param isBusy no two logs may have the same end, so all get the best one
+   */
+  async #takeOver(voters: readonly string[], isBusy: boolean): Promise<string> {
+    const restore = async (name: string, source = this.directoryOf(name)) => {
+      const { status, stdout, stderr } = await run(program, [
+        'restore',
+        source,
+        ...this.flagsOf(name),
+      ]);
+      assert.equal(status, 0, stderr);
+      const [, term, index] = /term (\d+) at entry (\d+)/.exec(stdout) ?? [];
+      return {
+        name,
+        stdout,
+        term: Number(term),
+        index: Number(index),
+        cluster: /".*"/.exec(stdout)?.[0],
+      };
+    };
+    const results = await Promise.all(voters.map((name) => restore(name)));
+    const [best = assert.fail()] = results.sort((a, b) => b.term - a.term || b.index - a.index);
+    const copy = newDirectory();
+    for (const { name } of results.filter(({ cluster }) => isBusy && cluster !== best.cluster)) {
+      cpSync(join(this.directoryOf(best.name), 'member'), join(copy, 'member'), {
+        recursive: true,
+      });
+      await this.#removeStore(name);
+      assert.equal((await restore(name, copy)).cluster, best.cluster);
+    }
+    rmSync(copy, { recursive: true });
+    return results.map(({ stdout }) => stdout).join('');
+  }
+
+  /** Follows the advice of a second `restore`. */
+  async #removeStore(name: string): Promise<void> {
+    const { stderr } = await run(program, [
+      'restore',
+      this.directoryOf(name),
+      ...this.flagsOf(name),
+    ]);
+    for (const path of stderr.trim().split(' away: ')[1]?.split(' ') ?? [])
+      rmSync(path, { recursive: true });
+  }
+
+  /**
+   * Kills etcd, and checks that the store serves what etcd serves after its restart. Then etcd runs again.
+   *
+   * @param fixture the name under which `FIXTURE=DIRECTORY` keeps the directory of the last voter
+   * @param isBusy the logs may end differently, and etcd's next leader may drop writes that were not acknowledged
+   */
+  async compare({
+    fixture = '',
+    isBusy = false,
+  }: {
+    fixture?: string;
+    isBusy?: boolean;
+  } = {}): Promise<{ served: Served; printed: string }> {
+    if (!isBusy) await this.#settle();
+    await this.kill();
+    const voters = [...this.#members.keys()].filter((name) => this.#isVoter(name));
+    const name = voters.at(-1) ?? '';
+    const keep = keepDirectory(fixture, this.directoryOf(name));
+    const printed = await this.#takeOver(voters, isBusy);
+    await this.start();
+    const served = await this.#served();
+    assert.equal(served.voters.length, voters.length);
+    keep({ name, served });
+    await this.kill();
+
+    const members = await Promise.all(
+      voters.map((it) => started(program, ['serve', ...this.flagsOf(it)])),
+    );
+    const ours = await this.#served(served.revision);
+    assert.equal((await this.#listed()).length, voters.length);
+    assert.ok(ours.revision >= served.revision);
+    assert.deepEqual(
+      isBusy && voters.length > 1 ? { ...ours, revision: served.revision } : ours,
+      served,
+    );
+    await this.write(1);
+    await Promise.all(members.map(killed));
+    for (const voter of voters) await this.#removeStore(voter);
+    await this.start();
+    return { served, printed };
+  }
+}

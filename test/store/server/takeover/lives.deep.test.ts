@@ -1,0 +1,222 @@
+/**
+ * Real etcds that have lived are taken over. The store must serve what etcd serves after its own restart.
+ * `FIXTURE=test/store/server/takeover/lived` keeps some directories for lived.test.ts.
+ */
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { StoreClient } from '../backups.ts';
+import { post, program } from '../members.ts';
+import { b64, killed, sendEveryKind, siteAt, started } from './etcd.ts';
+import { Life } from './life.ts';
+import { newDirectory } from './states.ts';
+
+/** See test/etcd/build-others.sh. */
+const releases = {
+  '3.4.13': 'etcd-3.4.13',
+  '3.5.0': 'etcd-3.5.0',
+  '3.5.16': 'etcd-3.5.16',
+  '3.5.37': 'etcd-3.5.37',
+  '3.6': 'etcd',
+  '3.7.5': 'etcd-3.7.5',
+} as const;
+
+const withSnapshots = '--snapshot-count=4';
+
+/** Most writes are then in the log alone. */
+const lateCommits = '--backend-batch-interval=1h';
+
+function lifeOf(t: TestContext, etcd: string, ...flags: readonly string[]): Life {
+  const life = new Life(etcd, ...flags);
+  t.after(() => life.kill());
+  return life;
+}
+
+for (const [version, etcd] of Object.entries(releases)) {
+  for (const flags of version === '3.5.16' ? [[], [withSnapshots]] : [[withSnapshots]]) {
+    test(`${version} has grown through learners, moved and shrunk ${flags}`, async (t) => {
+      const life = lifeOf(t, etcd, ...flags);
+      await life.found(['a']);
+      await life.move('a');
+      await life.compare();
+      for (const name of ['b', 'c', 'd']) await life.grow(name);
+      await life.move('c');
+      await life.remove('b');
+      await life.addLearner('e');
+      await life.write();
+      const fixture = `grown-${version}${flags.length > 0 ? '' : '-without-snapshot'}`;
+      const { printed } = await life.compare({ fixture });
+      assert.match(printed, /the learner .* is not taken over/);
+    });
+  }
+
+  test(`${version} has had users on and off, and is killed`, async (t) => {
+    const life = lifeOf(t, etcd, lateCommits);
+    await life.found(['a']);
+    await sendEveryKind(life.port);
+    await life.compare();
+    await life.call('auth/enable');
+    life.isRoot = true;
+    await life.call('auth/role/add', { name: 'late' });
+    await life.write();
+    await post(life.port, 'kv/put', { key: b64('without a user') });
+    const reading = { requestRange: { key: b64('key 0'), revision: 2 } };
+    const { token } = await life.call('auth/authenticate', { name: 'app', password: 'second' });
+    await post(life.port, 'kv/put', { key: b64('not of app') }, `${token}`);
+    const success = [reading, { requestPut: { key: b64('app/after a refused read') } }];
+    await post(life.port, 'kv/txn', { success }, `${token}`);
+    const { printed } = await life.compare({ fixture: `users-${version}` });
+    assert.match(printed, /^ {2}\d: permission denied$/m);
+  });
+
+  for (const names of version === '3.6' ? [['a'], ['a', 'b', 'c']] : [['a', 'b', 'c']]) {
+    test(`${version} with ${names} is checked under load, and killed`, async (t) => {
+      const life = lifeOf(t, etcd, '--snapshot-count=300');
+      await life.found(names);
+      const client = await StoreClient.of({ ports: [life.port] });
+      const acknowledged: string[] = [];
+      const writers = Array.from({ length: 16 }, async (_, writer) => {
+        for (let at = 0; ; at++) {
+          await client.put(`${writer} ${at}`, 'x'.repeat(20 * writer));
+          acknowledged.push(b64(`${writer} ${at}`));
+          if (at % 10 === 0) await client.delete(`${writer} ${at}-`);
+        }
+      });
+      const ended = Promise.allSettled(writers);
+      for (let round = 0; round < 2 || acknowledged.length < 1000; round++) {
+        const { status, stdout, stderr } = await life.dryRun('a');
+        assert.equal(status, 0, stdout + stderr);
+        assert.match(stdout, /etcd still runs/);
+      }
+      const { served } = await life.compare({ isBusy: true });
+      await ended;
+      const keys = new Set(served.kvs.map(({ key }) => key));
+      // etcd 3.5.0 can lose a write in a crash.
+      if (version !== '3.5.0') assert.ok(acknowledged.every((key) => keys.has(key)));
+    });
+  }
+
+  test(`${version} has lost its majority, and was forced to go on`, async (t) => {
+    const life = lifeOf(t, etcd, withSnapshots);
+    await life.found(['a', 'b', 'c']);
+    await life.write(9);
+    for (const name of ['b', 'c']) await life.lose(name);
+    await life.kill();
+    await life.start('--force-new-cluster');
+    await life.write();
+    await life.compare();
+    await life.grow('d');
+    await life.compare();
+  });
+}
+
+test('3.4 was restored, and then upgraded to 3.7', async (t) => {
+  const life = lifeOf(t, releases['3.4.13']);
+  await life.found(['a', 'b', 'c']);
+  await life.write();
+  await life.found(['d', 'e'], ['etcdctl-3.4.13', 'snapshot', 'restore', await life.backup()]);
+  await life.write();
+  await life.compare({ fixture: 'restored-3.4.13' });
+  await life.upgrade(releases['3.5.16'], 5);
+  await life.grow('f');
+  await life.move('e');
+  await life.compare({ fixture: 'upgraded-3.5.16' });
+  await life.upgrade(releases['3.5.37'], 5);
+  await life.compare();
+  await life.upgrade(releases['3.6'], 6);
+  await life.remove('e');
+  await life.compare();
+  await life.upgrade(releases['3.7.5'], 7);
+  await life.compare({ fixture: 'upgraded-3.7.5' });
+});
+
+test('3.6 has inherited former members from a restore of 3.4', async (t) => {
+  const life = lifeOf(t, releases['3.4.13'], withSnapshots);
+  await life.found(['a', 'b']);
+  await life.write();
+  await life.found(['d', 'e'], ['etcdctl-3.4.13', 'snapshot', 'restore', await life.backup()]);
+  await life.upgrade(releases['3.5.16'], 5);
+  // The former members keep the version of the cluster from rising.
+  await life.upgrade(releases['3.6']);
+  await life.write(9);
+  await life.compare({ fixture: 'former-members-3.6' });
+});
+
+for (const flags of [[], [withSnapshots]]) {
+  test(`3.6 has inherited missed changes from 3.5.16 ${flags}`, async (t) => {
+    const life = lifeOf(t, releases['3.5.16'], ...flags);
+    await life.found(['a', 'b']);
+    await life.grow('c');
+    await life.move('c');
+    await life.write(9);
+    // After a snapshot, 3.6 returns to the first address of c, and keeps the version of the cluster.
+    await life.upgrade(releases['3.6']);
+    await life.write(9);
+    const { stdout } = await life.dryRun('c');
+    const [, url] = /^failure .* listens at (\S+)\. .* member update/m.exec(stdout) ?? [];
+    assert.equal(url !== undefined, flags.length > 0, stdout);
+    if (url !== undefined) {
+      const { members } = await life.call('cluster/member/list');
+      const ID = (members as { name: string; ID: string }[]).find(({ name }) => name === 'c')?.ID;
+      await life.call('cluster/member/update', { ID, peerURLs: [url] });
+    }
+    await life.compare();
+  });
+}
+
+test('one voter of 3.5.16 has stopped before the others', async (t) => {
+  const life = lifeOf(t, releases['3.5.16']);
+  await life.found(['a']);
+  for (const name of ['b', 'c']) await life.grow(name);
+  await life.kill(['c']);
+  await life.write();
+  await life.compare();
+});
+
+test('a restore has left the former voters in confState', async (t) => {
+  const life = lifeOf(t, releases['3.6']);
+  await life.found(['a', 'b', 'c']);
+  await life.write();
+  await life.found(['d'], ['etcdutl', 'snapshot', 'restore', await life.backup()]);
+  await life.write();
+  await life.compare({ fixture: 'restored-3.6' });
+});
+
+test('a learner that 3.5.16 lists as a voter after an update is none', async (t) => {
+  const life = lifeOf(t, releases['3.5.16']);
+  await life.found(['a']);
+  await life.addLearner('b');
+  await life.move('b');
+  const { status } = await post(life.port, 'cluster/member/promote', { ID: await life.idOf('b') });
+  assert.notEqual(status, 200);
+  await life.write();
+  // A backup commits the database.
+  await life.backup();
+  await life.compare({ fixture: 'updated-learner-3.5.16' });
+});
+
+for (const version of ['3.5.16', '3.6'] as const) {
+  test(`${version} has run without the users of the store whose backup it has`, async (t) => {
+    const { port, flags } = await siteAt('s', newDirectory());
+    const store = await started(program, ['serve', ...flags]);
+    const root = { name: 'root', password: 'first' };
+    await post(port, 'auth/user/add', root);
+    await post(port, 'auth/role/add', { name: 'root' });
+    await post(port, 'auth/user/grant', { user: 'root', role: 'root' });
+    await post(port, 'auth/enable', {});
+    const { token } = (await post(port, 'auth/authenticate', root)).body;
+    const backup = join(newDirectory(), 'db');
+    writeFileSync(backup, await (await StoreClient.of({ ports: [port] })).backup(`${token}`));
+    await killed(store);
+
+    const life = lifeOf(t, releases[version], lateCommits);
+    await life.found(['a'], ['etcdutl', 'snapshot', 'restore', backup]);
+    await life.write();
+    const { printed } = await life.compare({ fixture: `back-from-${version}` });
+    assert.match(printed, /authentication is off, as in etcd/);
+    await life.call('auth/user/delete', { name: 'root' });
+    await life.compare();
+  });
+}

@@ -21,8 +21,8 @@ const standIns = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
 /** Each stand-in prints its arguments, and waits until this process has done its work. */
 const prelude = standIns.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
 
-/** A slow machine needs longer than `etcdctl` waits by default. */
-const patience = { ETCDCTL_DIAL_TIMEOUT: `${hangMs}ms`, ETCDCTL_COMMAND_TIMEOUT: `${hangMs}ms` };
+/** A slow machine needs longer than `etcdctl` waits by default. `member add` ignores the variables for these flags. */
+const patience = `alias etcdctl='etcdctl --dial-timeout=${hangMs}ms --command-timeout=${hangMs}ms'`;
 
 export const isReady = ({ stderr }: Child): boolean =>
   stderr.includes('ready to serve client requests');
@@ -67,8 +67,8 @@ export class Machine {
 
   /** Starts commands in the home directory. The shell ends at the first one that fails. */
   shell(commands: string, env: Record<string, string> = {}): Child {
-    const script = [...prelude, `cd ${this.path('root')}`, this.local(commands)].join('\n');
-    return new Child('sh', ['-ec', script], { no_proxy: '127.0.0.1', ...patience, ...env });
+    const lines = [...prelude, patience, `cd ${this.path('root')}`, this.local(commands)];
+    return new Child('sh', ['-ec', lines.join('\n')], { no_proxy: '127.0.0.1', ...env });
   }
 
   async attempt(commands: string): Promise<Ended> {

@@ -63,6 +63,8 @@ export type Input<Command> =
    * wait while the last one is being sent.
    */
   | { readonly kind: 'snapshotWanted'; readonly isUrgent?: boolean }
+  /** A follower has no room for the entries that it lacks. It gets the latest snapshot, if that covers any of them. */
+  | { readonly kind: 'snapshotPreferred'; readonly peer: NodeId }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }
   /** The snapshot was not taken. The log stays complete, and the core asks again later. */

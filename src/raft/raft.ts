@@ -53,6 +53,7 @@ import {
   createSnapshots,
   noteSnapshotFailed,
   noteSnapshotTaken,
+  preferSnapshot,
   restartSnapshot,
   sendPart,
   skipKnown,
@@ -319,6 +320,9 @@ function act<Command>(state: RaftState<Command>, input: Input<Command>): void {
       break;
     case 'snapshotWanted':
       wantSnapshot(state, input.isUrgent === true);
+      break;
+    case 'snapshotPreferred':
+      if (state.role.kind === 'leader') preferSnapshot(state, state.role, input.peer);
       break;
     case 'snapshotKnown':
       skipKnown(state, input);

@@ -301,6 +301,14 @@ export function restartSnapshot(
   if (latest !== null && latest.index > snapshotIndex) becomeSnapshot(progress, latest);
 }
 
+/** Sends a snapshot to a follower although the log still has the entries that it lacks. */
+export function preferSnapshot(state: RaftState<unknown>, leader: Leader, peer: NodeId): void {
+  const { latest } = state.snapshots;
+  const progress = progressOf(leader, peer);
+  if (progress === null || latest === null || latest.index <= progress.matchIndex) return;
+  if (modeOf(progress, latest.index) === null) becomeSnapshot(progress, latest);
+}
+
 /** Records the offset that a follower expects. False if the answer is stale. */
 export function notePartAnswered(progress: Progress, message: SnapshotResponse): boolean {
   const { mode } = progress;

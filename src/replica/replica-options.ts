@@ -82,8 +82,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly maxUnappliedBytes?: number;
   /**
-   * Whether the disk has room for what a message brings. If not, entries and parts of a snapshot are ignored, and the
-   * leader sends them again. A forwarded command is refused. Default: yes.
+   * Whether the disk has room for what a message brings. If not, the entries that do not fit and parts of a snapshot
+   * are ignored, and the leader sends them again. A forwarded command is refused. Default: yes.
    */
   readonly hasRoomFor?: (message: ReplicaMessage<Command, Result>) => boolean;
 }

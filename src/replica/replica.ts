@@ -1,8 +1,6 @@
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import { statusAfter } from '../raft/explaining/status.ts';
 import {
-  type AppendRequest,
-  type CommitHint,
   createRandom,
   defaultSettings,
   type Effect,
@@ -24,6 +22,7 @@ import { Applier, reasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
 import { type Answer, CoreRequests, outcomeOf } from './core-requests.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { fittingPart } from './fitting-part.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
 import { StoreWithFiles } from './log-store-with-files.ts';
 import type { Operation, Outcome } from './operation.ts';
@@ -222,6 +221,11 @@ export class Replica<Command, Query, Result> {
     this.#step({ kind: 'snapshotWanted', isUrgent });
   }
 
+  /** A leader sends its latest snapshot to a follower, in place of the entries that it covers. */
+  preferSnapshot(peer: NodeId): void {
+    this.#step({ kind: 'snapshotPreferred', peer });
+  }
+
   /** The size of the entries in the log that the machine has not applied yet, in bytes. */
   get unappliedBytes(): number {
     const { log, applyingIndex } = this.#core.view;
@@ -254,16 +258,15 @@ export class Replica<Command, Query, Result> {
   /** Handles a message from another node. Its fields must already be checked. */
   receive(message: ReplicaMessage<Command, Result>): void {
     if (this.#isStopped) return;
-    const { id, clock, observer, hasRoomFor } = this.#options;
+    const { id, clock, observer, hasRoomFor = () => true } = this.#options;
     observer?.onReceived?.(message);
-    const lacksRoom = hasRoomFor?.(message) === false;
     switch (message.kind) {
       case 'forwardRequest': {
-        const isFull = lacksRoom || this.#isFull();
+        const isFull = !hasRoomFor(message) || this.#isFull();
         return this.#forwarded.receive(message, clock.now(), this.leader === id, isFull);
       }
       case 'snapshotRequest':
-        return lacksRoom ? undefined : this.#step({ kind: 'receive', message });
+        return hasRoomFor(message) ? this.#step({ kind: 'receive', message }) : undefined;
       case 'forwardQuestion':
         return this.#forwarded.receiveQuestion(message, clock.now());
       case 'forwardResponse':
@@ -271,12 +274,9 @@ export class Replica<Command, Query, Result> {
         return this.#setTimer();
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
-        const isFull = lacksRoom || this.#applyingBytes > maxUnappliedBytes;
-        const isIgnored = isFull && message.entries.length > 0;
-        return this.#step({
-          kind: 'receive',
-          message: isIgnored ? commitHintOf(message) : message,
-        });
+        const isBusy = this.#applyingBytes > maxUnappliedBytes;
+        const part = fittingPart(message, (append) => !isBusy && hasRoomFor(append));
+        return this.#step({ kind: 'receive', message: part });
       }
       default:
         return this.#step({ kind: 'receive', message });
@@ -500,10 +500,4 @@ export class Replica<Command, Query, Result> {
     if (!this.#options.gather || command.kind !== 'command') return this.#step(input);
     this.#options.gather(command.command, () => this.#step(input));
   }
-}
-
-/** What is left of an append whose entries are ignored: its leader is alive, and has committed so far. */
-function commitHintOf(append: AppendRequest<unknown>): CommitHint {
-  const { from, to, term, commitIndex, electionTicks } = append;
-  return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };
 }

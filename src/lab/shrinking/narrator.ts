@@ -100,6 +100,7 @@ export class Narrator {
         return this.say(`link ${node} ${input.peer} ${input.ticks}`);
       case 'applied':
       case 'snapshotWanted':
+      case 'snapshotPreferred':
       case 'snapshotKnown':
       case 'storageFailed':
         return;

@@ -32,6 +32,7 @@ export type InputView =
         | 'changeMembership'
         | 'transferLeadership'
         | 'snapshotWanted'
+        | 'snapshotPreferred'
         | 'snapshotKnown'
         | 'snapshotLost'
         | 'peerUnreachable'

@@ -50,6 +50,12 @@ const ignoring = <Response extends Answer>(
 
 const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
 
+/** Some calls at a member. Resolves to whether they have succeeded. */
+type Attempt = (root: Client) => Promise<boolean>;
+
+/** How long a member stays behind before clients delete their keys, in milliseconds. */
+const relievingMs = 5000;
+
 export class Audit {
   readonly #scene: Scene;
   readonly #cluster: Cluster;
@@ -68,6 +74,7 @@ export class Audit {
     world.tell('the faults end');
     world.calmDown();
     this.#cluster.heal();
+    if (plan.capacities !== null) this.#relieveStragglers();
     await this.#demand(
       () => openCalls.size === 0,
       () => `no answer to ${[...openCalls][0]?.text}`,
@@ -108,24 +115,24 @@ export class Audit {
     world.break('the cluster comes to rest', what());
   }
 
-  /** Repeats some calls at a member, until they resolve to true. */
-  async #at(
-    machine: Machine,
-    what: string,
-    attempt: (root: Client) => Promise<boolean>,
-  ): Promise<void> {
+  /** False if the member takes no calls. */
+  async #attempt({ life }: Machine, what: string, attempt: Attempt): Promise<boolean> {
+    if (!life?.offer || !life.isReady) return false;
+    const connection = new Connection(life, life.offer, 1e9);
+    const caller = this.#scene.plan.hasUsers ? asRoot : null;
+    const isDone =
+      connection.isOpen && (await attempt(new Client(this.#scene, connection, caller, what)));
+    connection.destroy();
+    return isDone;
+  }
+
+  /** Repeats an attempt at a member, until it succeeds. */
+  async #at(machine: Machine, what: string, attempt: Attempt): Promise<void> {
     const { world } = this.#scene;
     let isDone = false;
     let cancel = (): void => {};
     const tryNow = async (): Promise<void> => {
-      const { life } = machine;
-      if (life?.offer && life.isReady) {
-        const connection = new Connection(life, life.offer, 1e9);
-        const caller = this.#scene.plan.hasUsers ? asRoot : null;
-        isDone =
-          connection.isOpen && (await attempt(new Client(this.#scene, connection, caller, what)));
-        connection.destroy();
-      }
+      isDone = await this.#attempt(machine, what, attempt);
       if (!isDone) cancel = world.clock.after(100, begin);
     };
     const begin = (): void => void tryNow().catch((error: unknown) => world.noteThrown(error));
@@ -135,6 +142,27 @@ export class Audit {
       () => `${machine.name} does not finish ${what}`,
     );
     cancel();
+  }
+
+  /** A member that was away may have no room for what it has missed. It must catch up once clients delete their keys. */
+  #relieveStragglers(): void {
+    const { world } = this.#scene;
+    const { machines } = this.#cluster;
+    const lastIndexOf = (machine?: Machine): number =>
+      machine?.life?.offer?.member.replica.status().lastIndex ?? 0;
+    const relieve = async (): Promise<void> => {
+      await world.sleep(relievingMs);
+      const helper = machines.find(({ life, lackingMs }) => life?.offer && lackingMs === null);
+      // The report outlasts the lack.
+      const isStuck = (machine: Machine): boolean =>
+        (machine.lackingMs ?? 0) >= relievingMs && lastIndexOf(machine) < lastIndexOf(helper);
+      if (helper !== undefined && machines.some(isStuck)) {
+        world.reach('a member stays behind until keys are deleted');
+        await this.#attempt(helper, 'the relief', clearWithLeases);
+      }
+      await relieve();
+    };
+    relieve().catch((error: unknown) => world.noteThrown(error));
   }
 
   /** All members must become whole and end their alarms, with no step by a person. */
@@ -281,12 +309,9 @@ export class Audit {
 
   /** Follows etcd's steps for leaving NOSPACE. Each member must then be empty, and take a put. */
   async #makeRoom(): Promise<void> {
-    const { world, ledger } = this.#scene;
+    const { world } = this.#scene;
     const { machines } = this.#cluster;
-    await this.#at(this.#dice.one(machines), 'making room', async (root) => {
-      for (const id of ledger.model.state.leases.keys()) await root.write(revocation(id));
-      return (await clear(root)) && ledger.model.state.leases.size === 0;
-    });
+    await this.#at(this.#dice.one(machines), 'making room', clearWithLeases);
     for (const machine of machines) {
       await this.#at(machine, 'making room', async (root) => {
         const disarming = alarmRequest.encode({
@@ -389,4 +414,10 @@ async function clear(root: Client): Promise<boolean> {
   // On a full disk, a compaction may have to come first.
   const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
   return answer !== undefined && (error === undefined || /compacted/.test(error.message));
+}
+
+async function clearWithLeases(root: Client): Promise<boolean> {
+  const { model } = root.scene.ledger;
+  for (const id of model.state.leases.keys()) await root.write(revocation(id));
+  return (await clear(root)) && model.state.leases.size === 0;
 }

@@ -104,6 +104,12 @@ export class Machine {
     return outgoing.length === 0 && peers.includes(member.node) && this.volume.reads.chance === 0;
   }
 
+  /** For how long it has reported that it has no room for what the others send, in milliseconds. */
+  get lackingMs(): number | null {
+    const problems = this.life?.running?.running.problems.open ?? [];
+    return problems.find(({ key }) => key === 'space:intake')?.ageMs ?? null;
+  }
+
   start(): void {
     if (this.life !== null) return;
     const { name, world, thresholds } = this.#options;

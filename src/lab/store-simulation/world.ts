@@ -34,6 +34,7 @@ const sights = [
   'another program fills a disk',
   'a member starts and deletes on a disk without a free byte',
   'files that were set aside make room',
+  'a member stays behind until keys are deleted',
   'a packet is lost',
   'a member catches up in time by entries',
   'a member catches up in time by a snapshot',

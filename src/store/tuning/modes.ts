@@ -27,6 +27,7 @@ export const modes = [
   'a write waits for space',
   'a write finds no space',
   'a message finds no space',
+  'a full follower gets a snapshot',
   // Writes.
   'a value is kept apart',
   'a transaction hides its own put',

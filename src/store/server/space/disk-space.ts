@@ -8,9 +8,11 @@ import type { Intake } from './intake.ts';
 import { type KeeperOptions, SpaceKeeper } from './keeper.ts';
 import { SpaceReports } from './reports.ts';
 import { SpaceProblems } from './space-problems.ts';
+import { Stragglers, type StragglersOptions } from './stragglers.ts';
 
 export interface DiskSpaceOptions extends Omit<KeeperOptions, 'member' | 'lacksRoom'> {
   readonly member: Member;
+  readonly state: KeeperOptions['state'] & StragglersOptions['state'];
   readonly intake: Intake;
   readonly tell: (member: string, bytes: Uint8Array) => void;
   readonly problems: Problems;
@@ -34,6 +36,8 @@ export class DiskSpace {
     const isFreeing = (): boolean => keeper.isFreeing;
     this.keeper = keeper;
     this.reports = new SpaceReports({ member, space, intake, isFreeing, tell, clock });
+    const stragglers = new Stragglers(options);
+    this.reports.onRoom = (peer, roomBytes) => stragglers.noteRoom(peer, roomBytes);
     this.gate = new SpaceGate(member, this.reports, clock);
     space.unappliedBytes = () => member.replica.unappliedBytes;
     space.onSnapshot = () => keeper.noteSnapshot();
@@ -61,8 +65,10 @@ export class DiskSpace {
       isShort: short.includes(node),
       lack,
     });
+    const { leader } = replica;
+    if (lack === null || leader === null) return;
+    if (leader !== node) this.reports.tellRoom(leader, intake.tableRoomBytes);
     // The others could go on without this member.
-    if (lack?.kind === 'commands' && shortPeers.length === 0 && replica.leader === node)
-      void replica.transferLeadership();
+    else if (lack.kind === 'commands' && shortPeers.length === 0) void replica.transferLeadership();
   }
 }

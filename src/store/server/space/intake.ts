@@ -55,19 +55,25 @@ export class Intake {
     return lack !== null && this.#clock.now() - lack.sinceMs >= lastingMs ? lack : null;
   }
 
+  /** How much of the leader's tables fits beside the member's own. They replace its changes in memory. */
+  get tableRoomBytes(): number {
+    const { availableBytes, margins } = this.#space.data;
+    return availableBytes + this.#state.unwrittenInMemoryBytes - 2 * margins.floorBytes;
+  }
+
   /** See `ReplicaOptions`. */
   hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
     const { data } = this.#space;
     switch (message.kind) {
       case 'appendRequest': {
         const bytes = message.entries.reduce((sum, entry) => sum + entry.bytes, 0);
-        // Keys in memory can wait, and a compaction may be what lets them fit.
-        const isSmall = bytes <= this.#thresholds.leastFileBytes;
+        const isUpToDate = (message.entries.at(-1)?.index ?? 0) >= message.commitIndex;
+        // Keys in memory can wait, and a compaction may be what lets them fit. A member that is behind keeps room for tables.
+        const isSmall = bytes <= this.#thresholds.leastFileBytes && isUpToDate;
         const leftBytes = isSmall
           ? data.margins.floorBytes - this.#state.unwrittenInMemoryBytes
           : data.margins.deletionFloorBytes / 2;
-        const lacking = this.#lackFor(bytes, leftBytes);
-        return bytes === 0 || this.#decide('entries', lacking);
+        return this.#decide('entries', this.#lackFor(bytes, leftBytes));
       }
       case 'forwardRequest': {
         const { command } = message;
@@ -80,8 +86,7 @@ export class Intake {
         if (message.snapshot.index !== this.#snapshotIndex) this.#state.forgetReceiving();
         this.#snapshotIndex = message.snapshot.index;
         const { missingBytes } = this.#state;
-        const lacking = missingBytes + 2 * data.margins.floorBytes - data.availableBytes;
-        return missingBytes === 0 || this.#decide('tables', lacking);
+        return missingBytes === 0 || this.#decide('tables', missingBytes - this.tableRoomBytes);
       }
       default:
         return true;

@@ -39,6 +39,8 @@ const plentyReserves = 16;
 export class SpaceReports {
   /** Called when another member has refused a put that needs this many bytes. */
   onRefusal: (wantedBytes: number) => void = () => {};
+  /** Called when another member stays behind for lack of space. */
+  onRoom: (member: string, roomBytes: number) => void = () => {};
   readonly #options: ReportsOptions;
   readonly #others = new Map<string, { readonly report: SpaceReport; readonly atMs: number }>();
   #told = { text: '', atMs: Number.NEGATIVE_INFINITY };
@@ -109,10 +111,16 @@ export class SpaceReports {
     for (const peer of this.peers) this.#options.tell(peer, Buffer.from(String(wantedBytes)));
   }
 
-  /** A message is a report, the number of a refusal, or empty. Then it withdraws the last report. */
+  /** Tells the leader that this member stays behind, and how much room it has for tables. */
+  tellRoom(leader: string, roomBytes: number): void {
+    this.#options.tell(leader, Buffer.from(`room ${Math.max(0, Math.floor(roomBytes))}`));
+  }
+
+  /** A message is a report, the number of a refusal, a follower's room, or empty. Then it withdraws the last report. */
   receive(from: string, bytes: Uint8Array): void {
     const text = Buffer.from(bytes).toString();
     if (/^\d+$/.test(text)) return this.onRefusal(Number(text));
+    if (/^room \d+$/.test(text)) return this.onRoom(from, Number(text.slice('room '.length)));
     const report = parseReport(text);
     if (report === null || !this.peers.includes(from)) this.#others.delete(from);
     else this.#others.set(from, { report, atMs: this.#options.clock.now() });

@@ -150,6 +150,8 @@ export class DeferredDeletions {
     const isSlow = this.#rewrittenBytes > rewrittenBytes;
     let owedKeys = isSlow ? keysPerRewrite * singleKeys.filter((key) => this.meets(key)).length : 0;
     while ((owedKeys > 0 || this.isOverrun) && !this.isEmpty && !this.#owner.versions().hasEnded) {
+      // The copies might not fit. Puts end soon on such a disk, so their names take little more memory.
+      if (this.disk.isTight) break;
       onMode?.(this.isOverrun ? 'rewritten keys stop writes' : 'rewritten keys slow writes down');
       const fullest = this.#all.reduce((a, b) => (b.rewrittenBytes > a.rewrittenBytes ? b : a));
       const limit = this.isOverrun ? stepKeys : Math.min(owedKeys, stepKeys);

@@ -290,7 +290,10 @@ export class SegmentedLog<Command> {
     const { disk } = this.#options;
     if (!(await before)) return false;
     try {
-      await disk.remove(segmentName(segment));
+      // If it is gone already, the later ones must still go.
+      await disk.remove(segmentName(segment)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+      });
       this.#sizes.removed(segment);
       await disk.syncNames();
       return true;

@@ -82,6 +82,16 @@ test('writes, snapshots and removals during a pass cause no alarm', async () => 
   assert.deepEqual([...results], ['intact']);
 });
 
+test('a missing segment that is no longer needed does not keep the later ones', async () => {
+  const disk = diskByNames();
+  const store = await usedStore(disk);
+  await snapshot(store, 12);
+  assert.ok(disk.files.delete('0000000001.wal') && disk.files.has('0000000002.wal'));
+  store.compact(asLogIndex(12));
+  await store.close();
+  assert.ok(!disk.files.has('0000000002.wal'));
+});
+
 test('a segment that a full disk has left short is intact', async () => {
   const disk = diskByNames();
   const open = disk.open.bind(disk);

@@ -195,8 +195,12 @@ export class DurableLevels {
     const expected = encodeManifest(this.#manifest);
     const repaired = await differenceOf(this.#disk, manifestName, expected);
     if (repaired === null) return { bytes: expected.length };
-    await this.#commitNow({ added: [], change: (levels) => levels, position: null });
-    return { bytes: expected.length, repaired };
+    const writing = this.#commitNow({ added: [], change: (levels) => levels, position: null });
+    // If the disk refuses writes, the tables are intact all the same. The next pass tries again.
+    return await writing.then(
+      () => ({ bytes: expected.length, repaired }),
+      () => ({ bytes: 0 }),
+    );
   }
 
   /** Gives received files names of this engine. They are durable, and nobody reads them yet. */

@@ -43,6 +43,15 @@ test('a pass writes a damaged manifest again', async () => {
   assert.deepEqual(await reopened.get(keyOf(7)), Buffer.alloc(100, 7));
 });
 
+test('a pass ends although the disk refuses a new manifest, and the next one writes it', async (t) => {
+  const { disk, engine } = await usedEngine();
+  disk.files.delete('manifest');
+  const renaming = t.mock.method(disk, 'rename', () => Promise.reject(systemError('ENOSPC')));
+  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+  renaming.mock.restore();
+  assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest');
+});
+
 test('a pass reads a replaced table that a snapshot still needs', async () => {
   const { disk, engine, table } = await usedEngine();
   const snapshot = await engine.snapshot();

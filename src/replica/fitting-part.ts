@@ -1,18 +1,27 @@
 /** What a follower takes of an append when it has no room for all of it. */
 
-import type { AppendRequest, CommitHint } from '../raft/index.ts';
+import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
-/**
- * The append with its first entries. Applying them may make room for the others, which the leader sends again. If none
- * fits, what is left says that the leader is alive, and how far it has committed.
- */
+/** The append with its first entries. Applying them may make room for the others, which the leader sends again. */
 export function fittingPart<Command>(
   append: AppendRequest<Command>,
   fits: (part: AppendRequest<Command>) => boolean,
+  core: RaftView,
 ): AppendRequest<Command> | CommitHint {
-  const { from, to, term, entries, commitIndex, electionTicks } = append;
+  const { entries } = append;
   if (entries.length === 0 || fits(append)) return append;
-  if (entries.length === 1)
-    return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };
-  return fittingPart({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits);
+  if (entries.length === 1) return withoutEntries(append, core);
+  return fittingPart({ ...append, entries: entries.slice(0, entries.length >> 1) }, fits, core);
+}
+
+/** Says that the leader is alive, and how far it has committed. A hint gets no answer, so the leader sends no more. */
+function withoutEntries<Command>(
+  append: AppendRequest<Command>,
+  { log, verifiedIndex }: RaftView,
+): AppendRequest<Command> | CommitHint {
+  const { from, to, term, prevIndex, commitIndex, electionTicks } = append;
+  // After a restart or an election, only an append shows which entries of this log are the leader's, and may be applied.
+  const verifiesMore = prevIndex > verifiedIndex && prevIndex <= log.baseIndex + log.entries.length;
+  if (verifiesMore) return { ...append, entries: [] };
+  return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };
 }

@@ -275,8 +275,8 @@ export class Replica<Command, Query, Result> {
       case 'appendRequest': {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
         const isBusy = this.#applyingBytes > maxUnappliedBytes;
-        const part = fittingPart(message, (append) => !isBusy && hasRoomFor(append));
-        return this.#step({ kind: 'receive', message: part });
+        const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
+        return this.#step({ kind: 'receive', message: fittingPart(message, fits, this.#core.view) });
       }
       default:
         return this.#step({ kind: 'receive', message });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asLogIndex, asTerm, type SnapshotResponse } from '../../src/raft/index.ts';
+import { asLogIndex, asNodeId, asTerm, type SnapshotResponse } from '../../src/raft/index.ts';
 import { message, TestCluster, type TestNode, testSettings } from './cluster.ts';
 
 const three = ['n1', 'n2', 'n3'];
@@ -213,4 +213,26 @@ test('only an urgent snapshot replaces one that is being sent', () => {
     leader.step({ kind: 'snapshotWanted', isUrgent });
     assert.equal(leader.raft.status().snapshotIndex > snapshotIndex, isUrgent);
   }
+});
+
+test('a follower gets a preferred snapshot although the log has its entries, unless it has them too', () => {
+  const world = TestCluster.of(three, { settings: { ...settings, trailingEntries: 100 } });
+  const leader = world.elect('n1');
+  world.isolate('n3');
+  for (let i = 0; i < 15; i++) {
+    leader.propose(`c${i}`);
+    world.run(1);
+  }
+  const { snapshotIndex, firstIndex } = leader.raft.status();
+  assert.equal(firstIndex, 1);
+  for (const peer of ['n2', 'n3']) leader.step({ kind: 'snapshotPreferred', peer: asNodeId(peer) });
+  world.heal();
+  world.run(2 * max);
+  const restored = (id: string) =>
+    world
+      .node(id)
+      .take('restore')
+      .map((it) => it.snapshot.index);
+  assert.deepEqual([restored('n2'), restored('n3')], [[], [snapshotIndex]]);
+  assert.equal(world.node('n3').raft.status().appliedIndex, leader.raft.status().appliedIndex);
 });

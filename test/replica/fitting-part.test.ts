@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
+import { fittingPart } from '../../src/replica/fitting-part.ts';
+
+/** What a follower with 10 entries takes of 8 more, if it has room for some. */
+function taken(room: number, { prevIndex = 10, verifiedIndex = 10 } = {}): number | string {
+  const append = { kind: 'appendRequest', prevIndex, entries: Array(8).fill({}) };
+  const core = { verifiedIndex, log: { baseIndex: 4, entries: Array(6).fill({}) } };
+  const part = fittingPart(
+    append as unknown as AppendRequest<string>,
+    ({ entries }) => entries.length <= room,
+    core as unknown as RaftView,
+  );
+  return part.kind === 'appendRequest' ? part.entries.length : part.kind;
+}
+
+test('a follower takes the first entries that fit, or only the commit index', () => {
+  assert.deepEqual(
+    [8, 7, 3, 1, 0].map((room) => taken(room)),
+    [8, 4, 2, 1, 'commitHint'],
+  );
+});
+
+test('without any room, it still learns which of its entries it may apply', () => {
+  assert.equal(taken(0, { verifiedIndex: 4 }), 0);
+  assert.equal(taken(0, { verifiedIndex: 4, prevIndex: 11 }), 'commitHint');
+});

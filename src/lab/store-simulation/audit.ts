@@ -22,18 +22,10 @@ import { Connection } from './connection.ts';
 import { Dice } from './dice.ts';
 import type { Machine } from './machine.ts';
 import { aftermathMs, transferMs } from './network.ts';
-import {
-  type Answer,
-  compaction,
-  deletion,
-  type Operation,
-  put,
-  range,
-  revocation,
-  transaction,
-} from './operations.ts';
+import { type Answer, compaction, type Operation, put, range, transaction } from './operations.ts';
 import { askStatus, plainCall } from './other-calls.ts';
 import { hasNetwork } from './plan.ts';
+import { clear, clearAndPut, clearWithLeases, keepRelieving } from './relief.ts';
 import { Trial } from './trial.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys as all, asRoot, type Workload } from './workload.ts';
@@ -53,9 +45,6 @@ const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), h
 /** Some calls at a member. Resolves to whether they have succeeded. */
 type Attempt = (root: Client) => Promise<boolean>;
 
-/** How long a member stays behind before clients delete their keys, in milliseconds. */
-const relievingMs = 5000;
-
 export class Audit {
   readonly #scene: Scene;
   readonly #cluster: Cluster;
@@ -74,7 +63,10 @@ export class Audit {
     world.tell('the faults end');
     world.calmDown();
     this.#cluster.heal();
-    if (plan.capacities !== null) this.#relieveStragglers();
+    if (plan.capacities !== null) {
+      const clearAt = (machine: Machine) => this.#attempt(machine, 'the relief', clearAndPut);
+      keepRelieving(world, this.#cluster, clearAt).catch((error) => world.noteThrown(error));
+    }
     await this.#demand(
       () => openCalls.size === 0,
       () => `no answer to ${[...openCalls][0]?.text}`,
@@ -142,27 +134,6 @@ export class Audit {
       () => `${machine.name} does not finish ${what}`,
     );
     cancel();
-  }
-
-  /** A member that was away may have no room for what it has missed. It must catch up once clients delete their keys. */
-  #relieveStragglers(): void {
-    const { world } = this.#scene;
-    const { machines } = this.#cluster;
-    const lastIndexOf = (machine?: Machine): number =>
-      machine?.life?.offer?.member.replica.status().lastIndex ?? 0;
-    const relieve = async (): Promise<void> => {
-      await world.sleep(relievingMs);
-      const helper = machines.find(({ life, lackingMs }) => life?.offer && lackingMs === null);
-      // The report outlasts the lack.
-      const isStuck = (machine: Machine): boolean =>
-        (machine.lackingMs ?? 0) >= relievingMs && lastIndexOf(machine) < lastIndexOf(helper);
-      if (helper !== undefined && machines.some(isStuck)) {
-        world.reach('a member stays behind until keys are deleted');
-        await this.#attempt(helper, 'the relief', clearWithLeases);
-      }
-      await relieve();
-    };
-    relieve().catch((error: unknown) => world.noteThrown(error));
   }
 
   /** All members must become whole and end their alarms, with no step by a person. */
@@ -309,7 +280,7 @@ export class Audit {
 
   /** Follows etcd's steps for leaving NOSPACE. Each member must then be empty, and take a put. */
   async #makeRoom(): Promise<void> {
-    const { world } = this.#scene;
+    const { world, ledger, plan } = this.#scene;
     const { machines } = this.#cluster;
     await this.#at(this.#dice.one(machines), 'making room', clearWithLeases);
     for (const machine of machines) {
@@ -327,10 +298,11 @@ export class Audit {
         if (replies.some(({ error }) => error)) return false;
         await askStatus(root);
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
-        // A disk gets its space back in steps.
-        if (/space/.test(error?.message ?? '') && this.#scene.plan.capacities === null)
-          world.break('an operator can leave NOSPACE', machine.name);
-        return error === undefined;
+        if (!/space/.test(error?.message ?? '')) return error === undefined;
+        if (plan.capacities === null) world.break('an operator can leave NOSPACE', machine.name);
+        // A disk gets its space back in steps, and that of tiny values with the next compaction.
+        await root.write(compaction(ledger.model.state.revision, false));
+        return false;
       });
     }
   }
@@ -406,18 +378,4 @@ export class Audit {
     await this.#checkMembers();
     world.reach('a member with other keys heals');
   }
-}
-
-/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
-async function clear(root: Client): Promise<boolean> {
-  const { answer } = await root.write(deletion({ ...all, prevKv: false }));
-  // On a full disk, a compaction may have to come first.
-  const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
-  return answer !== undefined && (error === undefined || /compacted/.test(error.message));
-}
-
-async function clearWithLeases(root: Client): Promise<boolean> {
-  const { model } = root.scene.ledger;
-  for (const id of model.state.leases.keys()) await root.write(revocation(id));
-  return (await clear(root)) && model.state.leases.size === 0;
 }

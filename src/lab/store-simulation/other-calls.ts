@@ -21,6 +21,7 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
   const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
     // In the middle of a long command, a part of its puts counts already.
     if (answer === undefined || hasWaited || machine.keyspace.isChanging) return;
+    if (machine.keyspace.deferred.isPostponed) return;
     const states = local.filter(({ revision }) => revision === answer.header?.revision);
     const sizes = states.map((state: State) => Math.max(1, sizeOf(state)));
     if (sizes.includes(answer.dbSize)) return;

@@ -12,6 +12,7 @@
  *     elections.ts, copies.ts                 find needless elections, and large things that are sent twice
  */
 
+import { newFormsLevel } from '../../store/server/config/version.ts';
 import { settled } from '../testbed/virtual-clock.ts';
 import { Audit } from './audit.ts';
 import type { Scene } from './client.ts';
@@ -19,6 +20,7 @@ import { Cluster } from './cluster.ts';
 import { Corruption } from './corruption.ts';
 import { Dice } from './dice.ts';
 import { Ledger } from './ledger.ts';
+import type { Machine } from './machine.ts';
 import { aftermathMs, describe } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
 import { Workload } from './workload.ts';
@@ -62,11 +64,11 @@ async function run(scene: Scene): Promise<void> {
   const cluster = new Cluster(world, plan, ledger);
   const corruption = new Corruption(scene, cluster);
   const workload = new Workload(scene, cluster);
-  // The steps begin when a member serves clients.
-  await world.until(
-    () => cluster.machines.some(({ life }) => life?.isReady),
-    10_000 + aftermathMs(plan.network),
-  );
+  // The steps begin when a member serves clients. Values in the forms of earlier levels need more space.
+  const leastLevel = plan.capacities === null ? 0 : newFormsLevel;
+  const serves = ({ life }: Machine): boolean =>
+    life?.isReady === true && (life.offer?.member.machine.roster.level ?? 0) >= leastLevel;
+  await world.until(() => cluster.machines.some(serves), 10_000 + aftermathMs(plan.network));
   await takeSteps(scene, workload, corruption);
   await new Audit(scene, cluster, workload).run();
 }

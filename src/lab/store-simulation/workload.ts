@@ -227,8 +227,11 @@ export class Workload {
 
 /** Puts one key after the other, so that commands meet the background work that is under way. */
 async function keepWriting({ dice, requests, root }: Means): Promise<void> {
-  for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--)
-    await root.write(operations.put(requests.put()));
+  for (let left = dice.between(5, 30); left > 0 && root.connection.isOpen; left--) {
+    const { error } = await root.write(operations.put(requests.put()));
+    // Without a majority, each call takes seconds, and the audit waits for the last.
+    if (error && root.scene.world.isCalm) return;
+  }
 }
 
 /** Puts values until a disk is full. Then it often deletes keys and compacts. */

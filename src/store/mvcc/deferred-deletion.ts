@@ -27,13 +27,14 @@ export class DeferredDeletion {
   readonly #thresholds: Thresholds;
   /** Whether the background leaves it alone until its revision is compacted. */
   awaitsCompaction: boolean;
-  /** Whether the last tombstones have needed more space than the versions that they replace. */
-  hasTinyValues = false;
+  /** How much more space its tombstones have needed than the versions that they replace. */
+  lossBytes = 0;
   /** The deleted keys that are still in `live` are within this range. */
   #rest: KeyRange;
   /** The other keys of `live` in that range. They were put after the deletion. */
   readonly #rewritten = new MemoryMap<true>();
   #rewrittenBytes = 0;
+  #rewrittenKeys = 0;
   /** For each step that waits for the disk, the keys that other steps have taken meanwhile. */
   readonly #missed = new Set<Set<string>>();
 
@@ -53,6 +54,11 @@ export class DeferredDeletion {
     return this.#rewrittenBytes;
   }
 
+  /** The most that a later deletion of the rewritten keys writes. It cannot be deferred, so it copies them. */
+  get copyBytes(): number {
+    return 2 * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
+  }
+
   /** Whether a range may have deleted keys in `live`. */
   meets(range: KeyRange): boolean {
     return !isEmpty(intersection(range, this.#rest));
@@ -62,6 +68,7 @@ export class DeferredDeletion {
   noteCreated(key: string): void {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
+    this.#rewrittenKeys++;
     this.#rewrittenBytes += rewrittenBytesOf(key);
     if (!this.awaitsCompaction || this.#rewrittenBytes <= this.#thresholds.refilledBytes) return;
     this.#thresholds.onMode?.('a deletion ends its wait, because its range is refilled');
@@ -72,6 +79,7 @@ export class DeferredDeletion {
   noteDeleted(key: string): void {
     if (this.#rewritten.get(key) === undefined) return;
     this.#rewritten.delete(key);
+    this.#rewrittenKeys--;
     this.#rewrittenBytes -= rewrittenBytesOf(key);
   }
 
@@ -116,8 +124,8 @@ export class DeferredDeletion {
   /** Records that these versions are deleted. Returns their tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
     const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
-    const gainOf = ({ key, value }: Version): number => lengthOf(value) - key.length - changeBytes;
-    this.hasTinyValues = versions.reduce((sum, version) => sum + gainOf(version), 0) < 0;
+    const lossOf = ({ key, value }: Version): number => key.length + changeBytes - lengthOf(value);
+    this.lossBytes += versions.reduce((sum, version) => sum + lossOf(version), 0);
     old.write(tombstones.map(oldEntry));
     changes.write(versions.map((version) => changeEntry(this.place, version)));
     return tombstones;

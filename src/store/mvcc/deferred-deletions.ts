@@ -25,8 +25,8 @@ export interface Owner {
 /** The space of the disk. While it is tight, deletions wait until they need none. */
 export interface DiskState {
   readonly isTight: boolean;
-  /** The space for puts. */
-  readonly spareBytes: number;
+  /** The size of one new file. A deletion may take that much more than it frees. */
+  readonly fileBytes: number;
 }
 
 export class DeferredDeletions {
@@ -34,7 +34,7 @@ export class DeferredDeletions {
   readonly #thresholds: Thresholds;
   /** The oldest first. */
   #all: readonly DeferredDeletion[] = [];
-  disk: DiskState = { isTight: false, spareBytes: Number.POSITIVE_INFINITY };
+  disk: DiskState = { isTight: false, fileBytes: Number.POSITIVE_INFINITY };
 
   constructor(owner: Owner, thresholds: Thresholds) {
     this.#thresholds = thresholds;
@@ -67,23 +67,32 @@ export class DeferredDeletions {
     return this.#all.reduce((sum, each) => sum + each.rewrittenBytes, 0);
   }
 
+  /** See `DeferredDeletion.copyBytes`. */
+  get copyBytes(): number {
+    return this.#all.reduce((sum, each) => sum + each.copyBytes, 0);
+  }
+
   /** Whether the background has a deletion to carry out. */
   get isDue(): boolean {
     return this.#next !== undefined;
+  }
+
+  /** Whether a deletion is compacted, but waits for the next compaction. Its keys still count towards the size. */
+  get isPostponed(): boolean {
+    const compacted = this.#owner.compactRevision();
+    return this.#all.some((each) => each.place.revision === compacted && !this.#isDue(each));
   }
 
   get #next(): DeferredDeletion | undefined {
     return this.#all.find((each) => this.#isDue(each));
   }
 
-  #isDue({ place, awaitsCompaction, hasTinyValues }: DeferredDeletion): boolean {
+  #isDue({ place, awaitsCompaction, lossBytes }: DeferredDeletion): boolean {
     const compacted = this.#owner.compactRevision();
     if (place.revision < compacted) return true;
     if (place.revision > compacted) return !awaitsCompaction && !this.disk.isTight;
-    // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops
-    // both. But there is none without a new revision.
-    const isLastHope = this.#owner.revision() === compacted && this.disk.spareBytes < 0;
-    return !hasTinyValues || !this.disk.isTight || isLastHope;
+    // The compacted revision keeps its tombstones, and they can be larger than the keys. The next compaction drops both.
+    return !this.disk.isTight || lossBytes <= this.disk.fileBytes;
   }
 
   /** Whether a range may have deleted keys in `live`. */

@@ -44,7 +44,9 @@ export class Quota {
   }
 
   get isExceeded(): boolean {
-    return this.#member.machine.keyspace.databaseBytes > this.bytes;
+    const { databaseBytes, deferred } = this.#member.machine.keyspace;
+    // Such a deletion waits for a compaction, which needs a new revision.
+    return databaseBytes > this.bytes && !deferred.isPostponed;
   }
 
   /** Whether puts are refused, because of the quota or of a disk. */

@@ -8,7 +8,7 @@
  *     below 2 reserves    no merges and backups. Garbage is removed in small steps, and large deletions wait
  *     below 1 reserve     no puts
  *     below 1/2           no deletions
- *     below 1/4           the collector waits for the small steps
+ *     below 1/4           the collector waits for the small steps, and sooner if the largest table needs that
  */
 
 import type { SpaceClaim } from '../../../lsm/index.ts';

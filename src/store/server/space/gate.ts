@@ -149,7 +149,8 @@ export class SpaceGate {
     const isAlarmed = write.hasPut && this.shortMembers.length > 0;
     let decision: Decision = 'pass';
     for (const [, report] of this.#reports.all) {
-      const roomBytes = write.hasPut ? report.putBytes : report.deletionBytes;
+      const copyBytes = write.ranges > 0 ? report.copyBytes : 0;
+      const roomBytes = (write.hasPut ? report.putBytes : report.deletionBytes) - copyBytes;
       if (roomBytes < neededBytes || (isAlarmed && this.#isShort(report))) {
         // Open writes may need less than the report counts for them.
         if (!report.isFreeing && (isAlarmed || this.#openFits(0))) return 'refuse';

@@ -4,6 +4,7 @@
  * leader sends that again. It still votes.
  */
 
+import type { AppendRequest } from '../../../raft/index.ts';
 import type { Clock, ReplicaMessage } from '../../../replica/index.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { MemberState } from '../state/member-state.ts';
@@ -17,7 +18,10 @@ export interface Lack {
   readonly sinceMs: number;
 }
 
-type State = Pick<MemberState, 'missingBytes' | 'forgetReceiving' | 'unwrittenInMemoryBytes'>;
+type State = Pick<
+  MemberState,
+  'copyBytes' | 'diskBytes' | 'missingBytes' | 'forgetReceiving' | 'unwrittenBytes' | 'unwrittenInMemoryBytes'
+>;
 
 /** A compaction, and the entry that a snapshot needs, have at most this size. They always get to the leader's log. */
 const tinyBytes = 64;
@@ -35,6 +39,8 @@ export class Intake {
   readonly #thresholds: Thresholds;
   /** The snapshot that has last been arriving. */
   #snapshotIndex = 0;
+  /** Of the last append that was decided. */
+  #prevIndex = 0;
   #lack: (Lack & { readonly lastMs: number }) | null = null;
 
   constructor(space: MemberSpace, state: State, clock: Pick<Clock, 'now'>, thresholds: Thresholds) {
@@ -55,10 +61,11 @@ export class Intake {
     return lack !== null && this.#clock.now() - lack.sinceMs >= lastingMs ? lack : null;
   }
 
-  /** How much of the leader's tables fits beside the member's own. They replace its changes in memory. */
+  /** How much of the leader's tables fits beside the member's own. They replace its entries, and its changes in memory. */
   get tableRoomBytes(): number {
-    const { availableBytes, margins } = this.#space.data;
-    return availableBytes + this.#state.unwrittenInMemoryBytes - 2 * margins.floorBytes;
+    const { data, entryDebtBytes } = this.#space;
+    const replacedBytes = entryDebtBytes + this.#state.unwrittenInMemoryBytes;
+    return data.availableBytes + replacedBytes - 2 * data.margins.floorBytes;
   }
 
   /** See `ReplicaOptions`. */
@@ -66,14 +73,12 @@ export class Intake {
     const { data } = this.#space;
     switch (message.kind) {
       case 'appendRequest': {
-        const bytes = message.entries.reduce((sum, entry) => sum + entry.bytes, 0);
-        const isUpToDate = (message.entries.at(-1)?.index ?? 0) >= message.commitIndex;
-        // Keys in memory can wait, and a compaction may be what lets them fit. A member that is behind keeps room for tables.
-        const isSmall = bytes <= this.#thresholds.leastFileBytes && isUpToDate;
-        const leftBytes = isSmall
-          ? data.margins.floorBytes - this.#state.unwrittenInMemoryBytes
-          : data.margins.deletionFloorBytes / 2;
-        return this.#decide('entries', this.#lackFor(bytes, leftBytes));
+        const lacking = this.#lackForEntries(message);
+        // It follows entries that did not fit. So it is refused for that gap, and says nothing about the lack.
+        if (this.lack?.kind === 'entries' && message.prevIndex > this.#prevIndex)
+          return lacking <= 0;
+        this.#prevIndex = message.prevIndex;
+        return this.#decide('entries', lacking);
       }
       case 'forwardRequest': {
         const { command } = message;
@@ -91,6 +96,24 @@ export class Intake {
       default:
         return true;
     }
+  }
+
+  #lackForEntries({ entries, commitIndex }: AppendRequest<unknown>): number {
+    const { floorBytes, deletionFloorBytes } = this.#space.data.margins;
+    const { leastFileBytes, shortKeys, apartBytes } = this.#thresholds;
+    const { copyBytes, diskBytes, unwrittenBytes, unwrittenInMemoryBytes } = this.#state;
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
+    const missed = entries.filter(({ index }) => index <= commitIndex).length;
+    // Keys in memory can wait, and a compaction may be what lets them fit.
+    if (bytes <= leastFileBytes && missed < entries.length)
+      return this.#lackFor(bytes, floorBytes - unwrittenInMemoryBytes);
+    if (missed === 0) return this.#lackFor(bytes, deletionFloorBytes / 2);
+    // No gate has counted missed entries for this disk. Each may copy the versions that it deletes or replaces.
+    const deletedBytes = Math.min(
+      missed * shortKeys * apartBytes + copyBytes,
+      diskBytes + unwrittenBytes,
+    );
+    return this.#lackFor(bytes, deletionFloorBytes / 2 + deletedBytes + tableFactor * bytes);
   }
 
   /** @param leftBytes what must remain in the data directory */

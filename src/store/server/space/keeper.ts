@@ -121,7 +121,7 @@ export class SpaceKeeper {
   holdCollector(): Promise<void> | null {
     const { space, member } = this.#options;
     const { availableBytes, margins } = space.data;
-    const floorBytes = Math.min(this.#collectorFloorBytes, margins.deletionFloorBytes / 2);
+    const floorBytes = Math.min(this.#collectorFloorBytes, margins.collectorFloorBytes);
     // In memory, it only lowers what the next snapshot has to write.
     if (!member.machine.keyspace.isOnDisk) return null;
     if (availableBytes >= floorBytes && !this.#isResting) return null;

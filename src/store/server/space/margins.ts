@@ -35,6 +35,8 @@ export interface Margins {
   readonly putFloorBytes: number;
   /** The space that deletions must leave. */
   readonly deletionFloorBytes: number;
+  /** The space that the collector must leave for the step that removes its garbage. */
+  readonly collectorFloorBytes: number;
   /** No work takes these last bytes, because the log and the small files need them. */
   readonly floorBytes: number;
 }
@@ -52,10 +54,9 @@ export function marginsFor(usage: Usage, writableBytes: number, thresholds: Thre
   const usualBytes = Math.min(mostBytes, ofShare, dataBytes + 16 * leastFileBytes);
   const floorBytes = 2 * leastFileBytes;
   const deletionFloorBytes = Math.max(usualBytes / 2, floorBytes);
-  const reserveBytes = Math.max(
-    usualBytes,
-    deletionFloorBytes + Math.min(stepBytes, shareBytes / 3),
-  );
+  const keptStepBytes = Math.min(stepBytes, shareBytes / 3);
+  const reserveBytes = Math.max(usualBytes, deletionFloorBytes + keptStepBytes);
+  const collectorFloorBytes = Math.max(deletionFloorBytes / 2, keptStepBytes + 2 * floorBytes);
   const putFloorBytes = Math.max(reserveBytes, deletionFloorBytes + leasedBytes);
-  return { shareBytes, fileBytes, reserveBytes, putFloorBytes, deletionFloorBytes, floorBytes };
+  return { shareBytes, fileBytes, reserveBytes, putFloorBytes, deletionFloorBytes, collectorFloorBytes, floorBytes };
 }

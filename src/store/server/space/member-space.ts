@@ -73,6 +73,11 @@ export class MemberSpace {
     return new MemberSpace(isApart ? [data, await open(walDir)] : [data], devices, host.statfs);
   }
 
+  /** What the entries may write that are not applied yet. A command may also copy the versions that it replaces. */
+  get entryDebtBytes(): number {
+    return 2 * tableFactor * this.unappliedBytes();
+  }
+
   /** Tells the accounts what the member has on their file systems. */
   count({ state, logBytes }: SpaceUsers): void {
     const { data, log } = this;
@@ -86,8 +91,7 @@ export class MemberSpace {
       leasedBytes: state.leasedBytes,
     });
     data.replacedBytes = () => state.tables?.replacedBytes ?? 0;
-    // A command may also copy the versions that it replaces.
-    data.unwrittenBytes = () => state.unwrittenBytes + 2 * tableFactor * this.unappliedBytes();
+    data.unwrittenBytes = () => state.unwrittenBytes + this.entryDebtBytes;
   }
 
   /** The log store, which tells the accounts what a start has to apply again, before the state is opened. */

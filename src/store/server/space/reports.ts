@@ -13,6 +13,8 @@ export interface SpaceReport {
   /** The space for puts, and for deletions. Negative if it lacks. */
   readonly putBytes: number;
   readonly deletionBytes: number;
+  /** What the deletion of a range may need besides: see `DeferredDeletion.copyBytes`. */
+  readonly copyBytes: number;
   readonly reserveBytes: number;
   /** The size of its state. It shows which writes the report does not count yet. */
   readonly databaseBytes: number;
@@ -70,16 +72,19 @@ export class SpaceReports {
 
   get #own(): SpaceReport {
     const { member, space, isFreeing } = this.#options;
-    const { databaseBytes, deferred } = member.machine.keyspace;
+    const { databaseBytes, deferred, revision, compactRevision } = member.machine.keyspace;
     const least = (of: (account: MemberSpace['data']) => number): number =>
       Math.floor(Math.min(Number.MAX_SAFE_INTEGER, ...space.accounts.map(of)));
     // A large deletion that cannot wait for its compaction would copy all its keys.
     const hasPlace = !deferred.isFull || !space.data.isTight;
+    const roomBytes = least((it) => it.availableBytes - it.margins.deletionFloorBytes);
+    // The compacted revision keeps its tombstones. Only a new revision lets the next compaction drop them.
+    const mayBeEmpty = deferred.isPostponed || databaseBytes === 0;
+    const needsPut = mayBeEmpty && revision === compactRevision;
     return {
-      putBytes: least(({ spareBytes }) => spareBytes),
-      deletionBytes: hasPlace
-        ? least((it) => it.availableBytes - it.margins.deletionFloorBytes)
-        : -1,
+      putBytes: needsPut ? roomBytes : least(({ spareBytes }) => spareBytes),
+      deletionBytes: hasPlace ? roomBytes : -1,
+      copyBytes: deferred.copyBytes,
       reserveBytes: least(({ margins }) => margins.reserveBytes),
       databaseBytes,
       get isFreeing() {
@@ -130,8 +135,8 @@ export class SpaceReports {
 function parseReport(text: string): SpaceReport | null {
   try {
     const report = JSON.parse(text) as SpaceReport;
-    const { putBytes, deletionBytes, reserveBytes, databaseBytes } = report;
-    const numbers = [putBytes, deletionBytes, reserveBytes, databaseBytes];
+    const { putBytes, deletionBytes, copyBytes, reserveBytes, databaseBytes } = report;
+    const numbers = [putBytes, deletionBytes, copyBytes, reserveBytes, databaseBytes];
     return numbers.every(Number.isFinite) ? report : null;
   } catch {
     return null;

@@ -236,6 +236,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     return Math.min(this.diskBytes, keyCount * this.#thresholds.apartBytes) + 3 * keysBytes;
   }
 
+  /** See `DeferredDeletion.copyBytes`. */
+  get copyBytes(): number {
+    return this.#machine?.keyspace.deferred.copyBytes ?? 0;
+  }
+
   /** The size of the leader's tables that have not arrived yet. */
   get missingBytes(): number {
     const missing = this.#receiving?.missing ?? [];

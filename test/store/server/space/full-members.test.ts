@@ -1,9 +1,15 @@
 /** Members on small simulated disks. */
 
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/store-simulation/machine.ts';
-import { deleteRangeRequest } from '../../../../src/store/api/kv.ts';
+import {
+  deleteRangeRequest,
+  putRequest,
+  requestOp,
+  txnRequest,
+} from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { integrationTest } from '../../../tiers.ts';
 import { FarCluster, memberAt } from '../far-cluster.ts';
@@ -21,8 +27,8 @@ const thresholds = {
 const smallBytes = 250_000;
 
 /** A cluster whose last member has a small disk. */
-async function found(size: number, valueBytes = 2000) {
-  const cluster = await FarCluster.found({ size: 0, linkOf: () => ({}), thresholds });
+async function found(size: number, valueBytes = 2000, flags: readonly string[] = []) {
+  const cluster = await FarCluster.found({ size: 0, linkOf: () => ({}), thresholds, flags });
   for (let count = 0; count < size; count++) cluster.add(size);
   const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
   small.volume.capacityBytes = smallBytes;
@@ -128,22 +134,26 @@ test('writes at other members stop for a follower with a small disk, until it ha
   await untilCaughtUp();
 });
 
-for (const [missed, keys] of [
-  ['entries', 50],
-  ['tables', 250],
-] as const) {
+/** A cluster whose small member has missed more keys than it has room for. */
+async function leftBehind(missed: 'entries' | 'tables') {
+  const founded = await found(3);
+  const { cluster, small, load, untilLogged } = founded;
+  await load.fill(1);
+  small.kill(false);
+  await cluster.pass(7000);
+  const keys = { entries: 50, tables: 250 }[missed];
+  for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10));
+  small.start();
+  await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
+  return founded;
+}
+
+for (const missed of ['entries', 'tables'] as const) {
   integrationTest(
     `the others go on without a follower that has no room for their ${missed}`,
     async () => {
-      const { cluster, small, load, untilLogged, untilCaughtUp } = await found(3);
-      await load.fill(1);
-      small.kill(false);
-      await cluster.pass(7000);
-      for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10));
-
-      small.start();
+      const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
       const { life } = small;
-      await untilLogged(new RegExp(`n3 logs: this member has no room for the leader's ${missed}`));
       await cluster.pass(1000);
       assert.ok(await load.add(1));
 
@@ -152,7 +162,88 @@ for (const [missed, keys] of [
       assert.equal(small.life, life);
     },
   );
+
+  integrationTest(
+    `a follower without room for ${missed} catches up when the keys are gone`,
+    async () => {
+      const { small, load, untilCaughtUp } = await leftBehind(missed);
+      const { life } = small;
+      await load.makeRoom(1);
+      await load.compact();
+      await untilCaughtUp();
+      assert.equal(small.life, life);
+    },
+  );
 }
+
+integrationTest(
+  'a follower takes in parts the entries that it has no room for at once',
+  async () => {
+    const { cluster, small, load, untilCaughtUp } = await found(3);
+    small.kill(false);
+    await cluster.pass(7000);
+    for (let added = 0; added < 45; added++) assert.ok(await load.add(1));
+    small.volume.capacityBytes = 200_000;
+    small.start();
+    await untilCaughtUp();
+    assert.equal(small.life?.counts.snapshots, 0);
+  },
+);
+
+integrationTest(
+  'a second deletion of a range waits for a compaction if its copies do not fit',
+  async () => {
+    const { small, load } = await found(1, 200);
+    const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
+    await load.fill(10);
+    await load.call('KV/DeleteRange', all);
+    load.first = load.end;
+    small.volume.capacityBytes += smallBytes / 4;
+    await load.untilTaken();
+    await load.fill(10);
+    await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
+    await load.compact();
+    await load.untilTaken();
+    await load.makeRoom(1);
+  },
+);
+
+integrationTest('tiny values that wait for a second compaction do not hold the quota', async () => {
+  const { first, load } = await found(1, 1, ['--quota-backend-bytes=50000']);
+  await load.fill(100);
+  const { deferred } = memberAt(first).machine.keyspace;
+  deferred.disk = { isTight: true, fileBytes: 0 };
+  await load.makeRoom(1);
+  assert.ok(deferred.isPostponed);
+  await load.compact();
+  await load.untilTaken();
+  assert.ok(!deferred.isPostponed);
+});
+
+integrationTest('a put passes if only a second compaction can drop the tombstones', async () => {
+  const { cluster, load } = await found(1, 1);
+  let count = 0;
+  const put = () => {
+    const key = `key/${createHash('sha512').update(`${count++}`).digest('hex')}`;
+    return requestOp.create({ requestPut: putRequest.create({ key }) });
+  };
+  const isTaken = (): Promise<boolean> =>
+    load
+      .call('KV/Txn', txnRequest.encode({ success: Array.from({ length: 10 }, put) }))
+      .then(Boolean, () => false);
+  while (await isTaken()) {
+    while (await isTaken());
+    await load.compact();
+    await cluster.pass(2000);
+  }
+  await load.call('KV/DeleteRange', deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' }));
+  await load.compact();
+  await cluster.pass(10_000);
+  await load.untilTaken();
+  await load.compact();
+  await load.untilTaken();
+  for (let round = 0; round < 10; round++) assert.ok(await isTaken());
+});
 
 test('a member without a reserve and a free byte serves reads, and goes on when there is room', async () => {
   const { cluster, small, load, problemsOf } = await found(1);

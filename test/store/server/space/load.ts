@@ -9,6 +9,8 @@ export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;
 
 export const noSpace: RegExp = /database space exceeded/;
 
+const mostPauses = 1000;
+
 const keyOf = (number: number): string => `key/${1e8 + number}`;
 
 export class Load {
@@ -56,7 +58,10 @@ export class Load {
   }
 
   async untilTaken(): Promise<void> {
-    while (!(await this.add(1))) await this.#pause();
+    for (let left = mostPauses; !(await this.add(1)); left--) {
+      assert.ok(left > 0, 'puts are still refused');
+      await this.#pause();
+    }
   }
 
   /** Deletes the oldest keys. */

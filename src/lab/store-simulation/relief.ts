@@ -1,0 +1,65 @@
+/** What an operator does about a full disk. */
+
+import { putRequest } from '../../store/api/kv.ts';
+import type { Client } from './client.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine } from './machine.ts';
+import { compaction, deletion, put, revocation } from './operations.ts';
+import { allKeys } from './workload.ts';
+import type { World } from './world.ts';
+
+/** How long a member stays behind before the operator acts, in milliseconds. */
+const patienceMs = 5000;
+
+const statusOf = ({ life }: Machine) => life?.offer?.member.replica.status();
+
+/**
+ * A member that was away may have no room for what it has missed. It must catch up once the keys are deleted. Only if
+ * the others can commit nothing without it, it gets more space.
+ */
+export async function keepRelieving(
+  world: World,
+  { machines }: Cluster,
+  clearAt: (machine: Machine) => Promise<boolean>,
+): Promise<never> {
+  const most = (index: 'lastIndex' | 'commitIndex'): number =>
+    Math.max(...machines.map((machine) => statusOf(machine)?.[index] ?? 0));
+  // The report outlasts the lack.
+  const isStuck = (machine: Machine): boolean =>
+    (machine.lackingMs ?? 0) >= patienceMs &&
+    (statusOf(machine)?.lastIndex ?? 0) < most('lastIndex');
+  for (;;) {
+    await world.sleep(patienceMs);
+    if (!machines.some(isStuck)) continue;
+    world.reach('a member stays behind until keys are deleted');
+    const committed = most('commitIndex');
+    const other = machines.find((machine) => machine.life?.isReady && !isStuck(machine));
+    if (other !== undefined) await clearAt(other);
+    if (most('commitIndex') > committed || most('lastIndex') === committed) continue;
+    for (const { name, volume } of machines.filter(isStuck)) {
+      world.tell(`the disk of ${name} is enlarged, because no majority has room`);
+      volume.capacityBytes *= 2;
+    }
+  }
+}
+
+/** Deletes all keys, and compacts. Resolves to whether both have succeeded. */
+export async function clear(root: Client): Promise<boolean> {
+  const { answer } = await root.write(deletion({ ...allKeys, prevKv: false }));
+  // On a full disk, a compaction may have to come first.
+  const { error } = await root.write(compaction(root.scene.ledger.model.state.revision, false));
+  return answer !== undefined && (error === undefined || /compacted/.test(error.message));
+}
+
+export async function clearWithLeases(root: Client): Promise<boolean> {
+  const { model } = root.scene.ledger;
+  for (const id of model.state.leases.keys()) await root.write(revocation(id));
+  return (await clear(root)) && model.state.leases.size === 0;
+}
+
+/** The compacted revision keeps its tombstones. After the put, the next compaction can drop them. */
+export async function clearAndPut(root: Client): Promise<boolean> {
+  const isCleared = await clearWithLeases(root);
+  await root.write(put(putRequest.create({ key: 'relief' })));
+  return isCleared;
+}

@@ -276,7 +276,10 @@ export class Replica<Command, Query, Result> {
         const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
         const isBusy = this.#applyingBytes > maxUnappliedBytes;
         const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
-        return this.#step({ kind: 'receive', message: fittingPart(message, fits, this.#core.view) });
+        return this.#step({
+          kind: 'receive',
+          message: fittingPart(message, fits, this.#core.view),
+        });
       }
       default:
         return this.#step({ kind: 'receive', message });

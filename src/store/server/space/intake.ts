@@ -20,7 +20,12 @@ export interface Lack {
 
 type State = Pick<
   MemberState,
-  'copyBytes' | 'diskBytes' | 'missingBytes' | 'forgetReceiving' | 'unwrittenBytes' | 'unwrittenInMemoryBytes'
+  | 'copyBytes'
+  | 'diskBytes'
+  | 'missingBytes'
+  | 'forgetReceiving'
+  | 'unwrittenBytes'
+  | 'unwrittenInMemoryBytes'
 >;
 
 /** A compaction, and the entry that a snapshot needs, have at most this size. They always get to the leader's log. */

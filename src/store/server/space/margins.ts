@@ -58,5 +58,13 @@ export function marginsFor(usage: Usage, writableBytes: number, thresholds: Thre
   const reserveBytes = Math.max(usualBytes, deletionFloorBytes + keptStepBytes);
   const collectorFloorBytes = Math.max(deletionFloorBytes / 2, keptStepBytes + 2 * floorBytes);
   const putFloorBytes = Math.max(reserveBytes, deletionFloorBytes + leasedBytes);
-  return { shareBytes, fileBytes, reserveBytes, putFloorBytes, deletionFloorBytes, collectorFloorBytes, floorBytes };
+  return {
+    shareBytes,
+    fileBytes,
+    reserveBytes,
+    putFloorBytes,
+    deletionFloorBytes,
+    collectorFloorBytes,
+    floorBytes,
+  };
 }

@@ -16,8 +16,10 @@ const stored = `{
   "etcdLog": { "cluster": "e7", "lastChange": 20, "committedChange": 18 }
 }`;
 
-const own =
-  readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => stored }) ?? assert.fail();
+const read = (text: string) =>
+  readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => text }) ?? assert.fail();
+
+const own = read(stored);
 
 const membersWith = (started: string) =>
   own.first.map((node) => ({
@@ -36,16 +38,19 @@ const majority: Answer = {
   etcdLog: { cluster: 'e7', lastChange: 18, committedChange: 17 },
 };
 
+/** members.json of the same member when it has dropped its state. */
+const storedAfter = `{
+  "cluster": "etcd continued as 2",
+  "node": "a",
+  "first": ["a", "b", "c"],
+  "level": 5,
+  "addresses": { "a": "a:1", "b": "b:1", "c": "c:1" },
+  "etcdPeerURLs": [["a", ["http://a:1"]], ["b", ["http://b:1"]], ["c", ["http://c:1"]]],
+  "isOutvoted": true
+}`;
+
 test('it joins a majority that has all its committed entries', () => {
-  assert.deepEqual(bootstrapIfOutvoted(own, [majority]), {
-    cluster: majority.cluster,
-    node: 'a',
-    first: own.first,
-    level: 5,
-    addresses: own.addresses,
-    etcdPeerURLs: own.first.map((node) => [node, [`http://${node}:1`]]),
-    isOutvoted: true,
-  });
+  assert.deepEqual(bootstrapIfOutvoted(own, [majority]), read(storedAfter));
 });
 
 test('it keeps its state in every other case', () => {

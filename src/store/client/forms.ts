@@ -70,6 +70,7 @@ const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevis
 type Name =
   | ('connect' | 'auth' | 'tls' | 'withCodec' | 'json')
   | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'watch' | 'follow')
+  | ('health' | 'addMember' | 'removeMember')
   | ('commit' | 'condition' | 'bounds' | 'operation')
   | ('transaction' | 'txGet' | 'txRange' | 'txPut' | 'txDelete')
   | ('lease' | 'lock' | 'campaign' | 'leader');
@@ -100,6 +101,9 @@ export const forms: { readonly [name in Name]: Form } = {
       [['privateKey', 'keyFile'], 'write key: readFileSync(path)', 'key'],
     ],
   },
+  health: { usage: 'health({ timeoutMs })', names: ['timeoutMs'] },
+  addMember: call('addMember(address)'),
+  removeMember: call('removeMember(nameOrId)'),
   withCodec: call('withCodec(codec)'),
   json: call('json()'),
   get: read('get(key, { revision, mayBeOld, signal })', []),

@@ -43,6 +43,7 @@ export { Watch, type WatchEvent } from './events.ts';
 export type { Keys } from './keys.ts';
 export { Hold, Lease } from './lease.ts';
 export type { Credentials } from './login.ts';
+export type { Health, Member } from './members.ts';
 export type { Range } from './range.ts';
 export { type HoldOptions, type RangeOptions, type ReadOptions, StoreClient } from './store.ts';
 export { Transaction } from './transaction.ts';

@@ -44,6 +44,7 @@ import { Watch } from './events.ts';
 import { forms } from './forms.ts';
 import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
 import { grantHold, grantLease, type Hold, type Lease, leaseIdOf, secondsOf } from './lease.ts';
+import { addMember, type Health, healthOf, type Member, removeMember } from './members.ts';
 import { waitForOwnership } from './ownership.ts';
 import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
 import { type Transaction, transact } from './transaction.ts';
@@ -365,6 +366,32 @@ export class StoreClient<Value> {
       if (error === hold.signal.reason) this.#channel.closed.throwIfAborted();
       throw error;
     }
+  }
+
+  /**
+   * Whether the store has a majority now, who leads, and who the members are. A fault does not make it throw.
+   *
+   * @param options.timeoutMs how long a majority has to answer. Default: 800
+   */
+  health(options?: { readonly timeoutMs?: number }): Promise<Health>;
+  health(): Promise<Health> {
+    return healthOf(this.#channel, arguments);
+  }
+
+  /**
+   * Adds a member. Start it afterwards, with an empty directory.
+   *
+   * @param address where it will listen to the other members, such as `10.0.0.4:2380`
+   */
+  async addMember(address: string): Promise<Member> {
+    lastArgument(forms.addMember, arguments, 0);
+    return addMember(this.#channel, address);
+  }
+
+  /** Removes a member for good. If it runs, it ends. */
+  async removeMember(nameOrId: string): Promise<void> {
+    lastArgument(forms.removeMember, arguments, 0);
+    return removeMember(this.#channel, nameOrId);
   }
 
   #call(

@@ -1,0 +1,87 @@
+/** `health`, `addMember` and `removeMember`, with this store and with etcd. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
+import { connect, type StoreClient } from '../../../src/store/client/index.ts';
+import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
+import { hangMs } from '../../process.ts';
+import { needsEtcd, startEtcd } from './stores.ts';
+
+const patient = { timeoutMs: hangMs };
+
+const namesOf = async (client: StoreClient<string>): Promise<string[]> =>
+  (await client.health(patient)).members.map(({ name }) => name).sort();
+
+test('health names the leader, and a leader that is cut off has no majority', async () => {
+  await using cluster = await startCluster(3, patient);
+  const leader = await cluster.leader();
+  using client = connect({ endpoints: [leader.endpoint] });
+  const well = await client.health(patient);
+  assert.deepEqual([well.hasMajority, well.error], [true, null]);
+  assert.ok(well.leader !== null && well.members.includes(well.leader));
+  assert.deepEqual(await namesOf(client), ['n1', 'n2', 'n3']);
+
+  await cluster.partition(leader);
+  let sick = await client.health();
+  while (!sick.hasMajority && sick.members.length === 0) sick = await client.health();
+  assert.deepEqual([sick.hasMajority, sick.leader, sick.members], [false, null, well.members]);
+  assert.equal(sick.error?.mayHaveHappened, false);
+
+  await cluster.heal();
+  assert.equal((await client.health(patient)).hasMajority, true);
+  client.close();
+  const closed = await client.health();
+  assert.deepEqual([closed.hasMajority, closed.members, closed.error?.code], [false, [], 1]);
+});
+
+test('a replica is added and removed as the docs say', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwright-members-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const [a = '', b = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const start = (name: string, peers: string) =>
+    startStore({ ...patient, name, peers, directory: join(directory, name), log() {} });
+  await using first = await start('a', `a=${a}`);
+  await first.client.put('k', 'v');
+  const added = await first.client.addMember(b);
+  assert.deepEqual([added.name, added.peerUrls], ['', [`http://${b}`]]);
+  await using second = await start('b', `a=${a},b=${b}`);
+  await second.ready;
+  assert.equal(await second.client.get('k'), 'v');
+  assert.deepEqual(await namesOf(first.client), ['a', 'b']);
+
+  await assert.rejects(first.client.removeMember('c'), { code: 5, message: /among .*b \(\w+\)/ });
+  await first.client.removeMember('b');
+  assert.equal(await second.ended, null);
+  assert.deepEqual(await namesOf(first.client), ['a']);
+});
+
+test('wrong arguments, and a store without peers, are refused', async () => {
+  await using store = await startStore(patient);
+  const client = store.client as unknown as {
+    [name in 'health' | 'addMember' | 'removeMember']: (...args: unknown[]) => Promise<unknown>;
+  };
+  await assert.rejects(client.health({ timeoutMs: 0 }), /timeoutMs must be a number above 0/);
+  await assert.rejects(client.health({ timeout: 5 }), TypeError);
+  await assert.rejects(client.addMember('d'), /a peer address such as/);
+  await assert.rejects(client.addMember('d', '127.0.0.1:1'), /one too many/);
+  await assert.rejects(client.removeMember(undefined), /a member's name or id/);
+  await assert.rejects(client.removeMember(''), /a member's name or id/);
+  await assert.rejects(client.addMember('127.0.0.1:1'), { code: 9, message: /without peers/ });
+});
+
+test(
+  'etcd tells its health, and has no majority beside a member that has not started',
+  needsEtcd,
+  async () => {
+    using client = connect({ endpoints: [await startEtcd()], ...patient });
+    const { hasMajority, leader, members } = await client.health(patient);
+    assert.deepEqual([hasMajority, members], [true, [leader]]);
+    const [port] = await freePorts(1);
+    await client.addMember(`127.0.0.1:${port}`);
+    assert.equal((await client.health()).hasMajority, false);
+  },
+);

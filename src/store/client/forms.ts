@@ -69,8 +69,8 @@ const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevis
 
 type Name =
   | ('connect' | 'auth' | 'tls' | 'withCodec' | 'json')
-  | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'watch' | 'follow')
   | ('health' | 'addMember' | 'removeMember')
+  | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'compact' | 'watch' | 'follow')
   | ('commit' | 'condition' | 'bounds' | 'operation')
   | ('transaction' | 'txGet' | 'txRange' | 'txPut' | 'txDelete')
   | ('lease' | 'lock' | 'campaign' | 'leader');
@@ -116,6 +116,7 @@ export const forms: { readonly [name in Name]: Form } = {
   ),
   put: put('put(key, value, lease)'),
   delete: call('delete(key), delete({ prefix }) or delete({ from, to })'),
+  compact: call('compact(revision)'),
   watch: {
     usage: 'for await (const change of watch(keys, { from, signal }))',
     names: ['from', 'signal'],

@@ -2,9 +2,11 @@
 
 // biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
 
+import { messageOf } from '../../common/message-of.ts';
 import { onAbort } from '../../common/on-abort.ts';
 import { after } from '../../rpc/timers.ts';
 import {
+  compactionRequest,
   deleteRangeRequest,
   deleteRangeResponse,
   type KeyValue,
@@ -183,6 +185,25 @@ export class StoreClient<Value> {
     const request = deleteRangeRequest.encode(keysOf(forms.delete, keys));
     const answer = await this.#call('KV/DeleteRange', request, false);
     return deleteRangeResponse.decode(answer).deleted;
+  }
+
+  /**
+   * Discards the history before a revision, to free its space. Reads and watches of earlier revisions fail afterwards.
+   * It does nothing if that history is discarded already.
+   */
+  async compact(revision: number): Promise<void> {
+    lastArgument(forms.compact, arguments, 0);
+    const request = { revision: integerOf(forms.compact, 'the revision', revision, 1) };
+    const options = { isRepeatable: true, isChange: true };
+    try {
+      await this.#channel.call(
+        '/etcdserverpb.KV/Compact',
+        compactionRequest.encode(request),
+        options,
+      );
+    } catch (error) {
+      if (!/has been compacted/.test(messageOf(error))) throw error;
+    }
   }
 
   /**

@@ -103,3 +103,17 @@ testWithEach(
     assert.equal(await attemptsOf(store, nothing, () => store.put('zz', '')), 2);
   },
 );
+
+testWithEach(
+  'compact discards the history before a revision, and may be repeated',
+  async (start) => {
+    using store = connect({ endpoints: [await start()] });
+    const first = await store.put('k', '1');
+    const second = await store.put('k', '2');
+    for (const revision of [second, second, first]) await store.compact(revision);
+    await assert.rejects(store.get('k', { revision: first }), { code: 11 });
+    assert.equal(await store.get('k', { revision: second }), '2');
+    await assert.rejects(store.compact(second + 1), { code: 11, mayHaveHappened: false });
+    await assert.rejects(store.compact(0), TypeError);
+  },
+);

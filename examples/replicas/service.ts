@@ -5,7 +5,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Hold, StoreError } from 'raftwright/client';
+import type { Hold } from 'raftwright/client';
 import { startStore } from 'raftwright/store';
 
 const periodMs = 250;
@@ -14,24 +14,21 @@ const [name = '', directory, peers] = process.argv.slice(2);
 const store = await startStore({ name, directory, peers });
 const { client } = store;
 
-const running = new AbortController();
-process.once('SIGTERM', () => running.abort());
-void store.ended.then(() => running.abort());
+const stopping = new AbortController();
+process.once('SIGTERM', () => {
+  stopping.abort();
+  // Ends calls that wait for a majority.
+  setTimeout(() => store.stop(), 1000).unref();
+});
 
-while (!running.signal.aborted) {
-  try {
-    await using leadership = await client.campaign('billing', name, {
-      ttlSeconds: 2,
-      signal: running.signal,
-    });
-    while (!leadership.signal.aborted && !running.signal.aborted) await billNextPeriod(leadership);
-  } catch (error) {
-    // There may be no majority for a while. The store knows which period is next, so this replica only tries again.
-    if (!(error instanceof StoreError) && !running.signal.aborted) throw error;
-    await sleep(periodMs);
-  }
-}
+await client.whileLeading('billing', bill, { ttlSeconds: 2, signal: stopping.signal });
 await store.stop();
+const failure = await store.ended;
+if (failure !== null) throw new Error(failure);
+
+async function bill(signal: AbortSignal, leadership: Hold): Promise<void> {
+  while (!signal.aborted) await billNextPeriod(leadership);
+}
 
 /** Periods that have passed without a leader are billed at once. */
 async function billNextPeriod(leadership: Hold): Promise<void> {

@@ -4,10 +4,14 @@ import { connect, type Hold } from 'raftwright/client';
 
 const store = connect({ endpoints: [process.argv[2] ?? '127.0.0.1:2379'] });
 
+/** A real worker would go on until its signal is aborted. This one stops after one report, so the next one leads. */
 async function work(name: string): Promise<void> {
-  // Waits until nobody else leads. Afterwards, the next worker does.
-  await using leadership = await store.campaign('reports/leader', name);
-  await writeReport(name, leadership);
+  const stopping = new AbortController();
+  const lead = async (_signal: AbortSignal, leadership: Hold): Promise<void> => {
+    await writeReport(name, leadership);
+    stopping.abort();
+  };
+  await store.whileLeading('reports/leader', lead, { signal: stopping.signal });
 }
 
 async function writeReport(name: string, leadership: Hold): Promise<void> {

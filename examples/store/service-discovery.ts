@@ -1,20 +1,19 @@
 /** Servers register themselves, and their clients always know which are there. */
 
-import { once } from 'node:events';
 import { connect } from 'raftwright/client';
 
 const store = connect({ endpoints: [process.argv[2] ?? '127.0.0.1:2379'] });
 
-/** Keeps a server registered until it stops. If its process dies, the entry ends after 10 seconds. */
-async function register(service: string, address: string, stopped: AbortSignal): Promise<void> {
-  while (!stopped.aborted) {
-    await using lease = await store.lease(10);
-    await store.put(`services/${service}/${address}`, address, lease);
-    // If the store was out of reach for so long that the lease is lost, the server registers again.
-    const isOver = AbortSignal.any([stopped, lease.signal]);
-    if (!isOver.aborted) await once(isOver, 'abort');
-  }
-}
+/**
+ * Keeps a server registered until it stops. If its process dies, the entry ends after 10 seconds. The server is the only
+ * candidate for its name, so it always leads, and registers again if it has lost its lease.
+ */
+const register = (service: string, address: string, signal: AbortSignal): Promise<void> =>
+  store.whileLeading(`services/${service}/${address}`, () => {}, {
+    value: address,
+    ttlSeconds: 10,
+    signal,
+  });
 
 const [first, second] = [new AbortController(), new AbortController()];
 const servers = [

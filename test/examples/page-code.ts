@@ -13,11 +13,23 @@ export function codeOf(name: string): string[] {
 
 /** Compiles a program under the strictest options, and returns the path of the result. */
 export async function compile(name: string, program: string): Promise<string> {
+  return (await compileAll(name, { page: program })).page;
+}
+
+/** The same for several programs at once. */
+export async function compileAll<Name extends string>(
+  name: string,
+  programs: Record<Name, string>,
+): Promise<Record<Name, string>> {
   // Inside of the package, so that its own name leads to it.
   const directory = repositoryFile(`dist/${name}-page`);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, 'page.ts'), program);
+  const results = { ...programs };
+  for (const file in programs) {
+    writeFileSync(join(directory, `${file}.ts`), programs[file]);
+    results[file] = join(directory, 'out', `${file}.js`);
+  }
   const options = {
     rootDir: '.',
     outDir: 'out',
@@ -32,5 +44,5 @@ export async function compile(name: string, program: string): Promise<string> {
   const compiler = repositoryFile('node_modules/typescript/bin/tsc');
   const { status, stdout } = await run(process.execPath, [compiler, '-p', directory]);
   assert.deepEqual([stdout, status], ['', 0]);
-  return join(directory, 'out', 'page.js');
+  return results;
 }

@@ -9,16 +9,19 @@ import {
   rangeRequest,
   rangeResponse,
   requestOp,
-  txnRequest,
   txnResponse,
 } from '../api/kv.ts';
+import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { putOperation, results, targets } from './commit.ts';
 import { fromStored } from './entries.ts';
+import type { Expiry } from './expiry.ts';
 import { guarded } from './guards.ts';
 import { isWithin, type Span } from './keys.ts';
+import type { Lifetime } from './lease.ts';
 import { pagesOf } from './range.ts';
+import type { Read } from './read.ts';
 
 /** All keys are byte strings. */
 export class Attempt<Value> {
@@ -29,6 +32,10 @@ export class Attempt<Value> {
   revision = 0;
   /** Whether the program's function has ended. Later writes would be lost. */
   isOver = false;
+  /** The results of `get` that the program has got. */
+  readonly reads: Read<unknown>[] = [];
+  /** How many requests for reads are under way. */
+  #reading = 0;
   #store: AbortSignal | undefined;
   /** The read that finds out the revision. Those that begin meanwhile wait for it. */
   #first: Promise<void> | null = null;
@@ -38,7 +45,7 @@ export class Attempt<Value> {
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
   /** They come after the deletions. */
-  readonly #puts = new Map<string, { readonly value: Value; readonly lease: bigint }>();
+  readonly #puts = new Map<string, { readonly value: Value; readonly lifetime: Lifetime }>();
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];
 
@@ -77,9 +84,9 @@ export class Attempt<Value> {
     this.#scanned.add(scanned);
   }
 
-  put(key: string, value: Value, lease: bigint): void {
+  put(key: string, value: Value, lifetime: Lifetime): void {
     this.#deletedKeys.delete(key);
-    this.#puts.set(key, { value, lease });
+    this.#puts.set(key, { value, lifetime });
   }
 
   delete(span: Span): void {
@@ -92,8 +99,12 @@ export class Attempt<Value> {
     }
   }
 
+  get hasOpenRead(): boolean {
+    return this.#reading > 0 || this.reads.some(({ isTaken }) => !isTaken);
+  }
+
   /** Writes, if nothing that was read has changed. Returns whether it has. */
-  async commit(): Promise<boolean> {
+  async commit(expiry: Expiry): Promise<boolean> {
     const deletions = [
       ...[...this.#deletedKeys].map((key) => ({ key, rangeEnd: '' })),
       ...this.#deletedRanges.flatMap((span) => without(span, [...this.#puts.keys()])),
@@ -102,8 +113,8 @@ export class Attempt<Value> {
       ...deletions.map((span) =>
         requestOp.create({ requestDeleteRange: deleteRangeRequest.create(span) }),
       ),
-      ...[...this.#puts].map(([key, { value, lease }]) =>
-        putOperation(this.#codec, key, value, lease),
+      ...[...this.#puts].map(([key, { value, lifetime }]) =>
+        putOperation(this.#codec, key, value, lifetime),
       ),
     ];
     if (writes.length === 0) return true;
@@ -115,8 +126,8 @@ export class Attempt<Value> {
       ),
       ...[...this.#seen].map(([key, modRevision]) => compare.create({ key, target, modRevision })),
     ];
-    const request = txnRequest.encode(guarded(unchanged, writes));
-    return txnResponse.decode(await this.#call('Txn', request, false)).succeeded;
+    const answer = await expiry.send(guarded(unchanged, writes), this.#options(false));
+    return txnResponse.decode(answer).succeeded;
   }
 
   #isDeleted(key: string): boolean {
@@ -141,15 +152,16 @@ export class Attempt<Value> {
 
   async #ask(request: Partial<RangeRequest>): Promise<RangeResponse> {
     const encoded = rangeRequest.encode({ revision: this.revision, ...request });
-    const response = rangeResponse.decode(await this.#call('Range', encoded, true));
+    this.#reading++;
+    const answer = this.#channel.call('/etcdserverpb.KV/Range', encoded, this.#options(true));
+    const response = rangeResponse.decode(await answer.finally(() => this.#reading--));
     this.revision ||= response.header?.revision ?? 0;
     this.#store ??= this.#channel.sameStore.signal;
     return response;
   }
 
-  #call(method: string, request: Uint8Array, isRepeatable: boolean): Promise<Buffer> {
-    const options = { isRepeatable, timeoutMs: this.#timeoutMs, store: this.#store };
-    return this.#channel.call(`/etcdserverpb.KV/${method}`, request, options);
+  #options(isRepeatable: boolean): CallOptions {
+    return { isRepeatable, timeoutMs: this.#timeoutMs, store: this.#store };
   }
 }
 

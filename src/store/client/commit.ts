@@ -9,7 +9,6 @@ import {
   type ResponseOp,
   rangeRequest,
   requestOp,
-  txnRequest,
   txnResponse,
 } from '../api/kv.ts';
 import {
@@ -24,9 +23,10 @@ import {
 } from './arguments.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
+import type { Plan, Planned } from './expiry.ts';
 import { forms } from './forms.ts';
 import { type Keys, keysOf } from './keys.ts';
-import { type Lease, leaseIdOf } from './lease.ts';
+import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
 
 /** A number, or its bounds. */
 export type NumberTest = number | { readonly above: number } | { readonly below: number };
@@ -53,7 +53,12 @@ export interface Condition<Value> {
 export type Operation<Value> =
   | { readonly get: string }
   | { readonly range: Keys }
-  | { readonly put: string; readonly value: Value; readonly lease?: Lease }
+  | {
+      readonly put: string;
+      readonly value: Value;
+      readonly lease?: Lease;
+      readonly ttlSeconds?: number;
+    }
   | { readonly delete: Keys };
 
 /** What an operation returns: an entry, entries, nothing for a put, or how many keys were deleted. */
@@ -103,18 +108,18 @@ export const isRead = <Value>(commit: AnyCommit<Value>): boolean =>
   );
 
 /** @throws TypeError when a part has the wrong form */
-export function encodeCommit<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Buffer {
+export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Plan {
   const fields = fieldsOf(forms.commit, 'the argument', commit);
   const listOf = (name: string): readonly unknown[] => {
     const list = fields[name] ?? [];
     if (Array.isArray(list)) return list;
     throw notA(forms.commit, name, 'an array', list);
   };
-  return txnRequest.encode({
+  return {
     compare: listOf('if').flatMap((condition) => comparisonsOf(codec, condition)),
     success: listOf('do').map((operation) => toRequest(codec, operation)),
     failure: listOf('else').map((operation) => toRequest(codec, operation)),
-  });
+  };
 }
 
 export function decodeCommit<Value, Do, Else>(
@@ -193,18 +198,18 @@ function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[
 
 const kinds = ['get', 'range', 'put', 'delete'] as const;
 
-function toRequest<Value>(codec: Codec<Value>, operation: unknown): RequestOp {
+function toRequest<Value>(codec: Codec<Value>, operation: unknown): Planned {
   const form = forms.operation;
   const fields = fieldsOf(form, 'an operation', operation);
   const [kind, second] = kinds.filter((name) => has(fields, name));
   if (kind === undefined) throw notA(form, 'an operation', 'one of these, with its key', operation);
   if (second !== undefined) throw misuse(form, `${kind} and ${second} must be two operations`);
-  const { [kind]: keys, value, lease } = fields;
+  const { [kind]: keys, value } = fields;
   if (kind === 'put') {
-    return putOperation(codec, keyOf(form, keys), value as Value, leaseIdOf(form, lease));
+    return putOperation(codec, keyOf(form, keys), value as Value, lifetimeOf(form, fields));
   }
-  if (has(fields, 'value') || has(fields, 'lease')) {
-    throw misuse(form, `${kind} takes no value and no lease. Conditions belong into if`);
+  if (['value', 'lease', 'ttlSeconds'].some((name) => has(fields, name))) {
+    throw misuse(form, `${kind} takes no value, lease or ttlSeconds. Conditions belong into if`);
   }
   const span = kind === 'get' ? { key: keyOf(form, keys) } : keysOf(form, keys);
   return kind === 'delete'
@@ -217,11 +222,15 @@ export function putOperation<Value>(
   codec: Codec<Value>,
   key: string,
   value: Value,
-  lease: bigint,
-): RequestOp {
+  { lease, ttlSeconds }: Lifetime,
+): Planned {
   const request = { key, value: toStored(codec, key, value), lease };
-  return requestOp.create({ requestPut: putRequest.create(request) });
+  return { ...requestOp.create({ requestPut: putRequest.create(request) }), ttlSeconds };
 }
+
+/** @param key a byte string */
+export const getOperation = (key: string): RequestOp =>
+  requestOp.create({ requestRange: rangeRequest.create({ key }) });
 
 function toResult<Value>(
   codec: Codec<Value>,

@@ -52,6 +52,11 @@ export const isLasting = (error: GrpcError | StoreError): boolean =>
 export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
 
+/** Whether no server or no majority has answered. */
+export const isUnanswered = (error: unknown): boolean =>
+  error instanceof StoreError &&
+  (error.code === codes.deadlineExceeded || error.code === codes.unavailable);
+
 /**
  * The limits that are checked before a change. Others are not: etcd applies a write that exceeds its quota before it
  * reports "database space exceeded", and an answer is found too large when the change is made.

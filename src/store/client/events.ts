@@ -6,16 +6,16 @@ import type { Event } from '../api/watch.ts';
 import { StoreError } from './errors.ts';
 import type { Subscription, Watching } from './watching.ts';
 
-/** A change of a key. */
-export interface WatchEvent<Value> {
-  readonly kind: 'put' | 'delete';
+/** A change of a key. `value` is the new value. */
+export type WatchEvent<Value> = {
   readonly key: string;
-  /** The new value; undefined after a deletion. */
-  readonly value: Value | undefined;
   /** The value before; undefined if there was none, or if it is compacted. */
   readonly before: Value | undefined;
   readonly revision: number;
-}
+} & (
+  | { readonly kind: 'put'; readonly value: Value }
+  | { readonly kind: 'delete'; readonly value: undefined }
+);
 
 /** When more events or bytes wait for their reader, the watch ends until they were read. */
 const maxWaiting = 10_000;

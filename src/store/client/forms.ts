@@ -35,10 +35,11 @@ const filter: Hint = [
   'choose in your loop, or call count(keys)',
 ];
 const expiry: Hint = [
-  ['ttlSeconds', 'ttl', 'TTL', 'ttlMs', 'expires', 'expiresIn', 'EX', 'PX'],
-  'a key ends with its lease, which you get from await store.lease(ttlSeconds)',
+  ['ttl', 'TTL', 'ttlMs', 'expires', 'expiresIn', 'EX', 'PX'],
+  'write ttlSeconds',
   'lease',
 ];
+const absent = ['NX', 'nx', 'ifNotExists', 'onlyIfAbsent'];
 
 const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]): Form => ({
   usage,
@@ -56,14 +57,12 @@ const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]
   ],
 });
 
-const hold = (usage: string): Form => ({
+const hold = (usage: string, ...names: readonly string[]): Form => ({
   usage,
-  names: ['ttlSeconds', 'signal'],
+  names: ['ttlSeconds', 'signal', ...names],
   shared: ['revision', 'mayBeOld', 'from'],
   hints: [timeout, [['lease', 'session'], 'it has a lease of its own, of ttlSeconds']],
 });
-
-const put = (usage: string): Form => ({ usage, names: ['lease'], hints: [expiry] });
 
 const starts = ['revision', 'rev', 'startRevision', 'start_revision', 'fromRevision', 'since'];
 
@@ -73,7 +72,8 @@ type Name =
   | ('get' | 'entry' | 'range' | 'count' | 'put' | 'delete' | 'compact' | 'watch' | 'follow')
   | ('commit' | 'condition' | 'bounds' | 'operation')
   | ('transaction' | 'txGet' | 'txRange' | 'txPut' | 'txDelete')
-  | ('lease' | 'lock' | 'campaign' | 'leader');
+  | ('increment' | 'shouldRun')
+  | ('lease' | 'lock' | 'tryLock' | 'campaign' | 'whileLeading' | 'leader');
 
 export const forms: { readonly [name in Name]: Form } = {
   connect: {
@@ -114,7 +114,16 @@ export const forms: { readonly [name in Name]: Form } = {
     [],
     [['limit'], 'it counts all keys', 'revision'],
   ),
-  put: put('put(key, value, lease)'),
+  put: {
+    usage: 'put(key, value, lease) or put(key, value, { ttlSeconds, ifAbsent })',
+    names: ['lease', 'ttlSeconds', 'ifAbsent'],
+    hints: [expiry, [absent, 'write ifAbsent: true']],
+  },
+  increment: {
+    usage: 'increment(key, by, { ttlSeconds })',
+    names: ['ttlSeconds'],
+    hints: [expiry],
+  },
   delete: call('delete(key), delete({ prefix }) or delete({ from, to })'),
   compact: call('compact(revision)'),
   watch: {
@@ -154,17 +163,29 @@ export const forms: { readonly [name in Name]: Form } = {
   },
   bounds: { usage: 'a number, { above } or { below }', names: ['above', 'below'] },
   operation: {
-    usage: '{ get: key }, { range: keys }, { put: key, value, lease } or { delete: keys }',
-    names: ['get', 'range', 'put', 'value', 'lease', 'delete'],
-    hints: [expiry],
+    usage:
+      '{ get: key }, { range: keys }, { put: key, value, lease, ttlSeconds } or { delete: keys }',
+    names: ['get', 'range', 'put', 'value', 'lease', 'ttlSeconds', 'delete'],
+    hints: [expiry, [['ifAbsent', ...absent], 'write if: [{ key, exists: false }]']],
   },
   transaction: call('transaction(async (tx) => …)'),
   txGet: call('tx.get(key)'),
   txRange: { usage: 'tx.range(keys, { limit })', names: ['limit'], hints: [keys, order] },
-  txPut: put('tx.put(key, value, lease)'),
+  txPut: {
+    usage: 'tx.put(key, value, lease) or tx.put(key, value, { ttlSeconds })',
+    names: ['lease', 'ttlSeconds'],
+    hints: [expiry, [['ifAbsent', ...absent], 'look with await tx.get(key) first']],
+  },
   txDelete: call('tx.delete(keys)'),
   lease: call('lease(ttlSeconds)'),
   lock: hold('lock(name, { ttlSeconds, signal })'),
+  tryLock: hold('tryLock(name, { ttlSeconds, signal })'),
+  whileLeading: hold(
+    'whileLeading(name, work, { ttlSeconds, signal, value, onError })',
+    'value',
+    'onError',
+  ),
+  shouldRun: call('shouldRun(name, tick)'),
   campaign: hold('campaign(name, value, { ttlSeconds, signal })'),
   leader: read('leader(name, { revision, mayBeOld, signal })', []),
 };

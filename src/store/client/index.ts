@@ -41,11 +41,17 @@ export type { Entry } from './entries.ts';
 export { StoreError } from './errors.ts';
 export { Watch, type WatchEvent } from './events.ts';
 export type { Keys } from './keys.ts';
-export { Hold, Lease } from './lease.ts';
+export { Hold, Lease, type PutOptions } from './lease.ts';
 export type { Credentials } from './login.ts';
 export type { Health, Member } from './members.ts';
 export type { Range } from './range.ts';
-export { type HoldOptions, type RangeOptions, type ReadOptions, StoreClient } from './store.ts';
+export {
+  type HoldOptions,
+  type LeadingOptions,
+  type RangeOptions,
+  type ReadOptions,
+  StoreClient,
+} from './store.ts';
 export { Transaction } from './transaction.ts';
 
 /** The options of `connect`. */

@@ -29,7 +29,13 @@ export function keysOf(form: Form, keys: unknown): Span {
   }
   const fields = (keys ?? {}) as Fields;
   const { prefix, from, to } = fields;
-  if (isPromise(keys) || (prefix ?? from) === undefined) throw notA(form, 'keys', wanted, keys);
+  if (isPromise(keys) || (prefix ?? from) === undefined) {
+    const name = ['prefix', 'from', 'to'].find((known) => Object.hasOwn(fields, known));
+    if (name === undefined) throw notA(form, 'keys', wanted, keys);
+    throw name === 'prefix'
+      ? notA(form, name, 'a string', prefix)
+      : notA(form, 'from', 'a string', from);
+  }
   const isPrefix = prefix !== undefined;
   for (const name in fields) {
     const isKnown = isPrefix ? name === 'prefix' : name === 'from' || name === 'to';

@@ -12,8 +12,12 @@ import {
 import { type Fields, type Form, fieldsOf, notA, numberOf } from './arguments.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
+import { ttlOf } from './expiry.ts';
 
 const urgent = { isRepeatable: true, isUrgent: true } as const;
+
+/** How long a program waits for the store to confirm a release, in milliseconds, plus the time for the distance. */
+export const releaseMs = 1000;
 
 const notRenewed = 'the lease was not renewed in time';
 
@@ -104,14 +108,30 @@ export class Lease {
     this.#controller.abort(new StoreError(codes.notFound, reason, false));
   }
 
-  /** Ends the lease now. The store deletes its keys. */
+  /**
+   * Ends the lease now. The store deletes its keys. If it does not answer within a second, this returns, and the request
+   * goes on until the client is closed. At worst, the lease ends by itself.
+   */
   async release(): Promise<void> {
     if (this.signal.aborted) return;
     this.#end('the lease was released');
+    const channel = this.#channel;
     const request = leaseRequest.encode({ ID: this.id });
-    const revoking = this.#channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
-    await revoking.catch(() => {
-      // It ends by itself.
+    const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
+    // A program that releases several leases in a row waits only once.
+    channel.oldestRelease ??= { askedMs: performance.now() };
+    const oldest = channel.oldestRelease;
+    return new Promise((resolve) => {
+      const cancel = after(
+        oldest.askedMs + releaseMs + channel.distanceMs - performance.now(),
+        resolve,
+      );
+      const end = (): void => {
+        if (channel.oldestRelease === oldest) channel.oldestRelease = null;
+        cancel();
+        resolve();
+      };
+      revoking.then(end, end);
     });
   }
 
@@ -150,6 +170,36 @@ export function leaseIdOf(form: Form, lease: unknown): bigint {
     throw notA(form, 'the lease', 'the result of await store.lease(ttlSeconds)', lease);
   }
   return leaseIdOf(form, fieldsOf({ ...form, names: ['lease'] }, 'the lease', lease)['lease']);
+}
+
+/** When a key ends. Without either option, it stays until it is deleted. */
+export interface PutOptions {
+  /** The key expires after this time, counted from the call. It may stay 7 % or 2 s longer, and more after an election. */
+  readonly ttlSeconds?: number;
+  /** The key ends with this lease. `ttlSeconds` is then ignored. */
+  readonly lease?: Lease;
+}
+
+/** `PutOptions`, checked. */
+export interface Lifetime {
+  /** 0 for none. */
+  readonly lease: bigint;
+  readonly ttlSeconds: number | undefined;
+}
+
+/** The last argument of a put, which is its options or a lease. */
+export function putOptionsOf(form: Form, given: unknown): Fields {
+  const isOptions =
+    typeof given === 'object' &&
+    given !== null &&
+    !('then' in given) &&
+    typeof (given as Fields)['id'] !== 'bigint';
+  return isOptions ? fieldsOf(form, 'the options', given) : { lease: given };
+}
+
+export function lifetimeOf(form: Form, options: Fields): Lifetime {
+  const lease = leaseIdOf(form, options['lease']);
+  return { lease, ttlSeconds: lease === 0n ? ttlOf(form, options) : undefined };
 }
 
 /** The time to live in whole seconds. */

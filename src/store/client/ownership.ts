@@ -5,13 +5,22 @@
 
 import { onAbort } from '../../common/on-abort.ts';
 import { codes } from '../../rpc/grpc/status.ts';
-import { type RangeRequest, type RangeResponse, rangeRequest, rangeResponse } from '../api/kv.ts';
+import {
+  compare,
+  type RangeRequest,
+  type RangeResponse,
+  rangeRequest,
+  rangeResponse,
+  txnRequest,
+  txnResponse,
+} from '../api/kv.ts';
 import { afterPrefix } from '../api/prefix.ts';
 import { eventTypes } from '../api/watch.ts';
 import type { Channel } from './channel.ts';
 import { bytes, toByteString } from './codecs.ts';
-import { decodeCommit, encodeCommit } from './commit.ts';
+import { getOperation, putOperation, targets } from './commit.ts';
 import { StoreError } from './errors.ts';
+import { type Span, spanBelow } from './keys.ts';
 import type { Hold } from './lease.ts';
 import type { Watching } from './watching.ts';
 
@@ -37,7 +46,7 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
   const { name, hold, signal } = options;
   const prefix = toByteString(`${name}/`);
   const key = toByteString(hold.key);
-  const revision = await enter(options);
+  const revision = await enter(options, { key, rangeEnd: '' });
   for (;;) {
     signal.throwIfAborted();
     const { kvs, header } = await read(options, {
@@ -57,23 +66,37 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
   throw new StoreError(codes.notFound, 'the lease has ended', false);
 }
 
-/** Returns the revision that has created the key. If it is asked twice, the key stays the same. */
-async function enter({ channel, hold, value }: OwnershipOptions): Promise<number> {
-  const { key } = hold;
-  const commit = {
-    if: [{ key, createRevision: 0 }],
-    do: [{ put: key, value, lease: hold }],
-    else: [{ get: key }],
-  } as const;
-  const request = encodeCommit(bytes, commit);
+export class NameTaken extends Error {}
+
+/**
+ * Creates a key below the name only if there is no other, so a caller that fails is in nobody's way. Returns the
+ * revision that has created it.
+ *
+ * @throws NameTaken
+ */
+export async function tryOwnership(options: OwnershipOptions): Promise<number> {
+  const revision = await enter(options, spanBelow(toByteString(`${options.name}/`)));
+  options.signal.throwIfAborted();
+  if (revision === 0) throw new NameTaken();
+  return revision;
+}
+
+/**
+ * Returns the revision that has created the key; 0 if there is none. If it is asked twice, the key stays the same.
+ *
+ * @param empty the key is created only if none of these exists
+ */
+async function enter({ channel, hold, value }: OwnershipOptions, empty: Span): Promise<number> {
+  const key = toByteString(hold.key);
+  const request = txnRequest.encode({
+    compare: [compare.create({ ...empty, target: targets.createRevision, createRevision: 0 })],
+    success: [putOperation(bytes, key, value, { lease: hold.id, ttlSeconds: undefined })],
+    failure: [getOperation(key)],
+  });
   const options = { isRepeatable: true, isChange: true };
   const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
-  const done = decodeCommit<Uint8Array, typeof commit.do, typeof commit.else>(
-    bytes,
-    commit,
-    answer,
-  );
-  return done.succeeded ? done.revision : (done.results[0]?.createRevision ?? 0);
+  const { succeeded, header, responses } = txnResponse.decode(answer);
+  return (succeeded ? header?.revision : responses[0]?.responseRange?.kvs[0]?.createRevision) ?? 0;
 }
 
 async function read(

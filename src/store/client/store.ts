@@ -4,18 +4,19 @@
 
 import { messageOf } from '../../common/message-of.ts';
 import { onAbort } from '../../common/on-abort.ts';
-import { after } from '../../rpc/timers.ts';
 import {
   compactionRequest,
+  compare,
   deleteRangeRequest,
   deleteRangeResponse,
-  type KeyValue,
+  keyValue,
   putRequest,
   putResponse,
   type RangeRequest,
   type RangeResponse,
   rangeRequest,
   rangeResponse,
+  txnResponse,
 } from '../api/kv.ts';
 import { eventTypes } from '../api/watch.ts';
 import {
@@ -36,19 +37,34 @@ import {
   type Commit,
   type CommitResult,
   decodeCommit,
-  encodeCommit,
   isRead,
   type Operation,
+  planOf,
+  putOperation,
+  targets,
 } from './commit.ts';
+import { Counters } from './counters.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
-import { isCompacted } from './errors.ts';
 import { Watch } from './events.ts';
+import { Expiry, ttlOf } from './expiry.ts';
+import { follow } from './following.ts';
 import { forms } from './forms.ts';
+import { acquire, type Holding, type Own } from './holding.ts';
 import { type Keys, keysOf, type Span, spanBelow } from './keys.ts';
-import { grantHold, grantLease, type Hold, type Lease, leaseIdOf, secondsOf } from './lease.ts';
+import { printerFor, whileLeading } from './leading.ts';
+import {
+  grantLease,
+  type Hold,
+  type Lease,
+  lifetimeOf,
+  type PutOptions,
+  putOptionsOf,
+  secondsOf,
+} from './lease.ts';
 import { addMember, type Health, healthOf, type Member, removeMember } from './members.ts';
-import { waitForOwnership } from './ownership.ts';
+import { NameTaken, tryOwnership, waitForOwnership } from './ownership.ts';
 import { limitOf, pagesOf, type Range, withRevision } from './range.ts';
+import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
 import { Watching } from './watching.ts';
 
@@ -76,27 +92,44 @@ export interface HoldOptions {
   readonly signal?: AbortSignal;
 }
 
-/** How long to wait until a lock that is not wanted any more is given back, in milliseconds. */
-const givingBackMs = 1000;
+/** How to lead again and again. */
+export interface LeadingOptions<Value> extends HoldOptions {
+  /** Stops the loop, and aborts the signal of the work. */
+  readonly signal?: AbortSignal;
+  /** What `leader(name)` returns while this client leads. Default: no bytes. */
+  readonly value?: Value;
+  /** Gets each error after which the loop goes on. If it throws, the loop ends. Default: prints the error. */
+  readonly onError?: (error: unknown) => unknown;
+}
 
 /** A client of a store, or of etcd. Each method throws a TypeError for an argument that it cannot use. */
 export class StoreClient<Value> {
   readonly #channel: Channel;
   readonly #watching: Watching;
   readonly #codec: Codec<Value>;
+  readonly #expiry: Expiry;
+  readonly #counters: Counters;
 
   /** @internal */
-  constructor(channel: Channel, codec: Codec<Value>, watching: Watching = new Watching(channel)) {
+  constructor(
+    channel: Channel,
+    codec: Codec<Value>,
+    watching: Watching = new Watching(channel),
+    expiry: Expiry = new Expiry(channel),
+    counters: Counters = new Counters(channel, expiry),
+  ) {
     this.#channel = channel;
     this.#watching = watching;
     this.#codec = codec;
+    this.#expiry = expiry;
+    this.#counters = counters;
   }
 
   /** The same client for keys with values of another type. Closing one of them closes both. */
   withCodec<Other>(codec: Codec<Other>): StoreClient<Other> {
     lastArgument(forms.withCodec, arguments, 0);
     checkCodec(forms.withCodec, codec);
-    return new StoreClient(this.#channel, codec, this.#watching);
+    return new StoreClient(this.#channel, codec, this.#watching, this.#expiry, this.#counters);
   }
 
   /** The value of a key; undefined if there is none. */
@@ -165,18 +198,55 @@ export class StoreClient<Value> {
     return rangeResponse.decode(await (signal ? unlessAborted(answer, signal) : answer));
   }
 
+  /** Stores a value only if the key does not exist. Returns whether it has. */
+  put(
+    key: string,
+    value: Value,
+    options: PutOptions & { readonly ifAbsent: true },
+  ): Promise<boolean>;
   /**
    * Stores a value. Returns the revision that this has made.
    *
-   * @param lease the key ends with it
+   * @param options when the key ends, or its lease
    */
-  async put(key: string, value: Value, lease?: Lease): Promise<number> {
-    lastArgument(forms.put, arguments, 2);
-    const name = keyOf(forms.put, key);
-    const stored = toStored(this.#codec, name, value);
-    const request = { key: name, value: stored, lease: leaseIdOf(forms.put, lease) };
-    const answer = await this.#call('KV/Put', putRequest.encode(request), false);
-    return putResponse.decode(answer).header?.revision ?? 0;
+  put(key: string, value: Value, options?: PutOptions | Lease): Promise<number>;
+  async put(key: string, value: Value): Promise<number | boolean> {
+    const form = forms.put;
+    const options = putOptionsOf(form, lastArgument(form, arguments, 2));
+    const name = keyOf(form, key);
+    const ifAbsent = booleanOf(form, 'ifAbsent', options['ifAbsent'] ?? false);
+    const lifetime = lifetimeOf(form, options);
+    if (!ifAbsent && lifetime.ttlSeconds === undefined) {
+      const request = {
+        key: name,
+        value: toStored(this.#codec, name, value),
+        lease: lifetime.lease,
+      };
+      const answer = await this.#call('KV/Put', putRequest.encode(request), false);
+      return putResponse.decode(answer).header?.revision ?? 0;
+    }
+    const plan = {
+      compare: ifAbsent ? [compare.create({ key: name, target: targets.version, version: 0 })] : [],
+      success: [putOperation(this.#codec, name, value, lifetime)],
+    };
+    const { succeeded, header } = txnResponse.decode(
+      await this.#expiry.send(plan, { isRepeatable: false }),
+    );
+    return ifAbsent ? succeeded : (header?.revision ?? 0);
+  }
+
+  /**
+   * Adds an integer to a counter, and returns the new value. A missing key counts as 0. The value is stored in decimal
+   * digits, whatever the codec.
+   *
+   * @param by default: 1
+   * @param options.ttlSeconds the counter expires after this time, unless it has an end already
+   */
+  increment(key: string, by?: number, options?: { readonly ttlSeconds?: number }): Promise<number>;
+  async increment(key: string, by = 1): Promise<number> {
+    const form = forms.increment;
+    if (!Number.isSafeInteger(by)) throw notA(form, 'by', 'an integer', by);
+    return this.#counters.add(keyOf(form, key), by, ttlOf(form, optionsAt(form, arguments, 2)));
   }
 
   /** Deletes keys. Returns how many there were. */
@@ -218,7 +288,7 @@ export class StoreClient<Value> {
     lastArgument(forms.transaction, arguments, 0);
     if (typeof work !== 'function')
       throw notA(forms.transaction, 'the argument', 'a function', work);
-    return transact(this.#channel, this.#codec, work);
+    return transact(this.#channel, this.#expiry, this.#codec, work);
   }
 
   /**
@@ -239,8 +309,8 @@ export class StoreClient<Value> {
     const Else extends readonly Operation<Value>[] = readonly [],
   >(commit: Commit<Value, Do, Else>): Promise<CommitResult<Value, Do, Else>> {
     lastArgument(forms.commit, arguments, 0);
-    const request = encodeCommit(this.#codec, commit);
-    const answer = await this.#call('KV/Txn', request, isRead(commit));
+    const plan = planOf(this.#codec, commit);
+    const answer = await this.#expiry.send(plan, { isRepeatable: isRead(commit) });
     return decodeCommit(this.#codec, commit, answer);
   }
 
@@ -261,18 +331,17 @@ export class StoreClient<Value> {
   }
 
   #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
-    const toValue = (kv: KeyValue | undefined): Value | undefined =>
-      kv && fromStored(this.#codec, kv);
     return new Watch<Value>(
       this.#watching,
       span,
       from,
-      ({ type, kv, prevKv }) => ({
-        kind: type === eventTypes.delete ? 'delete' : 'put',
-        key: fromByteString(kv?.key ?? ''),
-        value: type === eventTypes.delete ? undefined : toValue(kv),
-        before: toValue(prevKv),
-        revision: kv?.modRevision ?? 0,
+      ({ type, kv = keyValue.create({}), prevKv }) => ({
+        ...(type === eventTypes.delete
+          ? { kind: 'delete', value: undefined }
+          : { kind: 'put', value: fromStored(this.#codec, kv) }),
+        key: fromByteString(kv.key),
+        before: prevKv && fromStored(this.#codec, prevKv),
+        revision: kv.modRevision,
       }),
       signal,
     );
@@ -317,7 +386,22 @@ export class StoreClient<Value> {
   async lock(name: string): Promise<Hold> {
     const form = forms.lock;
     const options = holdingOf(form, optionsAt(form, arguments, 1));
-    return this.#hold(fromByteString(nameOf(form, name)), new Uint8Array(0), options);
+    return this.#hold(nameOf(form, name), '', options);
+  }
+
+  /** Like `lock`, but returns null if another caller holds the lock, or waits for it. */
+  tryLock(name: string, options?: HoldOptions): Promise<Hold | null>;
+  async tryLock(name: string): Promise<Hold | null> {
+    const form = forms.tryLock;
+    const options = holdingOf(form, optionsAt(form, arguments, 1));
+    const key = nameOf(form, name);
+    // A lock that is taken then costs no write.
+    const others = { countOnly: true, ...spanBelow(`${key}/`) };
+    if ((await this.#read(others, { ...newest, signal: options.signal })).count > 0) return null;
+    return this.#hold(key, '', options, tryOwnership).catch((error: unknown) => {
+      if (error instanceof NameTaken) return null;
+      throw error;
+    });
   }
 
   /**
@@ -330,8 +414,54 @@ export class StoreClient<Value> {
   async campaign(name: string, value: Value): Promise<Hold> {
     const form = forms.campaign;
     const key = nameOf(form, name);
-    const stored = Buffer.from(toStored(this.#codec, key, value), 'latin1');
-    return this.#hold(fromByteString(key), stored, holdingOf(form, optionsAt(form, arguments, 2)));
+    const options = holdingOf(form, optionsAt(form, arguments, 2));
+    return this.#hold(key, toStored(this.#codec, key, value), options);
+  }
+
+  /**
+   * Calls `work` each time this client wins the election of this name. Resolves when it is stopped by `options.signal`
+   * or `close`, and the work has returned.
+   *
+   * @param work must end when its signal is aborted. If it returns earlier, this client goes on leading. If it throws,
+   * this client resigns and campaigns again
+   * @throws StoreError when no campaign can succeed, as without permission
+   */
+  whileLeading(
+    name: string,
+    work: (signal: AbortSignal, leadership: Hold) => unknown,
+    options?: LeadingOptions<Value>,
+  ): Promise<void>;
+  async whileLeading(
+    name: string,
+    work: (signal: AbortSignal, leadership: Hold) => unknown,
+  ): Promise<void> {
+    const form = forms.whileLeading;
+    const key = nameOf(form, name);
+    if (typeof work !== 'function') throw notA(form, 'work', 'a function', work);
+    const options = optionsAt(form, arguments, 2);
+    const { ttlSeconds, signal } = holdingOf(form, options);
+    const value =
+      options['value'] === undefined ? '' : toStored(this.#codec, key, options['value'] as Value);
+    const onError = options['onError'] ?? printerFor(name);
+    if (typeof onError !== 'function') throw notA(form, 'onError', 'a function', onError);
+    return whileLeading({
+      campaign: (stopped) => this.#hold(key, value, { ttlSeconds, signal: stopped }),
+      work,
+      onError: (error) => onError(error),
+      stops: [this.#channel.closed, ...(signal ? [signal] : [])],
+    });
+  }
+
+  /**
+   * Claims one tick of a scheduled job. Returns true to at most one caller, and never after a later tick was claimed.
+   *
+   * @param tick the time for which the job is scheduled: a whole second, and the same at each replica
+   */
+  shouldRun(name: string, tick: Date): Promise<boolean>;
+  /** The same for node-cron, which takes this client as its `runCoordinator`. Its key has the name and the tick. */
+  shouldRun(key: string, ttlMs: number): Promise<boolean>;
+  async shouldRun(name: string): Promise<boolean> {
+    return claimTick(this.#channel, ...tickOf(name, lastArgument(forms.shouldRun, arguments, 1)));
   }
 
   /** The leader's value; undefined if there is no leader. */
@@ -343,50 +473,10 @@ export class StoreClient<Value> {
     return kv && fromStored(this.#codec, kv);
   }
 
-  /**
-   * When the signal is aborted, what was asked for is given back first. But if no server answers, this
-   * goes on in the background.
-   */
-  async #hold(name: string, value: Uint8Array, options: Holding): Promise<Hold> {
-    const { signal } = options;
-    signal?.throwIfAborted();
-    const taking = this.#take(name, value, options);
-    if (signal === undefined) return taking;
-    return new Promise((resolve, reject) => {
-      let cancel = (): void => {};
-      const forget = onAbort(signal, () => {
-        cancel = after(givingBackMs, () => reject(signal.reason));
-      });
-      const taken = async (hold: Hold): Promise<void> => {
-        if (!signal.aborted) return resolve(hold);
-        await hold.release();
-        reject(signal.reason);
-      };
-      void taking.then(taken, reject).finally(() => {
-        forget();
-        cancel();
-      });
-    });
-  }
-
-  async #take(name: string, value: Uint8Array, { ttlSeconds, signal }: Holding): Promise<Hold> {
-    const hold = await grantHold(this.#channel, ttlSeconds, name);
-    try {
-      const fencingToken = await waitForOwnership({
-        channel: this.#channel,
-        watching: this.#watching,
-        name,
-        value,
-        hold,
-        signal: signal === undefined ? hold.signal : AbortSignal.any([hold.signal, signal]),
-      });
-      return Object.assign(hold, { fencingToken });
-    } catch (error) {
-      await hold.release();
-      // Closing also ends the lease, which is not the cause.
-      if (error === hold.signal.reason) this.#channel.closed.throwIfAborted();
-      throw error;
-    }
+  /** The name and the value are byte strings. */
+  #hold(name: string, value: string, options: Holding, own: Own = waitForOwnership): Promise<Hold> {
+    const wish = { name: fromByteString(name), value: Buffer.from(value, 'latin1'), ...options };
+    return acquire({ channel: this.#channel, watching: this.#watching, ...wish }, own);
   }
 
   /**
@@ -468,12 +558,6 @@ function readingOf(form: Form, given: ArrayLike<unknown>): Reading {
   };
 }
 
-/** `HoldOptions`, checked and with their defaults. */
-interface Holding {
-  readonly ttlSeconds: number;
-  readonly signal: AbortSignal | undefined;
-}
-
 const holdingOf = (form: Form, options: Fields): Holding => ({
   ttlSeconds: secondsOf(form, options['ttlSeconds'] ?? 15),
   signal: signalOf(form, options),
@@ -488,35 +572,4 @@ function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal): P
     const forget = onAbort(signal, () => reject(signal.reason));
     void promise.then(resolve, reject).finally(forget);
   });
-}
-
-/**
- * The current entries of some keys, again after each change.
- *
- * @param read reads all entries as of a revision
- */
-async function* follow<Value>(
-  startWatch: () => Watch<Value>,
-  read: (revision: number) => AsyncIterable<Entry<Value>>,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<ReadonlyMap<string, Value>, void> {
-  while (!signal?.aborted) {
-    const watch = startWatch();
-    try {
-      const entries = new Map<string, Value>();
-      const firstRevision = await watch.ready;
-      for await (const { key, value } of read(firstRevision - 1)) entries.set(key, value);
-      yield entries;
-      for await (const { kind, key, value } of watch) {
-        if (kind === 'delete') entries.delete(key);
-        else entries.set(key, value as Value);
-        if (watch.unread === 0) yield entries;
-      }
-    } catch (error) {
-      // If changes were compacted before they came, or the store was restored, the entries are read again.
-      if (!isCompacted(error) && !signal?.aborted) throw error;
-    } finally {
-      await watch.return();
-    }
-  }
 }

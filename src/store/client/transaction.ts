@@ -3,16 +3,18 @@
 // biome-ignore-all lint/complexity/noArguments: it shows extra arguments, which the types do not allow
 
 import { codes } from '../../rpc/grpc/status.ts';
-import { type Form, keyOf, lastArgument, misuse, optionsAt } from './arguments.ts';
+import { type Form, keyOf, lastArgument, misuse, onlyAsync, optionsAt } from './arguments.ts';
 import { Attempt } from './attempt.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
+import type { Expiry } from './expiry.ts';
 import { forms } from './forms.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
-import { type Lease, leaseIdOf } from './lease.ts';
+import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
 import { pause } from './pause.ts';
 import { limitOf } from './range.ts';
+import { Read } from './read.ts';
 
 /**
  * What a transaction can do. All reads are of one revision, and see the transaction's own writes. The writes happen
@@ -27,8 +29,14 @@ export class Transaction<Value> {
   }
 
   /** The value of a key; undefined if there is none. */
-  async get(key: string): Promise<Value | undefined> {
-    lastArgument(forms.txGet, arguments, 0);
+  get(key: string): Promise<Value | undefined> {
+    const read = new Read(this.#get(key, arguments));
+    this.#attempt.reads.push(read);
+    return read;
+  }
+
+  async #get(key: string, given: ArrayLike<unknown>): Promise<Value | undefined> {
+    lastArgument(forms.txGet, given, 0);
     return this.#attempt.get(keyOf(forms.txGet, key));
   }
 
@@ -44,7 +52,8 @@ export class Transaction<Value> {
   ): AsyncGenerator<{ readonly key: string; readonly value: Value }, void>;
   range(keys: Keys): AsyncGenerator<{ readonly key: string; readonly value: Value }, void> {
     const form = forms.txRange;
-    return this.#range(keysOf(form, keys), limitOf(form, optionsAt(form, arguments, 1)));
+    const span = keysOf(form, keys);
+    return onlyAsync(form, this.#range(span, limitOf(form, optionsAt(form, arguments, 1))));
   }
 
   async *#range(span: Span, limit: number): AsyncGenerator<{ key: string; value: Value }, void> {
@@ -58,12 +67,12 @@ export class Transaction<Value> {
   /**
    * Stores a value, if the transaction is carried out.
    *
-   * @param lease the key ends with it
+   * @param options when the key ends, or its lease
    */
-  put(key: string, value: Value, lease?: Lease): void {
+  put(key: string, value: Value, options?: PutOptions | Lease): void {
     const form = forms.txPut;
     lastArgument(form, arguments, 2);
-    this.#open(form).put(keyOf(form, key), value, leaseIdOf(form, lease));
+    this.#open(form).put(keyOf(form, key), value, lifetimeOf(form, putOptionsOf(form, options)));
   }
 
   /** Deletes keys, if the transaction is carried out. */
@@ -80,6 +89,7 @@ export class Transaction<Value> {
 
 export async function transact<Value, Result>(
   channel: Channel,
+  expiry: Expiry,
   codec: Codec<Value>,
   work: (transaction: Transaction<Value>) => Promise<Result> | Result,
 ): Promise<Result> {
@@ -93,7 +103,13 @@ export async function transact<Value, Result>(
     try {
       const result = await work(new Transaction(attempt));
       attempt.isOver = true;
-      if (await attempt.commit()) return result;
+      if (attempt.hasOpenRead) {
+        throw misuse(
+          forms.transaction,
+          'a read was not awaited, so nothing was written: write await tx.get(key)',
+        );
+      }
+      if (await attempt.commit(expiry)) return result;
     } catch (error) {
       // The next attempt reads a newer revision, or the restored store. See also guards.ts.
       if (attempt.revision === 0 || !isCompacted(error)) throw error;

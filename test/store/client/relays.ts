@@ -3,10 +3,19 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after } from 'node:test';
 
+/** Whether a chunk of HTTP/2 has a DATA frame. */
+function isAnswer(chunk: Buffer): boolean {
+  for (let at = 0; at + 9 <= chunk.length; at += 9 + chunk.readUIntBE(at, 3)) {
+    if (chunk[at + 3] === 0) return true;
+  }
+  return false;
+}
+
 export class Relay {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   #isSilent = false;
+  #doomed: RegExp | null = null;
   /** How many connections were opened. */
   opened = 0;
 
@@ -14,6 +23,11 @@ export class Relay {
     this.#server = createServer((socket) => {
       this.opened++;
       const other = connect({ port, host: '127.0.0.1' });
+      let isDoomed = false;
+      socket.on('data', (chunk) => {
+        if (this.#doomed?.test(chunk.toString('latin1'))) [isDoomed, this.#doomed] = [true, null];
+      });
+      other.on('data', (chunk) => isDoomed && isAnswer(chunk) && socket.destroy());
       this.#link(socket, other);
       this.#link(other, socket);
     });
@@ -58,6 +72,11 @@ export class Relay {
   speak(): void {
     this.#isSilent = false;
     this.cut();
+  }
+
+  /** Cuts the connection of the next request that matches, when the server answers it. */
+  loseAnswerTo(request: RegExp): void {
+    this.#doomed = request;
   }
 
   /** Ends all connections. */

@@ -1,0 +1,146 @@
+/**
+ * Counters. etcd's API cannot add, so a client reads the key, and writes the sum if the key is unchanged. It has one
+ * such write under way for each key. All callers that wait meanwhile share the next one.
+ */
+
+import { shown } from '../../common/options.ts';
+import { codes } from '../../rpc/grpc/status.ts';
+import { after } from '../../rpc/timers.ts';
+import {
+  compare,
+  type KeyValue,
+  putRequest,
+  rangeRequest,
+  rangeResponse,
+  requestOp,
+  txnResponse,
+} from '../api/kv.ts';
+import type { Channel } from './channel.ts';
+import { fromByteString } from './codecs.ts';
+import { getOperation, targets } from './commit.ts';
+import { StoreError } from './errors.ts';
+import type { Expiry } from './expiry.ts';
+
+interface Caller {
+  readonly by: number;
+  readonly ttlSeconds: number | undefined;
+  /** Whether a write with its amount is under way. */
+  isSent: boolean;
+  resolve(value: number): void;
+  reject(error: unknown): void;
+}
+
+/** A counter as it was read. */
+interface Seen {
+  readonly kv: KeyValue | undefined;
+  /** The `SameStore.signal` of the store that has answered. */
+  readonly store: AbortSignal;
+}
+
+/** All keys are byte strings. */
+export class Counters {
+  readonly #channel: Channel;
+  readonly #expiry: Expiry;
+  /** The callers without an answer, for each key in use. */
+  readonly #callers = new Map<string, Set<Caller>>();
+
+  constructor(channel: Channel, expiry: Expiry) {
+    this.#channel = channel;
+    this.#expiry = expiry;
+  }
+
+  /** Returns the value after this addition. */
+  add(key: string, by: number, ttlSeconds: number | undefined): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const callers = this.#callers.get(key) ?? new Set();
+      const leave = (): void => {
+        callers.delete(caller);
+        cancel();
+      };
+      const caller: Caller = {
+        by,
+        ttlSeconds,
+        isSent: false,
+        resolve(value) {
+          leave();
+          resolve(value);
+        },
+        reject(error) {
+          leave();
+          reject(error);
+        },
+      };
+      const cancel = after(this.#channel.timeoutMs + this.#channel.distanceMs, () =>
+        caller.reject(new StoreError(codes.deadlineExceeded, 'no answer in time', caller.isSent)),
+      );
+      callers.add(caller);
+      if (!this.#callers.has(key)) void this.#serve(key, callers);
+    });
+  }
+
+  async #serve(key: string, callers: Set<Caller>): Promise<void> {
+    this.#callers.set(key, callers);
+    while (callers.size > 0) {
+      let batch = [...callers];
+      try {
+        // After its own write, a client reads again. That lets the clients go first that have lost to it.
+        let seen: Seen | null = await this.#read(key);
+        while (seen !== null && callers.size > 0) {
+          batch = [...callers];
+          seen = await this.#write(key, seen, batch);
+        }
+      } catch (error) {
+        for (const caller of batch) caller.reject(error);
+      }
+    }
+    this.#callers.delete(key);
+  }
+
+  async #read(key: string): Promise<Seen> {
+    const request = rangeRequest.encode({ key });
+    const answer = await this.#channel.call('/etcdserverpb.KV/Range', request, {
+      isRepeatable: true,
+    });
+    return { kv: rangeResponse.decode(answer).kvs[0], store: this.#channel.sameStore.signal };
+  }
+
+  /** Answers the callers and returns null. If another client was quicker, it returns the new state. */
+  async #write(key: string, { kv, store }: Seen, batch: readonly Caller[]): Promise<Seen | null> {
+    const values = new Map<Caller, number>();
+    let sum = integerIn(kv);
+    for (const caller of batch) {
+      if (Number.isSafeInteger(sum + caller.by)) {
+        sum += caller.by;
+        values.set(caller, sum);
+      } else {
+        caller.reject(new RangeError(`increment: ${sum} + ${caller.by} is no safe integer`));
+      }
+    }
+    if (values.size === 0) return null;
+    const ignoreLease = Boolean(kv?.lease);
+    const requestPut = putRequest.create({ key, value: `${sum}`, ignoreLease });
+    const callers = [...values.keys()];
+    const ttlSeconds = ignoreLease ? undefined : callers.find((it) => it.ttlSeconds)?.ttlSeconds;
+    const modRevision = kv?.modRevision ?? 0;
+    const plan = {
+      compare: [compare.create({ key, target: targets.modRevision, modRevision })],
+      success: [{ ...requestOp.create({ requestPut }), ttlSeconds }],
+      failure: [getOperation(key)],
+    };
+    for (const caller of callers) caller.isSent = true;
+    const answer = await this.#expiry.send(plan, { isRepeatable: false, store });
+    const { succeeded, responses } = txnResponse.decode(answer);
+    for (const [caller, value] of values) {
+      caller.isSent = false;
+      if (succeeded) caller.resolve(value);
+    }
+    return succeeded ? null : { kv: responses[0]?.responseRange?.kvs[0], store };
+  }
+}
+
+function integerIn(kv: KeyValue | undefined): number {
+  if (kv === undefined) return 0;
+  if (/^-?\d+$/.test(kv.value) && Number.isSafeInteger(Number(kv.value))) return Number(kv.value);
+  const [key, value] = [kv.key, kv.value].map((text) => shown(fromByteString(text)));
+  throw new TypeError(`increment: the value of ${key} must be a safe integer, and not ${value}`);
+}

@@ -1,0 +1,36 @@
+/** A map that follows the store. */
+
+import type { Entry } from './entries.ts';
+import { isCompacted, isUnanswered } from './errors.ts';
+import type { Watch } from './events.ts';
+
+/**
+ * The current entries of some keys, again after each change.
+ *
+ * @param read reads all entries as of a revision
+ */
+export async function* follow<Value>(
+  startWatch: () => Watch<Value>,
+  read: (revision: number) => AsyncIterable<Entry<Value>>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<ReadonlyMap<string, Value>, void> {
+  while (!signal?.aborted) {
+    const watch = startWatch();
+    try {
+      const entries = new Map<string, Value>();
+      const firstRevision = await watch.ready;
+      for await (const { key, value } of read(firstRevision - 1)) entries.set(key, value);
+      yield entries;
+      for await (const { kind, key, value } of watch) {
+        if (kind === 'delete') entries.delete(key);
+        else entries.set(key, value);
+        if (watch.unread === 0) yield entries;
+      }
+    } catch (error) {
+      // The entries are read again after a compaction of unseen changes, a restore, or a read without an answer.
+      if (!isCompacted(error) && !isUnanswered(error) && !signal?.aborted) throw error;
+    } finally {
+      await watch.return();
+    }
+  }
+}

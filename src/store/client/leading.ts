@@ -1,0 +1,97 @@
+/** The loop of an election: campaign, work, and campaign again. */
+
+import { once } from 'node:events';
+import { onAbort } from '../../common/on-abort.ts';
+import { codes } from '../../rpc/grpc/status.ts';
+import { StoreError } from './errors.ts';
+import type { Hold } from './lease.ts';
+import { pause } from './pause.ts';
+
+export interface Leading {
+  campaign(stopped: AbortSignal): Promise<Hold>;
+  work(signal: AbortSignal, leadership: Hold): unknown;
+  onError(error: unknown): unknown;
+  /** Each of them ends the loop. */
+  readonly stops: readonly AbortSignal[];
+}
+
+/** The longest wait after an error. */
+const backoffMs = 1000;
+
+/** A campaign with one of these codes fails until the program or its settings change. */
+const lastingCodes: readonly number[] = [
+  codes.invalidArgument,
+  codes.permissionDenied,
+  codes.unauthenticated,
+  codes.failedPrecondition,
+  codes.unimplemented,
+];
+
+/** The default of `onError`. The stack of a `StoreError` would say nothing. */
+export const printerFor =
+  (name: string) =>
+  (error: unknown): void =>
+    console.error(
+      'whileLeading(%j) campaigns again after:',
+      `${name}`,
+      error instanceof StoreError ? error.message : error,
+    );
+
+export function whileLeading(leading: Leading): Promise<void> {
+  return withAny(leading.stops, async (stopped) => {
+    while (!stopped.aborted) {
+      const failure = await leadOnce(leading, stopped);
+      if (failure === null) continue;
+      await leading.onError(failure.error);
+      await pause(backoffMs, stopped);
+    }
+  });
+}
+
+/** Returns null if the leadership was lost, or the loop was stopped. */
+async function leadOnce(
+  { campaign, work }: Leading,
+  stopped: AbortSignal,
+): Promise<{ readonly error: unknown } | null> {
+  let leadership: Hold;
+  try {
+    leadership = await campaign(stopped);
+  } catch (error) {
+    if (stopped.aborted) return null;
+    if (error instanceof StoreError && !lastingCodes.includes(error.code)) return { error };
+    throw error;
+  }
+  return withAny([stopped, leadership.signal], async (signal) => {
+    try {
+      if (!signal.aborted) await work(signal, leadership);
+      // The work may have started something that runs until the signal is aborted.
+      if (!signal.aborted) await once(signal, 'abort');
+      return null;
+    } catch (error) {
+      return signal.aborted && followsFrom(signal, error) ? null : { error };
+    } finally {
+      await leadership.release();
+    }
+  });
+}
+
+/** Whether an error only says that the work was interrupted. */
+const followsFrom = (signal: AbortSignal, error: unknown): boolean =>
+  error === signal.reason ||
+  error instanceof StoreError ||
+  (error as Partial<Error> | undefined)?.name === 'AbortError';
+
+/** Like `AbortSignal.any`, which on Node.js 20 leaves memory behind in a signal that lives on. */
+async function withAny<Result>(
+  signals: readonly AbortSignal[],
+  use: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const any = new AbortController();
+  const forgets = signals.map((signal) => onAbort(signal, () => any.abort(signal.reason)));
+  for (const signal of signals) if (signal.aborted) any.abort(signal.reason);
+  try {
+    return await use(any.signal);
+  } finally {
+    for (const forget of forgets) forget();
+  }
+}

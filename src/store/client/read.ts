@@ -1,0 +1,29 @@
+/** The promise of a read in a transaction. */
+
+/** It knows whether somebody has taken its result. `await` calls the `then` of a subclass. */
+export class Read<Value> extends Promise<Value> {
+  static override readonly [Symbol.species]: PromiseConstructor = Promise;
+  #isAwaited = false;
+  #isSettled = false;
+
+  constructor(reading: Promise<Value>) {
+    super((resolve) => resolve(reading));
+    const settle = (): void => {
+      this.#isSettled = true;
+    };
+    super.then(settle, settle);
+  }
+
+  get isTaken(): boolean {
+    return this.#isAwaited && this.#isSettled;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: it is a promise
+  override then<Result = Value, Other = never>(
+    onValue?: ((value: Value) => Result | PromiseLike<Result>) | null,
+    onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
+  ): Promise<Result | Other> {
+    this.#isAwaited = true;
+    return super.then(onValue, onError);
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Scheduled jobs. One key for each job has the latest tick that was claimed, and only a later tick can replace it. The
+ * key never expires, so no pause and no difference of clocks lets a tick run twice.
+ */
+
+import { randomUUID } from 'node:crypto';
+import { isDate } from 'node:util/types';
+import { timeOfDayMs } from '../../common/time-of-day.ts';
+import { codes } from '../../rpc/grpc/status.ts';
+import {
+  compare,
+  type KeyValue,
+  putRequest,
+  requestOp,
+  txnRequest,
+  txnResponse,
+} from '../api/kv.ts';
+import { keyOf, misuse, notA } from './arguments.ts';
+import type { Channel } from './channel.ts';
+import { fromByteString } from './codecs.ts';
+import { getOperation, targets } from './commit.ts';
+import { StoreError } from './errors.ts';
+import { forms } from './forms.ts';
+
+/** A tick that is further in the future was claimed with a wrong clock, and would stop its job silently. */
+const maxAheadMs = 3_600_000;
+
+/** The name as a byte string, and the tick. node-cron gives `NAME:TIME` and a duration instead. */
+export function tickOf(name: unknown, tick: unknown): readonly [name: string, tick: Date] {
+  const form = forms.shouldRun;
+  const key = keyOf(form, name, 'the name');
+  const [, job, time] = /^(.+):(\d{4}-\d\d-\d\dT[\d:.]+Z)$/s.exec(key) ?? [];
+  const isFromCron = job !== undefined && time !== undefined && typeof tick === 'number';
+  const date = isFromCron ? new Date(time) : tick;
+  if (!isDate(date)) throw notA(form, 'the tick', 'the Date for which the job is scheduled', tick);
+  if (date.getTime() % 1000 === 0) return [isFromCron ? job : key, date];
+  throw misuse(
+    form,
+    'the tick must be a whole second: pass the scheduled time, and not the current one',
+  );
+}
+
+/** Returns whether this call has claimed the tick. */
+export async function claimTick(channel: Channel, name: string, tick: Date): Promise<boolean> {
+  const key = `${name}:last-tick`;
+  // The ID shows whose write it was, so a write without an answer can be repeated.
+  const value = `${tick.toISOString()} ${randomUUID()}`;
+  for (let modRevision = 0; ; ) {
+    const request = txnRequest.encode({
+      compare: [compare.create({ key, target: targets.modRevision, modRevision })],
+      success: [requestOp.create({ requestPut: putRequest.create({ key, value }) })],
+      failure: [getOperation(key)],
+    });
+    const options = { isRepeatable: true, isChange: true };
+    const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
+    const { succeeded, responses } = txnResponse.decode(answer);
+    const last = responses[0]?.responseRange?.kvs[0];
+    if (succeeded || last?.value === value) return true;
+    if (last !== undefined && isAtLeast(last, tick)) return false;
+    modRevision = last?.modRevision ?? 0;
+  }
+}
+
+function isAtLeast({ key, value }: KeyValue, tick: Date): boolean {
+  const [time = ''] = value.split(' ');
+  const lastMs = Date.parse(time);
+  if (!(lastMs > Math.max(tick.getTime(), timeOfDayMs()) + maxAheadMs))
+    return lastMs >= tick.getTime();
+  const advice = `correct the clocks of the replicas. If that time is wrong, delete the key ${fromByteString(key)}`;
+  throw new StoreError(
+    codes.failedPrecondition,
+    `the job has run for ${time} already: ${advice}`,
+    false,
+  );
+}

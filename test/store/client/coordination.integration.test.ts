@@ -1,0 +1,160 @@
+/** What replicas of a service do together: counters, locks that do not wait, ticks, and elections. */
+
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import {
+  connect,
+  type Hold,
+  json,
+  type StoreClient,
+  StoreError,
+} from '../../../src/store/client/index.ts';
+import { hangMs } from '../../process.ts';
+import { Members } from '../server/members.ts';
+import { Relay } from './relays.ts';
+import { testWithEach } from './stores.ts';
+
+type Client = StoreClient<string>;
+
+function open(t: TestContext, endpoint: string): Client {
+  const store = connect({ endpoints: [endpoint], timeoutMs: hangMs });
+  t.after(() => store.close());
+  return store;
+}
+
+/** A lease that no slow machine loses. */
+const long = { ttlSeconds: 3600 };
+
+const second = (count: number): Date => new Date(1000 * count);
+
+async function testIncrement(a: Client, b: Client): Promise<void> {
+  const calls = Array.from({ length: 400 }, (_, at) => (at % 2 ? a : b).increment('n'));
+  const values = (await Promise.all(calls)).sort((x, y) => x - y);
+  assert.deepEqual(
+    values,
+    calls.map((_, at) => at + 1),
+  );
+  assert.equal((await a.entry('n'))?.version, 2, 'one write for each client');
+  assert.equal(await a.withCodec(json()).increment('n', -401), -1);
+
+  const [large, small] = [a.increment('n', -Number.MAX_SAFE_INTEGER), a.increment('n')];
+  await assert.rejects(large, RangeError);
+  assert.equal(await small, 0);
+  await a.put('n', '1.5');
+  await assert.rejects(a.increment('n'), /"n" must be a safe integer, and not "1.5"/);
+}
+
+async function testTryLock(a: Client, b: Client): Promise<void> {
+  const tries = await Promise.all([a, b, a, b].map((store) => store.tryLock('job', long)));
+  const [first, ...others] = tries.filter((lock) => lock !== null);
+  assert.ok(first);
+  assert.deepEqual([others, await a.count({ prefix: 'job/' })], [[], 1]);
+  const waiting = b.lock('job', long);
+  while ((await a.count({ prefix: 'job/' })) < 2);
+  await first.release();
+  const next = await waiting;
+  assert.equal(await a.tryLock('job'), null);
+  await next.release();
+  while ((await a.count({ prefix: 'job/' })) > 0);
+  const last = await a.tryLock('job', long);
+  assert.ok(
+    last && first.fencingToken < next.fencingToken && next.fencingToken < last.fencingToken,
+  );
+  assert.equal((await a.entry(last.key))?.createRevision, last.fencingToken);
+}
+
+async function testShouldRun(a: Client, b: Client): Promise<void> {
+  for (const tick of [second(1), second(3)]) {
+    const claims = await Promise.all([a, b, a, b].map((store) => store.shouldRun('mail', tick)));
+    assert.equal(claims.filter(Boolean).length, 1);
+  }
+  assert.equal(await b.shouldRun('mail', second(1)), false, 'a replica that was paused');
+  assert.equal(await b.shouldRun(`mail:${second(3).toISOString()}`, 1), false);
+  assert.equal(await b.shouldRun('other', second(1)), true);
+
+  assert.equal(await a.shouldRun('mail', new Date('2999-01-01')), true, 'a wrong clock');
+  await assert.rejects(b.shouldRun('mail', second(4)), /2999.*delete the key mail:last-tick$/);
+  await b.delete('mail:last-tick');
+  assert.equal(await b.shouldRun('mail', second(4)), true);
+}
+
+async function testWhileLeading(a: Client, b: Client): Promise<void> {
+  const events = new EventEmitter();
+  const stopping = new AbortController();
+  const errors: unknown[] = [];
+  const work = async (signal: AbortSignal, leadership: Hold): Promise<void> => {
+    if (errors.length === 0) throw new Error('a bug');
+    events.emit('a', leadership);
+    await once(signal, 'abort');
+    if (stopping.signal.aborted)
+      assert.equal(await b.leader('boss'), 'a', 'until the work returns');
+    signal.throwIfAborted();
+  };
+  const onError = (error: unknown) => errors.push(error);
+  const leading = a.whileLeading('boss', work, {
+    ...long,
+    value: 'a',
+    signal: stopping.signal,
+    onError,
+  });
+  const [lost] = await once(events, 'a');
+  const [[again]] = await Promise.all([once(events, 'a'), lost.release()]);
+  assert.ok(again.fencingToken > lost.fencingToken);
+
+  const next = b.whileLeading('boss', () => events.emit('b'), { ...long, value: 'b' });
+  stopping.abort();
+  await Promise.all([leading, once(events, 'b')]);
+  assert.equal(await a.leader('boss'), 'b', 'also after its work has returned');
+  b.close();
+  await next;
+  assert.deepEqual(errors.map(String), ['Error: a bug']);
+}
+
+testWithEach('two clients coordinate', async (start, t) => {
+  const endpoint = await start();
+  for (const [name, run] of Object.entries({
+    'increment gives each caller its own value': testIncrement,
+    'tryLock takes only a free lock, and excludes lock': testTryLock,
+    'shouldRun gives a tick to one caller': testShouldRun,
+    'whileLeading goes on after an error and a loss, until it is stopped': testWhileLeading,
+  })) {
+    await t.test(name, (part) => run(open(part, endpoint), open(part, endpoint)));
+  }
+});
+
+const {
+  ports: [port = 0],
+} = await Members.start(1);
+
+test('after a lost answer, increment says so, and shouldRun and tryLock find out', async (t) => {
+  const relay = await Relay.start(port);
+  const [store, other] = [open(t, relay.endpoint), open(t, `127.0.0.1:${port}`)];
+  relay.loseAnswerTo(/count..41/s);
+  await assert.rejects(store.increment('count', 41), { mayHaveHappened: true });
+  assert.equal(await store.increment('count'), 42);
+
+  relay.loseAnswerTo(/last-tick/);
+  assert.equal(await store.shouldRun('job', second(1)), true);
+  assert.equal((await other.entry('job:last-tick'))?.version, 1);
+
+  // Only the request that writes has an ID behind the name.
+  relay.loseAnswerTo(/lock\/[\da-f]{4}/);
+  assert.ok(await store.tryLock('lock', long));
+  assert.equal(await other.count({ prefix: 'lock/' }), 1);
+});
+
+test('without an answer, a release and a campaign end long before the time limit', async (t) => {
+  const relay = await Relay.start(port);
+  const store = open(t, relay.endpoint);
+  const leases = [await store.lease(3600), await store.lock('silent', long)];
+  const stopping = new AbortController();
+  const leading = store.whileLeading('silent', () => assert.fail(), { signal: stopping.signal });
+  relay.fallSilent();
+  stopping.abort();
+  for (const lease of leases) await lease.release();
+  await leading;
+  const counting = store.increment('unsent');
+  store.close();
+  await assert.rejects(counting, (error) => error instanceof StoreError && !error.mayHaveHappened);
+});

@@ -122,6 +122,9 @@ const damageEvery = 3;
 /** One seed in this many has small disks, unless it draws a network. */
 const smallDisksEvery = 4;
 
+/** One seed in this many compacts when its quota or a disk is nearly full. */
+const spaceModeEvery = 7;
+
 const ofSmallDisks = {
   // Larger disks would take long to fill.
   leastFileBytes: 1000,
@@ -174,7 +177,9 @@ export function drawPlan(seed: number): Plan {
       `--max-request-bytes=${maxRequestBytes}`,
       `--snapshot-count=${dice.one([3, 10, 30, 1000])}`,
       `--corrupt-check-time=${comparesHashes ? dice.between(300, 2000) * (isSlow ? 10 : 1) : 0}ms`,
-      `--auto-compaction-retention=${dice.chance(0.1) ? '1s' : 0}`,
+      dice.chance(0.1)
+        ? '--auto-compaction-retention=1s'
+        : `--auto-compaction-mode=${seed % spaceModeEvery === 0 ? 'space' : 'periodic'}`,
       '--watch-progress-notify-interval=500ms',
       '--strict-reconfig-check=false',
       ...timerFlags(network),

@@ -6,14 +6,9 @@ import type { StoreClient } from '../client/index.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
 import { createTemporary, removeTemporary } from './directories.ts';
 import { localMembers } from './local-members.ts';
+import { logOf } from './log.ts';
 import type { MemberThread } from './member-thread.ts';
-import {
-  type ClusterOptions,
-  checkOptions,
-  clusterOptionKinds,
-  logOf,
-  sharedFlags,
-} from './options.ts';
+import { type ClusterOptions, checkOptions, clusterOptionKinds, sharedFlags } from './options.ts';
 import { enableUsers, ownClient } from './own-client.ts';
 
 /** Several members in this process. `await using` stops them at the end of the block. */
@@ -95,7 +90,8 @@ async function startAt<Value>(
   });
   const members = new ClusterMembers(
     layout.map((member) => ({ ...member, flags: [...shared, ...member.flags] })),
-    (name) => logOf(options, name, true),
+    (name) =>
+      logOf(options, name, true, () => layout.find((it) => it.name === name)?.endpoint ?? null),
   );
   let client: StoreClient<Value> | undefined;
   const stop = async (): Promise<void> => {

@@ -24,9 +24,8 @@ export class MemberThread {
   #state: 'starting' | 'running' | 'ended' = 'starting';
 
   constructor({ onLog, ...workerData }: MemberThreadOptions) {
-    const code = new URL('../../../programs/member-thread.js', import.meta.url);
     // The program's own flags, such as --input-type or a loader, do not fit this code.
-    const worker = new Worker(code, { workerData, execArgv: [] });
+    const worker = new Worker(memberCode(), { workerData, execArgv: [] });
     this.#worker = worker;
     let failure: Error | null = null;
     const on = <Kind extends Report['kind']>(
@@ -79,11 +78,15 @@ export class MemberThread {
     await this.#ask({ kind: 'cut', from });
   }
 
-  /** Hands over leadership, answers open calls, and ends. */
-  async stop(): Promise<void> {
+  /**
+   * Hands over leadership, answers open calls, and ends.
+   *
+   * @param waitMs the longest wait for each of the two. Default: as in `raftwright serve`
+   */
+  async stop(waitMs?: number): Promise<void> {
     // A member that looks for its cluster may do so for ever.
     if (this.#state === 'starting') return this.kill();
-    await this.#ask({ kind: 'stop' });
+    await this.#ask({ kind: 'stop', waitMs });
     await this.ended;
   }
 
@@ -100,7 +103,19 @@ export class MemberThread {
   }
 }
 
+const bundled = 'the code of the member is missing. A bundler must treat raftwright as external';
+
+function memberCode(): URL {
+  try {
+    return new URL('../../../programs/member-thread.js', import.meta.url);
+  } catch {
+    throw Object.assign(new Error(`${bundled} (a CommonJS bundle has no import.meta.url)`), {
+      code: 'BUNDLED',
+    });
+  }
+}
+
 function threadFault(error: NodeJS.ErrnoException): string {
   if (!error.code?.endsWith('MODULE_NOT_FOUND')) return messageOf(error);
-  return `the code of the member is missing. A bundler must treat raftwright as external (${messageOf(error)})`;
+  return `${bundled} (${messageOf(error)})`;
 }

@@ -18,7 +18,7 @@ export interface Access {
 }
 
 export type Request =
-  | { readonly kind: 'stop' }
+  | { readonly kind: 'stop'; readonly waitMs: number | undefined }
   | { readonly kind: 'cut'; readonly from: readonly string[] }
   | { readonly kind: 'leads' };
 

@@ -3,7 +3,6 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { memoryLimit } from '../../common/memory-limit.ts';
-import { messageOf } from '../../common/message-of.ts';
 import { checkOptionsOf, nearest, type OptionKinds, shown } from '../../common/options.ts';
 import type { Codec, Credentials } from '../client/index.ts';
 import type { LogLevel } from './messages.ts';
@@ -126,14 +125,6 @@ const optionsByFlag: ReadonlyMap<string, string> = new Map([
   ['config-file', 'flags'],
 ]);
 
-/** Names the options in a message about the flags that they stand for. */
-export const inTermsOfOptions = (message: string): string =>
-  message
-    .replace('--listen-peer-urls has', 'peers has')
-    .replace(/needs --(peer-)?cert-file and --(peer-)?key-file/, 'needs the option tls')
-    .replace('--backup-dir needs', 'backups.directory needs')
-    .replace(/--([a-z-]+)/g, (flag, name) => optionsByFlag.get(name) ?? flag);
-
 /**
  * The flags that all members get.
  *
@@ -148,8 +139,10 @@ export function sharedFlags(
   for (const flag of flags ?? []) checkFlag(flag);
   // The rest is the program's.
   const memoryBytes = memoryLimit() / 4;
+  const hasRetention = flags?.some((flag) => /^--?auto-compaction-retention/.test(flag));
   return [
     `--memory-bytes=${Math.max(128, Math.floor(memoryBytes / 2 ** 20))}MiB`,
+    ...(hasRetention ? [] : ['--auto-compaction-mode=space']),
     ...(log ? [] : ['--log-level=warn']),
     ...(isTemporary ? ['--unsafe-no-fsync'] : []),
     ...(tls ? tlsFlags(tls) : []),
@@ -263,25 +256,4 @@ export function membersIn(peers: unknown): (readonly [name: string, address: str
   throw new TypeError(
     `peers has each member's name and address, as in { a: '10.0.0.1:2380', b: '10.0.0.2:2380' }, and not ${shown(peers)}`,
   );
-}
-
-/** Passes the lines of a member's log on, as the options say. */
-export function logOf(
-  { log, listen }: StoreOptions<unknown>,
-  member: string,
-  isTemporary: boolean,
-): (line: string) => void {
-  let hasFailed = false;
-  return async (line) => {
-    // The default address is for the member's own client, which does not check the host.
-    if (!listen && /does not match the advertised host.*--advertise-client-urls/.test(line)) return;
-    if (!log) return isTemporary ? undefined : console.error('%s', line);
-    try {
-      await log({ ...JSON.parse(line), member });
-    } catch (error) {
-      // No caller could catch it, so it would end the program.
-      if (!hasFailed) process.emitWarning(`log of ${member} has thrown: ${messageOf(error)}`);
-      hasFailed = true;
-    }
-  };
 }

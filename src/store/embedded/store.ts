@@ -4,20 +4,21 @@ import { onAbort } from '../../common/on-abort.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
 import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from './directories.ts';
+import { logOf, warnOfUnset } from './log.ts';
 import { MemberThread } from './member-thread.ts';
 import {
   addressFlags,
   backupFlags,
   checkOptions,
   directoryOf,
-  inTermsOfOptions,
-  logOf,
   membersIn,
   type StoreOptions,
   sharedFlags,
   storeOptionKinds,
 } from './options.ts';
 import { enableUsers, ownClient } from './own-client.ts';
+import { startError } from './start-error.ts';
+import { adviceInOptions } from './wording.ts';
 
 /** A member that runs in this process. `await using` stops it at the end of the block. */
 export interface Store<Value = string> extends AsyncDisposable {
@@ -32,9 +33,18 @@ export interface Store<Value = string> extends AsyncDisposable {
   readonly ready: Promise<void>;
   /** Resolves when the member has ended: with null after `stop` or its removal, otherwise with the reason. */
   readonly ended: Promise<string | null>;
-  /** Closes `client`, hands over leadership, and ends the member. Data without a `directory` is deleted. */
+  /**
+   * Closes `client`, hands over leadership, and ends the member. It waits less than a second for other members and
+   * clients. Data without a `directory` is deleted.
+   */
   stop(): Promise<void>;
 }
+
+/**
+ * How long `stop` waits for the next leader, and then for the calls of other clients, in milliseconds. The program's
+ * supervisor waits meanwhile, and the other replicas may be stopping, too.
+ */
+const stopWaitMs = 300;
 
 /**
  * Starts a member of the store in a worker thread. Without options, it is a store for a test.
@@ -42,11 +52,20 @@ export interface Store<Value = string> extends AsyncDisposable {
  * A store without `peers` is ready when this resolves. A member with `peers` does not wait for the others: `ready` does.
  *
  * @throws TypeError when an option or a flag is unknown or wrong
- * @throws Error when the directory, an address or a certificate cannot be used
+ * @throws Error when the directory, an address or a certificate cannot be used. Its `code` says why, such as
+ * `DIRECTORY_IN_USE`: see docs/store/in-your-program.md
  */
 export async function startStore<Value = string>(
   options: StoreOptions<Value> = {},
 ): Promise<Store<Value>> {
+  try {
+    return await start(options);
+  } catch (error) {
+    throw error instanceof TypeError ? Object.assign(error, { code: 'INVALID_OPTION' }) : error;
+  }
+}
+
+async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>> {
   checkOptions('startStore', options, storeOptionKinds);
   const clientOf = ownClient('startStore', options);
   const { name, peers } = options;
@@ -59,33 +78,40 @@ export async function startStore<Value = string>(
     ...sharedFlags(options, isTemporary),
   ];
   if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(kept)) {
-    throw new Error(
-      `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`,
-    );
+    const message = `${kept} is the directory of a store without peers, which would lead alone beside the others. Give this member a new directory`;
+    throw startError(new Error(message), options);
   }
+  let endpoint: string | null = null;
+  const onLog = logOf(options, name || 'default', isTemporary, () => endpoint);
+  warnOfUnset(options, onLog);
   if (!isTemporary) await createPrivate(kept);
   signal?.throwIfAborted();
   const directory = kept ?? createTemporary();
   const thread = new MemberThread({
     flags: [`--data-dir=${directory}`, ...flags],
     cutFrom: [],
-    onLog: logOf(options, name || 'default', isTemporary),
+    onLog,
   });
   let client: StoreClient<Value> | undefined;
-  const ended = thread.ended.finally(() => {
+  const ended = thread.ended.then((reason) => {
     client?.close();
     if (isTemporary) removeTemporary(directory);
+    return reason && adviceInOptions(reason, options, null);
   });
   const stop = async (): Promise<void> => {
     client?.close();
-    await thread.stop();
+    await thread.stop(stopWaitMs);
     await ended;
+  };
+  const explain = (error: unknown): never => {
+    throw startError(error, options);
   };
   const forget = signal && onAbort(signal, () => void stop());
   try {
-    const access = await thread.listening;
+    const access = await thread.listening.catch(explain);
+    endpoint = access.endpoints[0] ?? null;
     client = clientOf([access]);
-    const ready = thread.ready.then(() => enableUsers(thread, options));
+    const ready = thread.ready.catch(explain).then(() => enableUsers(thread, options));
     // The program need not wait for it.
     ready.catch(() => {});
     if (!peers) await ready;
@@ -94,7 +120,7 @@ export async function startStore<Value = string>(
   } catch (error) {
     await stop();
     signal?.throwIfAborted();
-    throw error instanceof TypeError ? new TypeError(inTermsOfOptions(error.message)) : error;
+    throw error;
   } finally {
     forget?.();
   }

@@ -31,8 +31,8 @@ export interface RunningMember {
   readonly clientUrls: readonly string[];
   /** Whether it leads, and a majority confirms that within this time. */
   leads(timeoutMs: number): Promise<boolean>;
-  /** Hands over leadership, answers open calls, and ends. */
-  stop(): Promise<void>;
+  /** Hands over leadership, answers open calls, and ends. `waitMs` shortens the wait for each of the two. */
+  stop(waitMs?: number): Promise<void>;
 }
 
 /**
@@ -102,6 +102,6 @@ export async function serve(
       return ports.urls;
     },
     leads: (timeoutMs) => member.running.leads(timeoutMs),
-    stop: () => member.stop(),
+    stop: (waitMs) => member.stop(waitMs),
   };
 }

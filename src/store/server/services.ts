@@ -29,6 +29,7 @@ import { Quota } from './kv/quota.ts';
 import { rangeStream } from './kv/range-stream.ts';
 import { Reads } from './kv/reads.ts';
 import { SampleFile } from './kv/sample-file.ts';
+import { SpaceCompaction } from './kv/space-compaction.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
 import { leaseRoom } from './leases/lease-room.ts';
 import { leaseService } from './leases/lease-service.ts';
@@ -184,9 +185,9 @@ export class Services {
     machine.onLeaseGranted = (lease) => leaseClock.granted(lease);
     machine.onLeaseExpiry = (expiry) => leaseClock.ages.follow(expiry);
     const { retention } = flags;
+    const compact = (revision: number): Promise<boolean> =>
+      ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
     if (retention !== null) {
-      const compact = (revision: number): Promise<boolean> =>
-        ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
       compactRegularly({
         retention,
         clock,
@@ -214,7 +215,11 @@ export class Services {
       tell: tellOn(channels.hashes),
       log,
     });
-    const quota = new Quota(member, flags.quotaBytes, clock, diskSpace.gate);
+    const { quotaBytes } = flags;
+    const history = flags.compactsForSpace
+      ? new SpaceCompaction({ member, quotaBytes, disks: diskSpace.reports, clock, compact, log })
+      : null;
+    const quota = new Quota(member, quotaBytes, clock, diskSpace.gate, history);
     this.quota = quota;
     watchSpace({ member, quota, clock, problems });
     const ask = (leader: string): void => tell(leader, Uint8Array.of(channels.leadership));

@@ -64,7 +64,7 @@ async function carryOut(request: Request): Promise<boolean> {
       return true;
     case 'stop':
       if (member === null) end(null);
-      await member.stop();
+      await member.stop(request.waitMs);
       return true;
   }
 }

@@ -22,6 +22,7 @@ export const modes = [
   'a scrub finds all files intact',
   // Disk space.
   'little space causes a snapshot',
+  'little space causes a compaction',
   'tables are thinned',
   'the collector waits for space',
   'a write waits for space',

@@ -57,6 +57,8 @@ test('a replica is added and removed as the docs say', async (t) => {
   await first.client.removeMember('b');
   assert.equal(await second.ended, null);
   assert.deepEqual(await namesOf(first.client), ['a']);
+  const message = /"npx raftwright ctl --endpoints ENDPOINT member add b --peer-urls=/;
+  await assert.rejects(start('b', `a=${a},b=${b}`), { code: 'MEMBER_REMOVED', message });
 });
 
 test('wrong arguments, and a store without peers, are refused', async () => {

@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
+import { build } from 'esbuild';
 import { freePorts } from '../../../src/lab/testbed/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
 import { isOfLoneStore } from '../../../src/store/embedded/directories.ts';
@@ -90,7 +91,10 @@ test('a directory keeps the data, is private, and takes one store at a time', as
   const options = { ...patient, directory: join(scratch(t), 'new', 'data') };
   const first = await startStore(options);
   await first.client.put('kept', 'yes');
-  await assert.rejects(startStore(options), /in use by process \d+ \(this one\)/);
+  await assert.rejects(startStore(options), {
+    code: 'DIRECTORY_IN_USE',
+    message: /in use by process \d+ \(this one\)/,
+  });
   await first.stop();
   await assert.rejects(first.client.get('kept'), /the client is closed/);
   await using second = await startStore(options);
@@ -140,7 +144,7 @@ test('a member without its peers runs, logs under its name, and is never ready',
   const log = (line: LogLine): void => void lines.push(line);
   const store = await startStore({ name: 'b', directory: scratch(t), peers, log });
   await store.stop();
-  await assert.rejects(store.ready, /the member has stopped/);
+  await assert.rejects(store.ready, { code: 'STOPPED', message: /the member has stopped/ });
   assert.ok(lines.some(({ member, msg }) => member === 'b' && /serving client/.test(msg)));
 });
 
@@ -161,7 +165,10 @@ test('a port that is in use is named', async () => {
   const [port] = await freePorts(1);
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening');
-  await assert.rejects(startStore({ listen: `127.0.0.1:${port}` }), RegExp(`EADDRINUSE.*${port}`));
+  await assert.rejects(startStore({ listen: `127.0.0.1:${port}` }), {
+    code: 'EADDRINUSE',
+    message: RegExp(`EADDRINUSE.*${port}`),
+  });
   server.close();
 });
 
@@ -195,7 +202,7 @@ test('a wrong option throws a TypeError that names the right form', async (t) =>
     [{ codec: 'json' }, /startStore: the codec must be text, json\(\)/],
   ] as const) {
     const starting = startStore(options as StoreOptions<string>);
-    await assert.rejects(starting, { name: 'TypeError', message });
+    await assert.rejects(starting, { name: 'TypeError', code: 'INVALID_OPTION', message });
   }
 });
 
@@ -219,7 +226,7 @@ test('a certificate need not name the default address for clients', async (t) =>
     const lines: LogLine[] = [];
     const tls = { certFile, keyFile, caFile: certFile };
     await (await startStore({ tls, listen, log: (line) => lines.push(line) })).stop();
-    return lines.some(({ remedy }) => /--advertise-client-urls/.test(`${remedy}`));
+    return lines.some(({ remedy }) => /the option listen/.test(`${remedy}`));
   };
   assert.deepEqual([await isWarned(), await isWarned('127.0.0.1:0')], [false, true]);
 });
@@ -243,5 +250,55 @@ test('a store that has run without peers cannot lead alone beside them', async (
   while (!isOfLoneStore(options.directory)) await alone.client.get('k');
   await alone.stop();
   const peers = await peersOf(['a', 'b', 'c']);
-  await assert.rejects(startStore({ ...options, peers }), /would lead alone/);
+  await assert.rejects(startStore({ ...options, peers }), {
+    code: 'DIRECTORY_MISMATCH',
+    message: /would lead alone/,
+  });
+});
+
+test('an option without a value, which leaves the store unsafe, gives a warning', async (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  const risky = ['peers', 'directory', 'rootPassword', 'tls', 'backups'];
+  const unset = Object.fromEntries([...risky, 'listen', 'auth'].map((name) => [name, undefined]));
+  const logged: string[] = [];
+  await (await startStore({ ...unset, log: ({ msg }) => logged.push(msg) })).stop();
+  await (await startStore({ name: 'a', directory: scratch(t), log() {} })).stop();
+  const named = (texts: readonly unknown[]): string[] =>
+    texts.flatMap(
+      (text) => /^the option (\w+) of startStore is undefined/.exec(`${text}`)?.[1] ?? [],
+    );
+  assert.deepEqual(named(mock.calls.map(({ arguments: [text] }) => text)), risky);
+  assert.deepEqual(named(logged), risky);
+});
+
+test('a bundle that contains the package says what to do', async (t) => {
+  const entry = JSON.stringify(repositoryFile('dist/src/store/embedded/index.js'));
+  const contents = `import { startStore } from ${entry};
+    startStore().catch(({ code, message }) => console.log(code, message));`;
+  for (const [format, file] of [
+    ['cjs', 'a.cjs'],
+    ['esm', 'a.mjs'],
+  ] as const) {
+    const outfile = join(scratch(t), file);
+    const stdin = { contents, resolveDir: tmpdir() };
+    await build({ stdin, outfile, format, bundle: true, platform: 'node', logLevel: 'silent' });
+    const { stdout } = await run(process.execPath, [outfile]);
+    assert.match(stdout, /^BUNDLED .*must treat raftwright as external/);
+  }
+});
+
+test('a store stops without a majority, and although another client never hangs up', async (t) => {
+  const peers = await peersOf(['a', 'b', 'c']);
+  // With such timers, `raftwright serve` would wait for minutes.
+  const flags = ['--election-timeout=50000'];
+  const store = await startStore({ ...patient, name: 'a', directory: scratch(t), peers, flags });
+  const port = Number(new URL(store.endpoints[0] ?? '').port);
+  const silent = createConnection({ port, host: '127.0.0.1', allowHalfOpen: true });
+  t.after(() => silent.destroy());
+  await once(
+    silent.on('error', () => {}),
+    'connect',
+  );
+  await store.stop();
+  assert.equal(await store.ended, null);
 });

@@ -20,8 +20,10 @@ export interface TuningFlags {
   readonly maxTxnOps: number;
   /** How large the state may become, in bytes. */
   readonly quotaBytes: number;
-  /** Null: only clients compact the keyspace. */
+  /** Null: the history is not compacted regularly. */
   readonly retention: Retention | null;
+  /** Whether the oldest history is compacted when the quota or a disk is nearly full. */
+  readonly compactsForSpace: boolean;
   /** How often an idle watch tells its client the revision, if asked to; in milliseconds. */
   readonly progressIntervalMs: number;
   /** How often members compare their keys, in milliseconds; 0 for never. */
@@ -65,6 +67,7 @@ export function tuningOf(given: Given): TuningFlags {
     maxTxnOps: given.count('max-txn-ops', 0),
     quotaBytes: quotaBytes < 0 ? mostBytes : Math.min(quotaBytes, mostBytes),
     retention: retentionOf(given),
+    compactsForSpace: given.text('auto-compaction-mode') === 'space',
     progressIntervalMs: Math.max(leastIntervalMs, time('watch-progress-notify-interval')),
     corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(leastIntervalMs, Math.min(...checksMs)),
     isComparedFirst: given.isOn('initial-corrupt-check'),
@@ -92,9 +95,13 @@ function retentionOf(given: Given): Retention | null {
   const name = 'auto-compaction-retention';
   const mode =
     given.text('auto-compaction-mode') &&
-    given.choice('auto-compaction-mode', ['periodic', 'revision']);
+    given.choice('auto-compaction-mode', ['periodic', 'revision', 'space']);
   const text = given.text(name);
   if (/^0*$|^0+[a-z]+$/.test(text)) return null;
+  if (mode === 'space')
+    throw new FlagFault(
+      `--auto-compaction-mode space keeps all history that fits, and takes no --${name}`,
+    );
   const number = /^\d+$/.test(text) ? Number(text) : null;
   // A number without a unit means hours.
   const ms = number === null ? given.duration(name, 0) : number * unitsMs.h;

@@ -25,6 +25,7 @@ export interface ReporterOptions {
     | 'advertisePeerUrls'
     | 'quotaBytes'
     | 'retention'
+    | 'compactsForSpace'
     | 'peerTls'
     | 'clientTls'
   >;
@@ -103,7 +104,7 @@ export class Reporter {
       quotaBytes: flags.quotaBytes,
       revision: keyspace.revision,
       compactRevision: keyspace.compactRevision,
-      compactsRegularly: flags.retention !== null,
+      compactsRegularly: flags.retention !== null || flags.compactsForSpace,
       uncompactedSeconds: Math.floor((clock.now() - this.#compaction.atMs) / 1000),
       certificateEnd: firstEnd(
         [flags.peerTls?.pair, flags.peerTls?.callerPair, flags.clientTls?.pair].flatMap(

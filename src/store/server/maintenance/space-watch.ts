@@ -3,12 +3,13 @@
 import { sizeText } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Quota } from '../kv/quota.ts';
+import { compactedShare } from '../kv/space-compaction.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 
 export interface SpaceWatchOptions {
   readonly member: Member;
-  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isFull'>;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isFull' | 'isUsedUp' | 'history'>;
   readonly clock: Clock;
   readonly problems: Problems;
 }
@@ -24,9 +25,14 @@ export const quotaShares = { begin: 0.8, end: 0.75 } as const;
 export const makeRoom: string =
   'compact the history ("etcdctl compact REVISION", or --auto-compaction-retention), delete keys, or raise --quota-backend-bytes';
 
+/** A member that compacts for space warns only when that has not helped for this long, in milliseconds. */
+const compactingMs = 10_000;
+
 export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions): void {
   const quotaBytes = quota.bytes;
+  const remedy = quota.history ? 'delete keys, or raise --quota-backend-bytes' : makeRoom;
   let listedLooks = 0;
+  let compactingLooks = 0;
   clock.every(lookMs, () => {
     // Until then, the member passes through earlier states.
     if (!member.hasCaughtUp) return;
@@ -37,12 +43,16 @@ export function watchSpace({ member, quota, clock, problems }: SpaceWatchOptions
     const full = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',
       cause,
-      remedy: `${makeRoom}. The alarm then ends by itself`,
+      remedy: `${remedy}. The alarm then ends by itself`,
     };
-    problems.set('alarm:NOSPACE', bytes > quotaBytes ? full : null);
+    problems.set('alarm:NOSPACE', quota.isUsedUp ? full : null);
+    compactingLooks = bytes > compactedShare * quotaBytes ? compactingLooks + 1 : 0;
+    const isHigh = quota.history
+      ? compactingLooks * lookMs >= compactingMs
+      : bytes >= quotaShares.begin * quotaBytes;
     if (bytes < quotaShares.end * quotaBytes) problems.set('quota', null);
-    else if (bytes >= quotaShares.begin * quotaBytes && bytes <= quotaBytes) {
-      problems.set('quota', { what: 'the quota is nearly used up', cause, remedy: makeRoom });
+    else if (isHigh && bytes <= quotaBytes) {
+      problems.set('quota', { what: 'the quota is nearly used up', cause, remedy });
     }
     problems.set('alarm:CORRUPT', corruption(member));
   });

@@ -43,6 +43,8 @@ const worstFactor = 8;
 export class SpaceGate {
   /** Called when a write is refused. */
   onRefused: () => void = () => {};
+  /** Called when a disk has no room, and is freeing none. Returns whether a compaction may bring some. */
+  makeRoom: () => boolean = () => false;
   readonly #member: Pick<Member, 'machine' | 'thresholds'>;
   readonly #reports: SpaceReports;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
@@ -89,7 +91,7 @@ export class SpaceGate {
     if (this.#reports.isEmpty) return;
     this.#members = 1 + this.#reports.peers.length;
     const isShort = this.#reports.all.some(([, it]) => it.putBytes < 0 && !it.isFreeing);
-    if (isShort) this.#wantedBytes ??= 0;
+    if (isShort && !this.makeRoom()) this.#wantedBytes ??= 0;
   }
 
   /** For small puts that cannot wait here. */
@@ -153,7 +155,8 @@ export class SpaceGate {
       const roomBytes = (write.hasPut ? report.putBytes : report.deletionBytes) - copyBytes;
       if (roomBytes < neededBytes || (isAlarmed && this.#isShort(report))) {
         // Open writes may need less than the report counts for them.
-        if (!report.isFreeing && (isAlarmed || this.#openFits(0))) return 'refuse';
+        const isFull = !report.isFreeing && (isAlarmed || this.#openFits(0));
+        if (isFull && !this.makeRoom()) return 'refuse';
         decision = 'waitForSpace';
       }
       const unseenBytes = tableFactor * Math.max(0, databaseBytes - report.databaseBytes);

@@ -25,7 +25,7 @@ export interface Incarnations {
    * Rejects when it cannot start again.
    */
   readonly ended: Promise<string | null>;
-  stop(): Promise<void>;
+  stop(waitMs?: number): Promise<void>;
 }
 
 /** Resolves when the member has started, which may need a healing first. */
@@ -99,10 +99,10 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     get running() {
       return running;
     },
-    async stop() {
+    async stop(waitMs) {
       isStopped = true;
       petitioning?.stop();
-      await running.stop();
+      await running.stop(waitMs);
       await ended.catch(() => {});
     },
   };

@@ -37,7 +37,7 @@ export class Lifetime {
   /** Stops the replica, which ends the member. The phase that starts the replica sets it. */
   stopReplica: () => void = () => {};
   /** Stops the member gracefully. The phase that starts the services sets it. */
-  stop: () => Promise<void> = async () => {};
+  stop: (waitMs?: number) => Promise<void> = async () => {};
   /** Not null if the member ends in order to look for its cluster again. It then also asks at these addresses. */
   wrongCluster: {
     readonly callers: readonly string[];

@@ -135,8 +135,7 @@ export class Listeners implements Front {
     return listener.port;
   }
 
-  async close(): Promise<void> {
-    const graceMs = Math.max(leastGraceMs, 2 * this.#patienceMs());
+  async close(graceMs: number = Math.max(leastGraceMs, 2 * this.#patienceMs())): Promise<void> {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(graceMs)));
   }
 }

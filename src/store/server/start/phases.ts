@@ -29,6 +29,7 @@ import { registerStoreMetrics, type StoreMetrics } from '../maintenance/metrics.
 import { Member } from '../member/member.ts';
 import { Clients } from '../net/clients.ts';
 import { descriptorsForClients, reservePartSize } from '../net/descriptors.ts';
+import { wait } from '../pauses.ts';
 import { Services } from '../services.ts';
 import { accountedDisk } from '../space/accounted-disk.ts';
 import { Intake } from '../space/intake.ts';
@@ -313,9 +314,12 @@ export function startServices(
   life.atEnd('services', services.stop);
   if (backups !== null) life.atEnd('backups', () => backups.stop());
   if (auditLog !== null) life.atEnd('auditLog', () => auditLog.close());
-  life.stop = async () => {
-    await handOver(member, services);
-    await front.close();
+  life.stop = async (waitMs) => {
+    const handedOver = handOver(member, services);
+    await (waitMs === undefined
+      ? handedOver
+      : Promise.race([handedOver, wait(life.timers, waitMs)]));
+    await front.close(waitMs);
     replica.stop();
     await life.ended;
   };

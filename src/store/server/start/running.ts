@@ -24,8 +24,8 @@ export interface Running
   readonly problems: Problems;
   /** Whether it leads, and a majority confirms that within this time. */
   leads(timeoutMs: number): Promise<boolean>;
-  /** Hands over leadership, answers open calls, and ends. */
-  stop(): Promise<void>;
+  /** Hands over leadership, answers open calls, and ends. `waitMs` shortens the wait for each of the two. */
+  stop(waitMs?: number): Promise<void>;
 }
 
 /** @throws Error when an address or the data cannot be used. All that was opened is then closed */

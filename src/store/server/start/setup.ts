@@ -37,8 +37,8 @@ export interface Offer {
 export interface Front {
   /** Resolves to the URLs at which clients reach the member. */
   open(offer: Offer): Promise<readonly string[]>;
-  /** Refuses new calls, and gives open ones some time to finish. */
-  close(): Promise<void>;
+  /** Refuses new calls, and gives open ones some time to finish: `graceMs`, if that is given. */
+  close(graceMs?: number): Promise<void>;
 }
 
 export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {

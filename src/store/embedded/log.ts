@@ -1,0 +1,69 @@
+/** What a store tells its program: the log of its member, and warnings about options. */
+
+import { messageOf } from '../../common/message-of.ts';
+import { timeOfDayMs } from '../../common/time-of-day.ts';
+import type { LogLine, StoreOptions } from './options.ts';
+import { adviceInOptions } from './wording.ts';
+
+/** The fields that may name flags and commands. `msg` stays as it is, because people search for it. */
+const adviceFields = ['cause', 'reason', 'remedy'];
+
+/**
+ * Passes the lines of a member's log on, as the options say.
+ *
+ * @param endpoint where the member serves clients; null if it does not
+ */
+export function logOf(
+  options: StoreOptions<unknown>,
+  member: string,
+  isTemporary: boolean,
+  endpoint: () => string | null,
+): (line: string) => void {
+  const { log, listen } = options;
+  let hasFailed = false;
+  return async (text) => {
+    // The default address is for the member's own client, which does not check the host.
+    if (!listen && /does not match the advertised host.*--advertise-client-urls/.test(text)) return;
+    if (!log && isTemporary) return;
+    const line = JSON.parse(text);
+    for (const field of adviceFields.filter((name) => typeof line[name] === 'string'))
+      line[field] = adviceInOptions(
+        line[field],
+        options,
+        line.level === 'fatal' ? null : endpoint(),
+      );
+    if (!log) return console.error('%s', JSON.stringify(line));
+    try {
+      await log({ ...line, member } satisfies LogLine);
+    } catch (error) {
+      // No caller could catch it, so it would end the program.
+      if (!hasFailed) process.emitWarning(`log of ${member} has thrown: ${messageOf(error)}`);
+      hasFailed = true;
+    }
+  };
+}
+
+/** The options without which a store starts as usual, and is less safe than its program expects. */
+const risks = {
+  peers: 'this store is a cluster of its own, and each replica has its own keys, locks and leader',
+  directory: 'all data is deleted when this store stops',
+  rootPassword: 'no users are enabled, and a new store is open to everyone who reaches it',
+  tls: 'nothing is encrypted, and everyone who reaches a peer address can change the data',
+  backups: 'this store takes no backups',
+} as const;
+
+/** Warns of options that are written but have no value, as when an environment variable is not set. */
+export function warnOfUnset(options: StoreOptions<unknown>, log: (line: string) => void): void {
+  for (const option of Object.keys(risks) as (keyof typeof risks)[]) {
+    const value = options[option];
+    if (!(option in options) || (value !== undefined && value !== null)) continue;
+    const msg = `the option ${option} of startStore is ${value}, so ${risks[option]}`;
+    const remedy = `give it a value. If you want this, leave ${option} out`;
+    process.emitWarning(`${msg}: ${remedy}`, { code: 'RAFTWRIGHT_UNSET_OPTION' });
+    // The program may run with --no-warnings, or keep only its log.
+    if (options.log)
+      log(
+        JSON.stringify({ level: 'warn', ts: new Date(timeOfDayMs()).toISOString(), msg, remedy }),
+      );
+  }
+}

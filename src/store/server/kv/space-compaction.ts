@@ -1,0 +1,94 @@
+/**
+ * `--auto-compaction-mode space`: the history stays until the quota or a disk is nearly full. Then its oldest part is
+ * compacted, step by step, until there is room again or no history is left.
+ *
+ * Any member does so, because the leader may have another mode. Members that act at once name about the same revision.
+ */
+
+import type { Clock } from '../../../replica/index.ts';
+import type { Log } from '../log/logger.ts';
+import type { Member } from '../member/member.ts';
+import type { SpaceReports } from '../space/reports.ts';
+import { collectGarbage } from '../state/garbage-collection.ts';
+
+export interface SpaceCompactionOptions {
+  readonly member: Pick<Member, 'machine' | 'loop' | 'hasCaughtUp' | 'thresholds'>;
+  readonly quotaBytes: number;
+  readonly disks: Pick<SpaceReports, 'all'>;
+  readonly clock: Pick<Clock, 'every'>;
+  /** Resolves to whether the command was applied. */
+  readonly compact: (revision: number) => Promise<boolean>;
+  readonly log: Log;
+}
+
+const lookMs = 1000;
+
+/** The share of the quota at which steps begin. The rest takes the writes that come meanwhile. */
+export const compactedShare = 0.95;
+
+/** The share of the history's revisions that a step drops: in advance, and when a write waits for it. */
+const stepShares = { early: 1 / 4, urgent: 1 / 2 } as const;
+
+export class SpaceCompaction {
+  readonly #options: SpaceCompactionOptions;
+  #step: Promise<void> | null = null;
+  /** The size of the state when the last step began. */
+  #steppedAtBytes = 0;
+
+  constructor(options: SpaceCompactionOptions) {
+    this.#options = options;
+    options.clock.every(lookMs, () => {
+      if (this.#isNearlyFull) void this.#begin(stepShares.early);
+    });
+  }
+
+  /** Whether a step is under way, or there is history for another one. */
+  get mayHelp(): boolean {
+    return this.#step !== null || this.#historyRevisions > 0;
+  }
+
+  /** For a write that finds no room. Resolves after a step. Null if no compaction can help. */
+  makeRoom(): Promise<void> | null {
+    return this.#begin(stepShares.urgent);
+  }
+
+  get #historyRevisions(): number {
+    const { hasCaughtUp, machine } = this.#options.member;
+    const { revision, compactRevision } = machine.keyspace;
+    // Until it has caught up, the member passes through earlier states.
+    return hasCaughtUp ? revision - Math.max(1, compactRevision) : 0;
+  }
+
+  get #isNearlyFull(): boolean {
+    const { member, quotaBytes, disks } = this.#options;
+    const { databaseBytes } = member.machine.keyspace;
+    if (databaseBytes > compactedShare * quotaBytes) return true;
+    return disks.all.some(([, { putBytes, reserveBytes, isFreeing }]) => {
+      // A disk takes a while to get back what the last step has freed.
+      const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
+      return putBytes < reserveBytes / 2 && !isLastStepEnough;
+    });
+  }
+
+  #begin(share: number): Promise<void> | null {
+    if (!this.mayHelp) return null;
+    this.#step ??= this.#compact(share).finally(() => {
+      this.#step = null;
+    });
+    return this.#step;
+  }
+
+  async #compact(share: number): Promise<void> {
+    const { member, compact, log } = this.#options;
+    const { isSizeExact, databaseBytes, revision: newest } = member.machine.keyspace;
+    // Otherwise an earlier compaction, perhaps of another member, may still free enough.
+    if (isSizeExact) {
+      member.thresholds.onMode?.('little space causes a compaction');
+      this.#steppedAtBytes = databaseBytes;
+      const revision = newest - Math.floor((1 - share) * this.#historyRevisions);
+      if (await compact(revision))
+        log('info', 'compacted the oldest history for space', { revision });
+    }
+    await collectGarbage(member.machine, member.loop);
+  }
+}

@@ -1,0 +1,61 @@
+/** An embedded store keeps its history as long as that fits, and no longer. */
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
+import { hangMs } from '../../process.ts';
+import { deepTest } from '../../tiers.ts';
+import { needsSmallDisk, SmallDisk } from '../server/space/small-disk.ts';
+
+const value = 'v'.repeat(10_000);
+const quota = '--quota-backend-bytes=200000';
+const small = { timeoutMs: hangMs, flags: [quota] };
+const isFull = { code: 8, message: /database space exceeded/ };
+
+test('old revisions stay until the quota is nearly used up, and then the oldest go', async () => {
+  await using cluster = await startCluster(3, small);
+  const { client } = cluster;
+  const first = await client.put('k', 'first');
+  for (let count = 0; count < 18; count++) await client.put('k', value);
+  assert.equal(await client.get('k', { revision: first }), 'first');
+
+  for (let round = 0; round < 10; round++)
+    await Promise.all(Array.from({ length: 5 }, () => client.put('k', value)));
+  const before = await client.put('k', 'before');
+  await client.put('k', 'last');
+  assert.equal(await client.get('k', { revision: before }), 'before');
+  await assert.rejects(client.get('k', { revision: first }), { code: 11 });
+  await (await client.lock('lock')).release();
+});
+
+test('current keys still fill the quota, and a deletion alone makes room again', async () => {
+  await using store = await startStore(small);
+  const fill = async (): Promise<void> => {
+    for (let count = 0; count < 25; count++) await store.client.put(`k/${count}`, value);
+  };
+  await assert.rejects(fill, isFull);
+  await store.client.delete({ prefix: 'k/' });
+  await store.client.put('k', value);
+});
+
+test('a retention is kept, even if puts are refused', async () => {
+  await using store = await startStore({
+    ...small,
+    flags: [quota, '--auto-compaction-retention=0'],
+  });
+  const first = await store.client.put('k', 'first');
+  const fill = async (): Promise<void> => {
+    for (let count = 0; count < 25; count++) await store.client.put('k', value);
+  };
+  await assert.rejects(fill, isFull);
+  assert.equal(await store.client.get('k', { revision: first }), 'first');
+});
+
+deepTest('a disk takes several times its size in writes to one key', needsSmallDisk, async () => {
+  const directory = join((await SmallDisk.mount(16)).path, 'data');
+  await using store = await startStore({ directory, timeoutMs: hangMs, log() {} });
+  for (let count = 0; count < 500; count++)
+    await store.client.put('k', randomBytes(50_000).toString('hex'));
+});

@@ -2,12 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { repositoryFile } from '../process.ts';
-import { npm, runInstalledBench, temporaryDirectory } from './packed.ts';
+import { deepTest } from '../tiers.ts';
+import { npm, pack, runInstalledBench, temporaryDirectory } from './packed.ts';
 
 function git(directory: string, ...args: readonly string[]): string {
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
@@ -37,4 +38,16 @@ test('installed from git, the package has its commands, and they do their main j
   npm(consumer, ['install', `git+${pathToFileURL(repository)}`]);
 
   assert.match(runInstalledBench(consumer), /\nVALID: the history is linearizable/);
+});
+
+deepTest('a pack builds no tests, builds once, and has all files of a whole build', () => {
+  const repository = committedWorkTree(temporaryDirectory());
+  npm(repository, ['ci']);
+  const builtMs = (): number => statSync(join(repository, 'dist/programs/raftwright.js')).mtimeMs;
+  const firstMs = builtMs();
+  npm(repository, ['pack']);
+  assert.equal(builtMs(), firstMs);
+  assert.equal(existsSync(join(repository, 'dist/test')), false);
+  const built = pack().files.filter(({ path }) => path.startsWith('dist/'));
+  assert.deepEqual(built.filter(({ path }) => !existsSync(join(repository, path))), []);
 });

@@ -9,6 +9,7 @@ import { realClock } from '../../replica/index.ts';
 import { ownStoreFaults, storeFaults } from '../store/fault-kinds.ts';
 import { MembersFailure, runStoreTest, type StoreTestResult } from '../store/run.ts';
 import { startFaultOf } from '../testbed/start-fault.ts';
+import { findProgram } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 
@@ -98,13 +99,14 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
       `--nemesis ${names} is only possible for this package's own store, not for --bin`,
     );
   }
-  const cannotStart = values.bin === undefined ? null : startFaultOf(values.bin);
+  const bin = values.bin === undefined ? null : findProgram(values.bin);
+  const cannotStart = bin === null ? null : startFaultOf(bin);
   if (cannotStart !== null) throw new UsageError(`--bin: ${cannotStart}`);
   const seed =
     values.seed === undefined ? randomInt(2 ** 31) : integerFlag('seed', values.seed, 0, 2 ** 31);
   const options = {
     names: Array.from({ length: count }, (_, at) => `n${at + 1}`),
-    bin: values.bin === undefined ? null : resolve(values.bin),
+    bin: bin === null ? null : resolve(bin),
     clients: integerFlag('concurrency', values.concurrency, 1, 1000),
     rate: numberFlag('rate', values.rate, 0.1, 1_000_000),
     timeLimitSeconds: numberFlag('time-limit', values['time-limit'], 0.1, 1_000_000),

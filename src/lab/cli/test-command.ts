@@ -19,6 +19,7 @@ import { latencyDistributions } from '../testbed/latency.ts';
 import { type FaultKind, faultKinds } from '../testbed/nemesis.ts';
 import { workloads } from '../workloads/index.ts';
 import { topologyNames } from '../workloads/topology.ts';
+import { findProgram } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { demandResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
@@ -33,7 +34,7 @@ each workload.
 
   -w, --workload NAME         one of these; default lin-kv
 ${workloadList()}
-      --bin FILE              path of the node program; PATH is not searched
+      --bin FILE              the node program: a path, or a name in PATH
       --node-count N          number of nodes, named n0 … n<N-1>; default: n1 … n5
       --nodes NAMES           names of the nodes, separated by commas
       --time-limit SECONDS    how long clients send requests; default 60
@@ -241,7 +242,7 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
 function parseBin(bin: string | undefined): string {
   if (bin === undefined) throw new UsageError('--bin is missing: the node program to run');
   try {
-    const path = realpathSync(bin);
+    const path = realpathSync(findProgram(bin));
     if (!statSync(path).isFile()) throw new UsageError(`--bin is not a file: ${bin}`);
     accessSync(path, constants.X_OK);
     return path;

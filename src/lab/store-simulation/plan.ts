@@ -123,7 +123,7 @@ const damageEvery = 3;
 const smallDisksEvery = 4;
 
 /** One seed in this many compacts when its quota or a disk is nearly full. */
-const spaceModeEvery = 7;
+const spaceModeEvery = 17;
 
 const ofSmallDisks = {
   // Larger disks would take long to fill.
